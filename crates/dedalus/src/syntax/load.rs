@@ -18,7 +18,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::io::{self, Read};
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 /// Maximum size of a file, in bytes.
 pub const MAX_FILE_BYTES: u64 = 1 << 30;
@@ -48,6 +48,15 @@ pub enum Input {
         path: PathBuf,
         /// The text in the editor.
         text: String,
+    },
+    /// A text that must not read any file, because it may come from anyone.
+    Isolated {
+        /// The name to use in messages.
+        name: String,
+        /// The program text.
+        text: String,
+        /// The names and texts of the only files that it can include.
+        others: Vec<(String, String)>,
     },
 }
 
@@ -99,7 +108,7 @@ pub fn load(inputs: &[Input]) -> Loaded {
                 loader.readable.allow(directory);
                 continue;
             }
-            Input::Path(_) | Input::Stdin => continue,
+            Input::Path(_) | Input::Stdin | Input::Isolated { .. } => continue,
         };
         // A text need not have a file.
         let Ok(path) = files::canonicalize(name) else { continue };
@@ -112,6 +121,10 @@ pub fn load(inputs: &[Input]) -> Loaded {
     for (number, input) in inputs.iter().enumerate() {
         let (name, directory, text) = match input {
             Input::Includes(_) | Input::Edited { .. } => continue,
+            Input::Isolated { name, text, others } => {
+                loader.add_isolated(name, text, others, number);
+                continue;
+            }
             Input::Stdin if std::mem::replace(&mut stdin_read, true) => continue,
             Input::Stdin => ("<stdin>".to_string(), PathBuf::new(), read_all(io::stdin().lock())),
             Input::Text { name, text } => (name.clone(), parent(Path::new(name)), check_size(text)),
@@ -153,7 +166,7 @@ pub fn load_alone(input: &Input) -> Loaded {
 pub fn read_text(input: &Input) -> Result<(String, String), Box<Diagnostic>> {
     let (name, text) = match input {
         Input::Stdin => ("<stdin>".to_string(), read_all(io::stdin().lock())),
-        Input::Text { name, text } => (name.clone(), check_size(text)),
+        Input::Text { name, text } | Input::Isolated { name, text, .. } => (name.clone(), check_size(text)),
         Input::Edited { path, text } => (path.display().to_string(), check_size(text)),
         Input::Path(path) | Input::Includes(path) => (path.display().to_string(), read_path(path)),
     };
@@ -256,6 +269,30 @@ impl Loader<'_> {
         }
     }
 
+    /// Like [`Loader::add_with_includes`], but finds includes among `others`, and never uses the file system.
+    fn add_isolated(&mut self, name: &str, text: &str, others: &[(String, String)], input: usize) {
+        let mut unread: BTreeMap<PathBuf, Option<&(String, String)>> =
+            others.iter().map(|file| (without_dots(Path::new(&file.0)), Some(file))).collect();
+        unread.insert(without_dots(Path::new(name)), None);
+        let first = parent(Path::new(name));
+        let mut pending = self.add(name.to_string(), &first, text.to_string(), (input, Reverse(0)));
+        pending.reverse();
+        while let Some(Pending { include, directory, rank }) = pending.pop() {
+            let paths = [&directory, &first].map(|directory| without_dots(&directory.join(&include.value)));
+            match paths.iter().find_map(|path| unread.get_mut(path).map(Option::take)) {
+                Some(Some((name, text))) => {
+                    let inner = self.add(name.clone(), &parent(Path::new(name)), text.clone(), rank);
+                    pending.extend(inner.into_iter().rev());
+                }
+                Some(None) => {}
+                None => {
+                    let name = super::lexer::clip(&include.value);
+                    self.loaded.diagnostics.push(Problem::Isolated.diagnostic(&name, Some(include.span)));
+                }
+            }
+        }
+    }
+
     /// Parses a text and returns its includes in source order.
     fn add(&mut self, name: String, directory: &Path, text: String, rank: Rank) -> Vec<Pending> {
         let file: FileId = self.loaded.sources.add(name, text);
@@ -286,6 +323,19 @@ fn parent(path: &Path) -> PathBuf {
     path.parent().map(Path::to_path_buf).unwrap_or_default()
 }
 
+/// Removes `.` from a path, and each `..` together with the name before it.
+fn without_dots(path: &Path) -> PathBuf {
+    let mut short = PathBuf::new();
+    for part in path.components() {
+        match part {
+            Component::CurDir => {}
+            Component::ParentDir if short.file_name().is_some() => drop(short.pop()),
+            _ => short.push(part),
+        }
+    }
+    short
+}
+
 fn not_found(include: &StringLiteral) -> Diagnostic {
     let name = super::lexer::clip(&include.value);
     Diagnostic::at(
@@ -313,6 +363,8 @@ enum Problem {
     NotRegular,
     /// The program includes a file outside the allowed directories.
     Outside,
+    /// An [`Input::Isolated`] includes a file that does not come with it.
+    Isolated,
 }
 
 impl From<io::Error> for Problem {
@@ -354,6 +406,11 @@ impl Problem {
                 codes::INCLUDE_REFUSED,
                 "it is a pipe or a device".to_string(),
                 "include only regular files, or name this one on the command line".to_string(),
+            ),
+            Problem::Isolated => (
+                codes::INCLUDE_REFUSED,
+                "a program in the browser cannot open more files".to_string(),
+                "add the `include` to your file, and start `watershed serve` again".to_string(),
             ),
             Problem::Outside => (
                 codes::INCLUDE_REFUSED,

@@ -81,7 +81,7 @@ pub fn read(input: &Input, includes: &[PathBuf]) -> Read {
 fn directory(input: &Input) -> PathBuf {
     let path = match input {
         Input::Path(path) | Input::Includes(path) | Input::Edited { path, .. } => path.as_path(),
-        Input::Text { name, .. } => Path::new(name),
+        Input::Text { name, .. } | Input::Isolated { name, .. } => Path::new(name),
         Input::Stdin => Path::new(""),
     };
     path.parent().map(Path::to_path_buf).unwrap_or_default()
