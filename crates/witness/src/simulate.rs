@@ -345,6 +345,11 @@ impl<'p> Simulation<'p> {
         &self.nodes[node.0 as usize].carried
     }
 
+    /// Returns the facts that hold in the latest step of a node, if it has taken a step.
+    pub fn latest(&self, node: NodeId) -> Option<&BTreeSet<Fact>> {
+        self.nodes[node.0 as usize].latest.as_ref()
+    }
+
     /// Returns the facts of a relation in the current global snapshot, which contains the facts of each node's latest
     /// step and what the observer rules derive from them. Returns `None` if some node has not taken a step yet. The
     /// first value of each fact is its location.
@@ -416,6 +421,17 @@ impl<'p> Simulation<'p> {
             buffer: self.buffer.clone(),
             channels: self.channels.contents(),
         })
+    }
+
+    /// Gives each unordered message with more than `cap` copies in flight the same huge number of copies.
+    ///
+    /// This adds runs that do not exist. So the steps after it can show only that something never happens.
+    pub fn saturate(&mut self, cap: u64) {
+        for (message, copies) in &mut self.buffer {
+            if *copies > cap && self.program.connection(message.fact.relation).is_none() {
+                *copies = u64::MAX / 2;
+            }
+        }
     }
 
     /// Saves the current state.
