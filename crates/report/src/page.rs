@@ -19,9 +19,12 @@ use dedalus::escape::lines as visible;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest as _, Sha256};
 
-const STYLE: &str =
+/// The style of all pages.
+pub const STYLE: &str =
     concat!(include_str!("svg/picture.css"), include_str!("svg/graph.css"), include_str!("page/page.css"));
-const SCRIPT: &str = include_str!("page/page.js");
+
+/// The script of all pages.
+pub const SCRIPT: &str = include_str!("page/page.js");
 
 /// The maximum number of facts of a list.
 const MAX_FACTS: usize = 400;
@@ -104,7 +107,7 @@ fn capitalized(name: &str) -> String {
 }
 
 /// Returns the hash of a text as a content security policy names it.
-fn hash(text: &str) -> String {
+pub fn hash(text: &str) -> String {
     format!("sha256-{}", STANDARD.encode(Sha256::digest(text.as_bytes())))
 }
 

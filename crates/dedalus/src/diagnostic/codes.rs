@@ -6,7 +6,7 @@
 //! - `05` facts and network, `06` usage and files, `07` schedules and witnesses, `08` runtime errors
 //! - `09` fault injection, `10` component graphs, `11` export, `12` unknown inputs
 //! - `13` points of order, `14` coordination, `15` artifacts, `16` pictures, `17` lattices, `18` shorthands
-//! - `19` logs
+//! - `19` logs, `20` the page in the browser
 
 use super::Severity;
 
@@ -75,6 +75,7 @@ mod logs;
 mod pictures;
 mod points;
 mod searching;
+mod serving;
 mod shorthands;
 mod surprises;
 mod table;
@@ -82,7 +83,7 @@ mod unknowns;
 
 pub use {
     artifacts::*, coordination::*, export::*, faults::*, files::*, flow::*, lattices::*, logs::*, pictures::*,
-    points::*, searching::*, shorthands::*, surprises::*, table::Entry, table::TABLE, unknowns::*,
+    points::*, searching::*, serving::*, shorthands::*, surprises::*, table::Entry, table::TABLE, unknowns::*,
 };
 
 table! {

@@ -4,8 +4,8 @@ use super::{
     ENTRIES as PROGRAMS, artifacts::ENTRIES as ARTIFACTS, coordination::ENTRIES as COORDINATION,
     export::ENTRIES as EXPORT, faults::ENTRIES as FAULTS, files::ENTRIES as FILES, flow::ENTRIES as GRAPHS,
     lattices::ENTRIES as LATTICES, logs::ENTRIES as LOGS, pictures::ENTRIES as PICTURES, points::ENTRIES as POINTS,
-    searching::ENTRIES as SEARCHING, shorthands::ENTRIES as SHORTHANDS, surprises::ENTRIES as SURPRISES,
-    unknowns::ENTRIES as UNKNOWNS,
+    searching::ENTRIES as SEARCHING, serving::ENTRIES as SERVING, shorthands::ENTRIES as SHORTHANDS,
+    surprises::ENTRIES as SURPRISES, unknowns::ENTRIES as UNKNOWNS,
 };
 
 /// A code, its title and its explanation.
@@ -13,7 +13,7 @@ pub type Entry = (&'static str, &'static str, &'static str);
 
 /// All codes: one block for each module of [`codes`](super).
 pub const TABLE: &[Entry] = &{
-    let families: [&[Entry]; 15] = [
+    let families: [&[Entry]; 16] = [
         PROGRAMS,
         FILES,
         SEARCHING,
@@ -29,6 +29,7 @@ pub const TABLE: &[Entry] = &{
         SHORTHANDS,
         LATTICES,
         LOGS,
+        SERVING,
     ];
     let mut all = [("", "", "");
         PROGRAMS.len()
@@ -45,7 +46,8 @@ pub const TABLE: &[Entry] = &{
             + PICTURES.len()
             + SHORTHANDS.len()
             + LATTICES.len()
-            + LOGS.len()];
+            + LOGS.len()
+            + SERVING.len()];
     let (mut family, mut from, mut at) = (0, 0, 0);
     while at < all.len() {
         while at - from == families[family].len() {

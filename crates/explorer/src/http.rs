@@ -1,0 +1,132 @@
+//! Reads one HTTP request and writes one response, with limits on size and time.
+
+use std::io::{self, Read as _, Write as _};
+use std::net::{Shutdown, TcpStream};
+use std::time::{Duration, Instant};
+
+/// The maximum size of the headers, in bytes. Browsers also send the cookies of other local servers.
+const MAX_HEAD: usize = 64 << 10;
+
+/// The maximum size of a body, in bytes.
+const MAX_BODY: usize = 4 << 20;
+
+/// How long a client may take to send its request.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// The status of a request that is not valid HTTP.
+const INVALID: &str = "400 Bad Request";
+
+/// A response.
+pub struct Response {
+    /// The status code and its name.
+    pub status: &'static str,
+    /// The media type of the body.
+    pub kind: &'static str,
+    /// The body.
+    pub body: Vec<u8>,
+}
+
+impl Response {
+    /// Creates a response that says in plain text why there is no answer.
+    pub fn refusal(status: &'static str, reason: &str) -> Self {
+        Response { status, kind: "text/plain", body: reason.into() }
+    }
+
+    /// Sends the response, and ends the connection. `policy` is the content security policy.
+    pub fn send(&self, mut stream: &TcpStream, policy: &str) -> io::Result<()> {
+        let Response { status, kind, body } = self;
+        let head = format!(
+            "HTTP/1.1 {status}\r\nContent-Type: {kind}; charset=utf-8\r\nContent-Length: {}\r\n\
+             Content-Security-Policy: {policy}\r\nCross-Origin-Resource-Policy: same-origin\r\n\
+             Cross-Origin-Opener-Policy: same-origin\r\nX-Content-Type-Options: nosniff\r\n\
+             Cache-Control: no-store\r\nConnection: close\r\n\r\n",
+            body.len()
+        );
+        stream.set_write_timeout(Some(PATIENCE))?;
+        stream.write_all(&[head.as_bytes(), body].concat())?;
+        stream.shutdown(Shutdown::Write)?;
+        // If a connection closes with unread bytes, the client may lose the response.
+        let deadline = Instant::now() + Duration::from_secs(1);
+        while receive(stream, &mut Vec::new(), deadline).is_ok() {}
+        Ok(())
+    }
+}
+
+/// A request whose body may still be on its way.
+pub struct Request {
+    /// The method, such as `GET`.
+    pub method: String,
+    /// The path, without a query.
+    pub path: String,
+    headers: Vec<(String, String)>,
+    body: Vec<u8>,
+    deadline: Instant,
+}
+
+impl Request {
+    /// Reads a request up to the end of its headers.
+    pub fn read(stream: &TcpStream) -> Result<Self, Response> {
+        let deadline = Instant::now() + PATIENCE;
+        let mut bytes = Vec::new();
+        while bytes.len() < MAX_HEAD {
+            receive(stream, &mut bytes, deadline)?;
+            let mut headers = [httparse::EMPTY_HEADER; 64];
+            let mut head = httparse::Request::new(&mut headers);
+            let status = head.parse(&bytes).map_err(|error| Response::refusal(INVALID, &error.to_string()))?;
+            let httparse::Status::Complete(end) = status else { continue };
+            let owned = |header: &httparse::Header<'_>| {
+                (header.name.to_ascii_lowercase(), String::from_utf8_lossy(header.value).into_owned())
+            };
+            return Ok(Request {
+                method: head.method.unwrap_or_default().to_string(),
+                path: head.path.and_then(|path| path.split('?').next()).unwrap_or_default().to_string(),
+                headers: head.headers.iter().map(owned).collect(),
+                body: bytes[end..].to_vec(),
+                deadline,
+            });
+        }
+        Err(Response::refusal(INVALID, "the headers are too long"))
+    }
+
+    /// Returns the value of a header, whose name is in lower case. Several values are joined by commas.
+    pub fn header(&self, name: &str) -> Option<String> {
+        let values: Vec<&str> = self.headers.iter().filter(|(of, _)| of == name).map(|(_, value)| &**value).collect();
+        (!values.is_empty()).then(|| values.join(", "))
+    }
+
+    /// Reads the body.
+    pub fn body(mut self, stream: &TcpStream) -> Result<Vec<u8>, Response> {
+        let length = self.header("content-length").and_then(|length| length.parse::<usize>().ok());
+        let length = length.ok_or_else(|| Response::refusal(INVALID, "the request has no valid length"))?;
+        if length > MAX_BODY {
+            return Err(Response::refusal("413 Content Too Large", "the program and the run are larger than 4 MiB"));
+        }
+        while self.body.len() < length {
+            receive(stream, &mut self.body, self.deadline)?;
+        }
+        self.body.truncate(length);
+        Ok(self.body)
+    }
+}
+
+/// Appends at least one byte from the connection.
+fn receive(mut stream: &TcpStream, bytes: &mut Vec<u8>, deadline: Instant) -> Result<(), Response> {
+    let mut piece = [0; 16 << 10];
+    // A timeout of zero is an error, so reading ends at the deadline.
+    let left = deadline.saturating_duration_since(Instant::now());
+    match stream.set_read_timeout(Some(left)).and_then(|()| stream.read(&mut piece)) {
+        Ok(0) | Err(_) => Err(Response::refusal("408 Request Timeout", "the request is incomplete")),
+        Ok(count) => {
+            bytes.extend_from_slice(&piece[..count]);
+            Ok(())
+        }
+    }
+}
+
+/// Waits a moment, and returns whether the client still waits for its response.
+pub fn is_awaited(stream: &TcpStream) -> bool {
+    let next = stream.set_read_timeout(Some(Duration::from_millis(5))).and_then(|()| stream.peek(&mut [0]));
+    next.is_err_and(|error| {
+        matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut | io::ErrorKind::Interrupted)
+    })
+}
