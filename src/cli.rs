@@ -38,6 +38,7 @@ pub mod reclaim;
 pub mod replay;
 pub mod reproduce;
 pub mod run;
+pub mod serve;
 pub mod session;
 pub mod signals;
 pub mod test;
@@ -112,6 +113,8 @@ pub enum Command {
     Run(run::Arguments),
     /// Replay a run from a witness file or a schedule
     Replay(replay::Arguments),
+    /// Edit a program and step through its runs in your browser
+    Serve(serve::Arguments),
     /// Check programs against their `// expect:` comments
     Test(test::Arguments),
     /// Compare published results with the results of this tool
@@ -133,9 +136,14 @@ pub enum Command {
 }
 
 impl Command {
-    /// Returns whether the command waits for input: the user chooses each step (`run --interactive`), or an editor asks.
+    /// Returns whether the command waits for input: from the user (`run --interactive`), an editor or a browser.
     fn is_interactive(&self) -> bool {
-        matches!(self, Command::Lsp(_)) || matches!(self, Command::Run(arguments) if arguments.interactive)
+        match self {
+            Command::Lsp(_) => true,
+            Command::Run(arguments) => arguments.interactive,
+            Command::Serve(arguments) => !arguments.answer,
+            _ => false,
+        }
     }
 
     /// Returns whether the subcommand supports only integers and symbols, and no columns that merge.
@@ -152,6 +160,7 @@ impl Command {
             Command::Prove(arguments) => prove::run(arguments, session),
             Command::Run(arguments) => run::run(arguments, session),
             Command::Replay(arguments) => replay::run(arguments, session),
+            Command::Serve(arguments) => serve::run(arguments, session),
             Command::Equiv(arguments) => equiv::run(arguments, session),
             Command::Coordinate(arguments) => coordinate::run(arguments, session),
             Command::Reclaim(arguments) => reclaim::run(arguments, session),

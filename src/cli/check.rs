@@ -47,9 +47,9 @@ use witness::replay;
     watershed check --format html -o answer.html program.ded")]
 pub struct Arguments {
     #[command(flatten)]
-    program: ProgramOptions,
+    pub(super) program: ProgramOptions,
     #[command(flatten)]
-    question: QuestionOptions,
+    pub(super) question: QuestionOptions,
     /// Search for the answer even if a theorem or a proof gives it
     #[arg(long, help_heading = "Search")]
     no_theorems: bool,
@@ -94,6 +94,9 @@ pub struct QuestionOptions {
     /// Save two runs with different outcomes, or a run that violates an invariant, to this file
     #[arg(long, help_heading = None, value_name = "FILE")]
     witness: Option<PathBuf>,
+    /// Whether the answer is for the page of `serve`.
+    #[arg(skip)]
+    pub(super) is_served: bool,
 }
 
 impl QuestionOptions {
@@ -318,7 +321,8 @@ pub(super) fn conclude(case: &Case<'_>, question: &QuestionOptions, session: &mu
         Format::Sarif => json_text(&sarif::log(&session.diagnostics, sarif::of_verdict(case))),
         Format::Text => {
             let document = view::document(case, &statistics, page.is_page());
-            page.write(document, case.command, case.files, case.sources, session)
+            let text = page.write(document, case.command, case.files, case.sources, session);
+            if question.is_served { super::serve::answer::verdict(case, &statistics, &text, session) } else { text }
         }
     };
     page.deliver(&text, &headline, exit, session)

@@ -63,6 +63,9 @@ pub struct ReadingOptions {
     /// Additional symbols, which another file of the command has.
     #[arg(skip)]
     pub symbols: Vec<String>,
+    /// The program on the page of `serve`. It is read instead of the files.
+    #[arg(skip)]
+    pub served: Option<Input>,
 }
 
 /// Options that limit the faults of a run.
@@ -129,6 +132,9 @@ fn order() -> impl TypedValueParser<Value = Order> {
 impl ProgramOptions {
     /// Returns the files and directories to load.
     pub fn inputs(&self) -> Vec<Input> {
+        if let Some(served) = &self.reading.served {
+            return vec![served.clone()];
+        }
         let includes = self.reading.include.iter().cloned().map(Input::Includes);
         self.files.iter().map(Input::from_argument).chain(includes).collect()
     }
