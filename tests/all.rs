@@ -40,6 +40,7 @@ mod rendering;
 mod replicated;
 mod resolve;
 mod sampling;
+mod serve;
 mod syntax;
 mod theorem;
 mod theories;

@@ -1,11 +1,12 @@
 //! Opens the web pages in a browser, and tests them with `browser/pages.py`. The keys step through the runs, the first
-//! difference is shown, and no symbol of a program runs as a script.
+//! difference is shown, and no symbol of a program runs as a script. `browser/serve.py` tests the page of `serve`.
 //!
 //! `make browser` installs Chromium and Playwright. Without them, this test is skipped. If `WATERSHED_SCREENSHOTS`
 //! names a directory, the pages and screenshots are saved there.
 
 #![cfg(unix)]
 
+use crate::serve::Served;
 use std::env;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -47,13 +48,18 @@ fn page(directory: &Path, name: &str, arguments: &[&str], exit: i32) -> Vec<u8> 
     fs::read(directory.join(name)).expect("a page")
 }
 
+/// Returns the directory for pages and screenshots.
+fn directory(temporary: &Path) -> PathBuf {
+    let directory = env::var_os("WATERSHED_SCREENSHOTS").map_or_else(|| temporary.to_path_buf(), PathBuf::from);
+    fs::create_dir_all(&directory).expect("a directory for pages");
+    directory
+}
+
 #[test]
 fn pages_in_a_browser() {
     let Some(python) = driver() else { return };
     let temporary = tempfile::tempdir().expect("a directory for pages");
-    let kept = env::var_os("WATERSHED_SCREENSHOTS").map(PathBuf::from);
-    let directory = kept.unwrap_or_else(|| temporary.path().to_path_buf());
-    fs::create_dir_all(&directory).expect("a directory for pages");
+    let directory = directory(temporary.path());
     let witness = directory.join("witness.json");
     let witness = witness.to_str().expect("a path in UTF-8");
 
@@ -75,13 +81,25 @@ fn pages_in_a_browser() {
     page(&directory, "scripted-run.html", &["run", scripted], 0);
     page(&directory, "scripted-coordinate.html", &["coordinate", scripted], 0);
 
-    let output = Command::new(python)
-        .arg(root().join("tests/browser/pages.py"))
-        .arg(&directory)
-        .output()
-        .expect("the checks run");
+    passes(Command::new(python).arg(root().join("tests/browser/pages.py")).arg(&directory), 10);
+}
+
+#[test]
+fn serve_in_a_browser() {
+    let Some(python) = driver() else { return };
+    let temporary = tempfile::tempdir().expect("a directory for screenshots");
+    let example = Served::new(&["--timeout=100"]);
+    let marriage = Served::new(&["--timeout=100", "benchmarks/programs/papers/marriage.ded"]);
+    let mut script = Command::new(python);
+    script.arg("-B").arg(root().join("tests/browser/serve.py")).arg(directory(temporary.path()));
+    passes(script.args([&example.host, &marriage.host]), 8);
+}
+
+/// Runs a script, which must pass at least this number of checks, and fail none.
+fn passes(script: &mut Command, checks: usize) {
+    let output = script.output().expect("the checks run");
     let said = String::from_utf8_lossy(&output.stdout);
     println!("{said}");
     assert!(output.status.success(), "{said}{}", String::from_utf8_lossy(&output.stderr));
-    assert!(said.lines().filter(|line| line.starts_with("ok ")).count() >= 10, "{said}");
+    assert!(said.lines().filter(|line| line.starts_with("ok ")).count() >= checks, "{said}");
 }

@@ -34,7 +34,7 @@ class Page:
         self.page.on("console", lambda message: self.trouble.append(f"console: {message.text}"))
         self.page.on("dialog", lambda dialog: (self.trouble.append(f"dialog: {dialog.message}"), dialog.dismiss()))
         self.name = name
-        self.url = (DIRECTORY / name).as_uri()
+        self.url = name if name.startswith("http:") else (DIRECTORY / name).as_uri()
         self.page.goto(self.url)
 
     def shot(self, name, whole=False):
@@ -257,11 +257,11 @@ CHECKS = [
 ]
 
 
-def main():
+def main(checks):
     failed = 0
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"), args=QUIET)
-        for check in CHECKS:
+        for check in checks:
             try:
                 check(browser)
                 print(f"ok {check.__name__}")
@@ -269,9 +269,9 @@ def main():
                 failed += 1
                 print(f"failed {check.__name__}: {type(error).__name__}: {error}")
         browser.close()
-    print(f"{len(CHECKS)} checks, {failed} failed")
+    print(f"{len(checks)} checks, {failed} failed")
     return 1 if failed else 0
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(CHECKS))
