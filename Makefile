@@ -7,7 +7,7 @@ RANDOM_PROGRAMS ?= 200000
 OPTIONS = --locked $$(cat .z3/options)
 FUZZ = $(CARGO) run $(OPTIONS) --example fuzz --
 
-.PHONY: help demo setup build install lint test quick browser fuzz test-all bench
+.PHONY: help demo setup build install dist crates lint test quick browser fuzz test-all bench
 
 help:
 	@echo "make demo      build watershed and run an example (about five minutes)"
@@ -19,6 +19,8 @@ help:
 	@echo "make test-all  run all tests with $(RANDOM_PROGRAMS) random programs, and fuzz for a long time (hours)"
 	@echo "make lint      check the formatting and the lints"
 	@echo "make bench     compare watershed with other model checkers, and update benchmarks/README.md (20 minutes)"
+	@echo "make dist      build an archive and a Python wheel for this platform in dist/, and test them"
+	@echo "make crates    check that the crates can be published, without publishing them"
 	@echo "make setup     install Z3 and clingo, and list the tools that are missing"
 
 setup:
@@ -40,6 +42,18 @@ install:
 	$(CARGO) install $(OPTIONS) --path .
 	@root="$${CARGO_INSTALL_ROOT:-$${CARGO_HOME:-$$HOME/.cargo}}"; mkdir -p "$$root/lib/watershed" \
 		&& { cp -P .z3/libz3.* "$$root/lib/watershed/" || [ -s .z3/options ]; } && "$$root/bin/watershed" --version
+
+# The packages always contain Z3, so this target does not use OPTIONS.
+dist:
+	@.ci/setup
+	python3 -m venv target/packaging
+	target/packaging/bin/pip install --quiet --disable-pip-version-check --requirement packaging/requirements.txt
+	WATERSHED_DIST=1 $(CARGO) build --locked --profile dist --target-dir target
+	PATH="$(CURDIR)/target/packaging/bin:$$PATH" python3 packaging/dist.py target/dist/watershed
+
+crates:
+	@.ci/setup
+	$(CARGO) publish --locked --workspace --dry-run
 
 lint:
 	@.ci/setup

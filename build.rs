@@ -22,5 +22,9 @@ fn main() {
     let beside =
         if std::env::var("CARGO_CFG_TARGET_OS").is_ok_and(|os| os == "macos") { "@loader_path" } else { "$ORIGIN" };
     println!("cargo::rustc-link-arg=-Wl,-rpath,{beside}/../lib/watershed");
-    println!("cargo::rustc-link-arg=-Wl,-rpath,{folder}");
+    // A published binary must not load libraries from the build folder: on another machine, anyone may own this path.
+    println!("cargo::rerun-if-env-changed=WATERSHED_DIST");
+    if std::env::var_os("WATERSHED_DIST").is_none() {
+        println!("cargo::rustc-link-arg=-Wl,-rpath,{folder}");
+    }
 }
