@@ -26,6 +26,7 @@ mod instances;
 mod levels;
 mod loading;
 mod lsp;
+mod packaging;
 mod pages {
     pub mod commands;
     pub mod links;

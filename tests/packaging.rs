@@ -1,0 +1,82 @@
+//! Checks the scripts of the GitHub Action, the pre-commit hook and the release workflow, and that each crate contains
+//! the files that it embeds. `make dist` and `make crates` test the packages themselves, which takes minutes.
+
+#![cfg(unix)]
+
+use crate::pages::commands;
+use serde_json::Value;
+use std::fs;
+use std::path::{Component, Path, PathBuf};
+
+const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+const CONFLUENT: &str = "nodes a;\noutput p;\nq(#a);\np() :- q();\n";
+
+/// Runs `packaging/report.py` as on GitHub. Returns its output, its exit code, and the results in its report.
+fn report(directory: &Path, arguments: &str) -> (String, i32, Option<Vec<Value>>) {
+    let command = format!("GITHUB_ACTIONS=true '{ROOT}/packaging/report.py' report.sarif {arguments}");
+    let (printed, exit) = commands::run(&command, 0, directory);
+    let results = fs::read(directory.join("report.sarif")).ok().map(|bytes| {
+        let log: Value = serde_json::from_slice(&bytes).expect("a report in JSON");
+        log["runs"][0]["results"].as_array().expect("a list of results").clone()
+    });
+    (printed, exit, results)
+}
+
+#[test]
+#[cfg_attr(not(feature = "z3"), ignore = "a machine without Z3 may have no Python")]
+fn unmet_expectation_fails_with_a_report_and_an_escaped_annotation() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let program = format!("{CONFLUENT}// expect: inconclusive\n");
+    fs::write(directory.path().join("a, b\n::c.ded"), program).expect("a program");
+    let (printed, exit, results) = report(directory.path(), ".");
+    assert_eq!(printed, "::error file=a%2C b%0A%3A%3Ac.ded,line=5::expected inconclusive, found confluent\n");
+    assert_eq!(exit, 1);
+    assert_eq!(results.expect("a report")[0]["ruleId"], "not-met");
+}
+
+#[test]
+#[cfg_attr(not(feature = "z3"), ignore = "a machine without Z3 may have no Python")]
+fn only_a_passed_test_leaves_an_empty_report() {
+    let directory = tempfile::tempdir().expect("a directory");
+    fs::write(directory.path().join("a.ded"), format!("{CONFLUENT}// expect: confluent\n")).expect("a program");
+    for wrong in ["missing.ded", ". --no-such-option"] {
+        assert_eq!(report(directory.path(), "."), (String::new(), 0, Some(Vec::new())));
+        let (printed, exit, results) = report(directory.path(), wrong);
+        assert_eq!((exit, results), (2, None), "{printed}");
+    }
+}
+
+#[test]
+fn only_the_current_version_has_release_notes() {
+    let notes = |version| commands::run(&format!("packaging/release-notes.sh v{version}"), 0, Path::new(ROOT));
+    let (printed, exit) = notes(env!("CARGO_PKG_VERSION"));
+    assert_eq!(exit, 0, "{printed}");
+    assert_eq!(notes("0.0.0").1, 1);
+}
+
+/// Removes `..` from a path. Symbolic links stay, because Cargo copies their targets into a package.
+fn normalize(path: &Path) -> PathBuf {
+    let mut normal = PathBuf::new();
+    for component in path.components() {
+        if component == Component::ParentDir {
+            normal.pop();
+        } else {
+            normal.push(component);
+        }
+    }
+    normal
+}
+
+#[test]
+fn crates_embed_only_their_own_files() {
+    let search = r#"grep -rEo --include='*.rs' 'include_(str|bytes)!\("[^"]+' src crates/*/src"#;
+    let (found, exit) = commands::run(search, 0, Path::new(ROOT));
+    assert_eq!(exit, 0, "{found}");
+    for line in found.lines() {
+        let (source, _) = line.split_once(':').expect("a file name");
+        let (_, embedded) = line.split_once('"').expect("a path");
+        let packaged = source.split_once("/src/").map_or("src", |(folder, _)| folder);
+        let path = normalize(&Path::new(source).with_file_name(embedded));
+        assert!(path.starts_with(packaged), "{source} embeds {embedded}. Move or link this file into {packaged}");
+    }
+}
