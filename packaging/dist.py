@@ -19,8 +19,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 MACOS = platform.system() == "Darwin"
-# The oldest macOS that the library in .ci/z3.txt supports. Rust supports older versions.
-MACOS_TAG = "macosx_13_0"
+# The library in .ci/z3.txt needs macOS 13.3, and pip compares only major versions.
+MACOS_TAG = "macosx_14_0"
 # No theorem applies to this program, so its proof needs Z3.
 NEEDS_Z3 = ROOT / "benchmarks/programs/papers/overwrite-stamped.ded"
 
