@@ -22,7 +22,7 @@ def escape(text, characters):
 def show(result):
     """Returns a result as one line. On GitHub, the line creates an annotation."""
     location = result["locations"][0]["physicalLocation"]
-    file, line = os.path.normpath(unquote(location["artifactLocation"]["uri"])), location["region"]["startLine"]
+    file, line = unquote(location["artifactLocation"]["uri"]), location["region"]["startLine"]
     level, message = result["level"], result["message"]["text"]
     if os.environ.get("GITHUB_ACTIONS") == "true":
         return f"::{level} file={escape(file, '%:,')},line={line}::{escape(message, '%')}"
@@ -41,6 +41,10 @@ def main(report, arguments):
         sys.exit(f"error: `watershed test` wrote no report (exit code {test.returncode})")
     run = log["runs"][0]
     for result in run["results"]:
+        # Name each file as Git does, without `./`.
+        for location in result.get("locations", []):
+            artifact = location["physicalLocation"]["artifactLocation"]
+            artifact["uri"] = os.path.normpath(artifact["uri"])
         print(show(result) if "locations" in result else escape(f"{result['level']}: {result['message']['text']}", ""))
     # GitHub refuses the whole report if one result has no location.
     run["results"] = [result for result in run["results"] if "locations" in result]
