@@ -45,6 +45,5 @@ mod serve;
 mod syntax;
 mod theorem;
 mod theories;
-mod threads;
 mod unknowns;
 mod witness;

@@ -1,13 +1,15 @@
-//! Tests distributed searches. The answer must be that of a single thread, with any number of workers and processes,
-//! also if some of them are lost.
+//! Tests the command in several processes on this machine. Process 0 must print the same as a single process.
 #![cfg(feature = "timely")]
 
-mod processes;
-mod workers;
-
-use crate::properties::{alike, generator};
-use generator::Fragment;
+use crate::properties::generator::{self, Fragment};
+use serde_json::Value;
+use std::io::Write as _;
+use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Output, Stdio};
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+use tempfile::NamedTempFile;
 use watershed::cli::test::walk;
 
 /// Returns the files of the corpus.
@@ -23,4 +25,318 @@ fn corpus() -> Vec<PathBuf> {
 /// Returns the text of a random program.
 fn random(seed: u64) -> String {
     generator::program(seed, if seed.is_multiple_of(4) { Fragment::DedalusS } else { Fragment::Dedalus }).text()
+}
+
+fn watershed(arguments: &[&str]) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_watershed"));
+    command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command
+}
+
+/// Returns a hostfile with free addresses.
+fn hostfile(processes: usize) -> NamedTempFile {
+    let listeners: Vec<TcpListener> =
+        (0..processes).map(|_| TcpListener::bind("127.0.0.1:0").expect("a free port")).collect();
+    let mut file = NamedTempFile::new().expect("a temporary file");
+    for listener in &listeners {
+        writeln!(file, "{}", listener.local_addr().expect("bound")).expect("written");
+    }
+    file
+}
+
+/// Starts one of several processes.
+fn start(arguments: &[&str], hostfile: &Path, processes: usize, process: usize) -> Child {
+    let [processes, process] = [processes, process].map(|number| number.to_string());
+    watershed(arguments)
+        .args(["--processes", &processes, "--process", &process, "--hostfile"])
+        .arg(hostfile)
+        .spawn()
+        .expect("a process")
+}
+
+/// Runs all processes, and starts process 0 last.
+fn together(arguments: &[&str], processes: usize) -> Vec<Output> {
+    let hosts = hostfile(processes);
+    let mut started: Vec<Child> =
+        (0..processes).rev().map(|process| start(arguments, hosts.path(), processes, process)).collect();
+    started.reverse();
+    started.into_iter().map(|child| child.wait_with_output().expect("it ends")).collect()
+}
+
+/// Returns the printed answer, without time, memory, and the warning that a search was not distributed.
+fn answer(output: &Output) -> Value {
+    let text = String::from_utf8_lossy(&output.stdout);
+    let mut object: Value = serde_json::from_str(&text)
+        .unwrap_or_else(|_| panic!("no JSON: {text} {}", String::from_utf8_lossy(&output.stderr)));
+    object["diagnostics"].as_array_mut().expect("a list").retain(|diagnostic| diagnostic["code"] != "W0621");
+    for effort in ["wall_seconds", "peak_bytes"] {
+        object["statistics"][effort] = Value::Null;
+    }
+    object
+}
+
+fn compare(arguments: &[&str], processes: usize) {
+    let alone = watershed(arguments).output().expect("a process");
+    let all = together(arguments, processes);
+    assert_eq!(answer(&all[0]), answer(&alone), "{arguments:?}");
+    let warnings = |output: &Output| -> String {
+        String::from_utf8_lossy(&output.stderr).lines().filter(|line| !line.contains("W0621")).collect()
+    };
+    assert_eq!(warnings(&all[0]), warnings(&alone), "{arguments:?}");
+    for other in &all[1..] {
+        assert_eq!(other.status.code(), alone.status.code(), "{arguments:?}");
+        assert!(other.stdout.is_empty(), "{arguments:?}: {other:?}");
+    }
+}
+
+const BOUNDS: [&str; 4] = ["--max-states", "3000", "--max-transitions", "20000"];
+
+#[test]
+fn two_processes_answer_as_one() {
+    for (number, file) in corpus().iter().enumerate().step_by(7) {
+        let file = file.to_str().expect("a name in UTF-8");
+        let reduction: &[&str] = if number % 2 == 0 { &["--no-reduction"] } else { &[] };
+        let arguments = [&["explore", file, "--format", "json"][..], &BOUNDS, reduction].concat();
+        compare(&arguments, 2);
+    }
+}
+
+#[test]
+fn two_processes_answer_as_one_about_random_programs() {
+    for seed in 1000..1012 {
+        let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
+        file.write_all(random(seed).as_bytes()).expect("written");
+        let file = file.path().to_str().expect("a name in UTF-8");
+        compare(&[&["check", file, "--no-theorems", "--format", "json"][..], &BOUNDS].concat(), 2);
+    }
+}
+
+/// Five nodes send messages that race, and a node records their order. This node alone has 5 × 4! states, and the whole
+/// system has far more.
+const RACE: &str = "nodes a, b, c, d, e, r; output order;
+    go(#a)@1; go(#b)@2; go(#c)@3; go(#d)@4; go(#e)@5; tick(#a)@20; tick(#b)@20; tick(#c)@20;
+    m(#r, 1)@async :- go(#a); m(#r, 2)@async :- go(#b); m(#r, 3)@async :- go(#c); m(#r, 4)@async :- go(#d);
+    m(#r, 5)@async :- go(#e);
+    seen(X)@next :- m(X); seen(X)@next :- seen(X);
+    order(X, Y)@next :- seen(X), m(Y), notin seen(Y); order(X, Y)@next :- order(X, Y);";
+
+#[test]
+fn three_processes_of_two_workers_answer_as_one() {
+    let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
+    file.write_all(RACE.as_bytes()).expect("written");
+    let file = file.path().to_str().expect("a name in UTF-8");
+    let arguments = ["explore", file, "--format", "json", "--no-reduction", "--workers", "2", "--max-states", "6000"];
+    let all = together(&arguments, 3);
+    let alone = watershed(&[&arguments[..5], &arguments[7..]].concat()).output().expect("a process");
+    assert_eq!(answer(&all[0]), answer(&alone));
+    assert!(all.iter().all(|output| output.status.code() == alone.status.code()));
+}
+
+#[cfg(target_os = "linux")]
+/// Waits until the workers of a process have started. Before that, the processes have connected to each other.
+fn wait_for_workers(child: &Child) {
+    let tasks = format!("/proc/{}/task", child.id());
+    let is_worker = |task: std::io::Result<std::fs::DirEntry>| {
+        let name = task.and_then(|task| std::fs::read_to_string(task.path().join("comm")));
+        name.is_ok_and(|name| name.starts_with("timely:work"))
+    };
+    let end = Instant::now() + Duration::from_secs(60);
+    while !std::fs::read_dir(&tasks).is_ok_and(|mut tasks| tasks.any(is_worker)) {
+        assert!(Instant::now() < end, "no worker begins");
+        sleep(Duration::from_millis(5));
+    }
+}
+
+fn ended_within(child: Child, seconds: u64) -> Output {
+    let mut child = child;
+    let end = Instant::now() + Duration::from_secs(seconds);
+    while child.try_wait().expect("a child").is_none() {
+        if Instant::now() > end {
+            child.kill().expect("killed");
+            panic!("it does not end: {:?}", child.wait_with_output());
+        }
+        sleep(Duration::from_millis(20));
+    }
+    child.wait_with_output().expect("it has ended")
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_killed_process_is_named_in_an_inconclusive_answer() {
+    let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
+    // With a race in the output, single runs would decide the verdict.
+    file.write_all(RACE.replace("output order", "output seen").as_bytes()).expect("written");
+    let arguments = ["explore", file.path().to_str().expect("a name in UTF-8"), "--format", "json", "--no-reduction"];
+    for (victim, milliseconds) in [(1, 0), (2, 20), (1, 100), (2, 200)] {
+        let hosts = hostfile(3);
+        let mut all = [0, 1, 2].map(|process| start(&arguments, hosts.path(), 3, process));
+        all.iter().for_each(wait_for_workers);
+        sleep(Duration::from_millis(milliseconds));
+        all[victim].kill().expect("killed");
+        let outputs = all.map(|child| ended_within(child, 60));
+        let found = answer(&outputs[0]);
+        assert_eq!((outputs[0].status.code(), found["basis"].as_str()), (Some(3), Some("bound:process")), "{found}");
+        let warnings = found["diagnostics"].to_string();
+        let is_named = |process: usize| warnings.contains(&format!("process {process} at 127.0.0.1:"));
+        assert!(warnings.contains("W0620") && is_named(victim) && !is_named(3 - victim), "{warnings}");
+        assert!(!format!("{outputs:?}").contains("internal error"), "{outputs:?}");
+    }
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn without_process_zero_the_others_end_with_a_diagnostic() {
+    let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
+    file.write_all(RACE.as_bytes()).expect("written");
+    let file = file.path().to_str().expect("a name in UTF-8");
+    let arguments = ["explore", file, "--no-reduction"];
+    let hosts = hostfile(2);
+    let [mut first, second] = [0, 1].map(|process| start(&arguments, hosts.path(), 2, process));
+    wait_for_workers(&second);
+    first.kill().expect("killed");
+    first.wait().expect("it has ended");
+    let output = ended_within(second, 60);
+    let errors = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert_eq!(output.status.code(), Some(2), "{errors}");
+    assert!(errors.contains("E0622") && !errors.contains("internal error"), "{errors}");
+}
+
+#[test]
+fn processes_that_were_asked_something_else_are_refused() {
+    let mut files = ["p(#a, b);", "p(#a, c);"].map(|text| {
+        let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
+        file.write_all(text.as_bytes()).expect("written");
+        file
+    });
+    let hosts = hostfile(2);
+    let children = [0, 1].map(|process| {
+        let file = files[process].path().to_str().expect("a name in UTF-8");
+        start(&["explore", file, "--timeout", "5"], hosts.path(), 2, process)
+    });
+    for child in children {
+        let output = ended_within(child, 60);
+        let errors = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert_eq!(output.status.code(), Some(2), "{errors}");
+        assert!(errors.contains("E0621") && errors.contains("another program"), "{errors}");
+    }
+    files.iter_mut().for_each(|file| file.flush().expect("still there"));
+}
+
+#[test]
+fn processes_that_do_not_fit_together_are_refused() {
+    let mut short = NamedTempFile::new().expect("a temporary file");
+    writeln!(short, "localhost:1\n").expect("written");
+    let short = short.path().to_str().expect("a name in UTF-8");
+    let wrong: [(&[&str], &str); 8] = [
+        (&["--process", "1"], "E0620"),
+        (&["--processes", "2", "--process", "2"], "E0620"),
+        (&["--processes", "0"], "E0620"),
+        (&["--workers", "0"], "E0620"),
+        (&["--workers", "100000"], "E0620"),
+        (&["--workers", "many"], "E0607"),
+        (&["--processes", "2", "--hostfile", "no such file"], "E0601"),
+        (&["--processes", "2", "--hostfile", short], "E0620"),
+    ];
+    let program = corpus()[0].to_str().expect("a name in UTF-8").to_string();
+    for (options, code) in wrong {
+        let output = watershed(&[&["check", &program], options].concat()).output().expect("a process");
+        let errors = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert_eq!(output.status.code(), Some(2), "{options:?} {errors}");
+        assert!(errors.contains(code), "{options:?} {errors}");
+    }
+}
+
+#[test]
+fn a_process_that_starts_early_stays_until_the_end() {
+    let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
+    file.write_all(RACE.replace("@20", "@90").as_bytes()).expect("written");
+    let file = file.path().to_str().expect("a name in UTF-8");
+    let arguments = ["explore", file, "--no-reduction", "--timeout", "5", "--max-states", "100000000"];
+    let hosts = hostfile(2);
+    let early = start(&arguments, hosts.path(), 2, 1);
+    sleep(Duration::from_secs(3));
+    let [late, _] = [start(&arguments, hosts.path(), 2, 0), early].map(|child| ended_within(child, 60));
+    assert!(!late.stdout.is_empty() && !format!("{late:?}").contains("W0620"), "{late:?}");
+}
+
+#[test]
+fn waiting_for_others_ends_with_the_time() {
+    let hosts = hostfile(2);
+    let program = corpus()[0].to_str().expect("a name in UTF-8").to_string();
+    let output = ended_within(start(&["check", &program, "--timeout", "0.2"], hosts.path(), 2, 0), 30);
+    assert_eq!(output.status.code(), Some(2));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("E0621"));
+}
+
+/// One stranger sends single bytes, one sends nothing, and one sends a wrong greeting. The search must start as if they
+/// had not connected.
+#[test]
+fn strangers_neither_hold_nor_end_a_search() {
+    let program = corpus()[0].to_str().expect("a name in UTF-8").to_string();
+    let hosts = hostfile(2);
+    let address = std::fs::read_to_string(hosts.path()).expect("a file").lines().next().expect("a line").to_string();
+    let first = start(&["explore", &program, "--timeout", "30"], hosts.path(), 2, 0);
+    let call = || loop {
+        if let Ok(stream) = TcpStream::connect(&address) {
+            return stream;
+        }
+        sleep(Duration::from_millis(10));
+    };
+    let (mut slow, _silent, mut wrong) = (call(), call(), call());
+    wrong.write_all(&[b'x'; 200]).expect("somebody listens");
+    slow.write_all(b"w").expect("somebody listens");
+    sleep(Duration::from_millis(200));
+    let second = start(&["explore", &program, "--timeout", "30"], hosts.path(), 2, 1);
+    let begun = Instant::now();
+    let codes = [first, second].map(|child| ended_within(child, 20).status.code());
+    assert_eq!(codes[0], codes[1]);
+    assert!(matches!(codes[0], Some(0 | 1)), "{codes:?}");
+    assert!(begun.elapsed() < Duration::from_secs(4), "{:?}", begun.elapsed());
+}
+
+/// A stranger that keeps sending must not delay the end of a process.
+#[test]
+fn a_slow_stranger_does_not_extend_the_time() {
+    let program = corpus()[0].to_str().expect("a name in UTF-8").to_string();
+    let hosts = hostfile(2);
+    let address = std::fs::read_to_string(hosts.path()).expect("a file").lines().next().expect("a line").to_string();
+    let begun = Instant::now();
+    let mut first = start(&["explore", &program, "--timeout", "2"], hosts.path(), 2, 0);
+    while first.try_wait().expect("a child").is_none() {
+        if let Ok(mut stranger) = TcpStream::connect(&address) {
+            while stranger.write_all(b"w").is_ok() && first.try_wait().expect("a child").is_none() {
+                sleep(Duration::from_millis(100));
+            }
+        }
+        assert!(begun.elapsed() < Duration::from_secs(10), "it does not end");
+    }
+    assert_eq!(first.wait().expect("it has ended").code(), Some(2));
+}
+
+#[test]
+fn only_processes_that_know_the_secret_join() {
+    let program = corpus()[0].to_str().expect("a name in UTF-8").to_string();
+    let secrets = ["a secret that is long enough", "another secret, just as long", "short"].map(|text| {
+        let mut file = NamedTempFile::new().expect("a temporary file");
+        writeln!(file, "{text}").expect("written");
+        file
+    });
+    let run = |of: [usize; 2]| {
+        let hosts = hostfile(2);
+        let children = [0, 1].map(|process| {
+            let secret = secrets[of[process]].path().to_str().expect("a name in UTF-8");
+            start(&["explore", &program, "--timeout", "3", "--secret-file", secret], hosts.path(), 2, process)
+        });
+        children.map(|child| ended_within(child, 30))
+    };
+    assert!(run([0, 0]).iter().all(|output| matches!(output.status.code(), Some(0 | 1))));
+    for output in run([0, 1]) {
+        let errors = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert!(output.status.code() == Some(2) && errors.contains("E0621") && errors.contains("secret"), "{errors}");
+        assert!(!errors.contains("long enough"), "the secret is printed: {errors}");
+    }
+    for output in run([2, 2]) {
+        let errors = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert!(output.status.code() == Some(2) && errors.contains("E0620"), "{errors}");
+    }
 }

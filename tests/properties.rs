@@ -35,6 +35,7 @@ pub mod relays;
 mod resent;
 mod restricted;
 mod retries;
+mod searches;
 mod shrink;
 mod spelling;
 #[cfg(feature = "z3")]

@@ -230,6 +230,7 @@ fn bound_name(bound: engine::budget::Bound) -> &'static str {
         Bound::Copies => "copies",
         Bound::Models => "models",
         Bound::Solver => "solver",
+        Bound::Process => "process",
         Bound::Interrupt => "interrupt",
     }
 }

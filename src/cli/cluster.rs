@@ -13,10 +13,8 @@ use dedalus::escape;
 use dedalus::syntax::load::{Input, read_text};
 use engine::budget::Budget;
 use engine::explore::{Exploration, Progress};
-use engine::reduce::Reductions;
-use engine::system::asynchronous::{Asynchronous, Counting};
-use engine::system::portable::Tally;
-use questions::instance::searcher::{Alone, Searcher};
+use engine::system::asynchronous::Asynchronous;
+use questions::instance::searcher::{Alone, Searcher, Task};
 use std::path::{Path, PathBuf};
 
 /// Options that distribute a search among processes and machines.
@@ -131,9 +129,9 @@ fn secret(file: &Path) -> Result<String, Box<Diagnostic>> {
 pub enum Crew {
     /// This process searches alone.
     Alone(Alone),
-    /// The workers of a timely computation share the search.
+    /// The workers of a timely computation share the search. The list has the address of each process.
     #[cfg(feature = "timely")]
-    Workers(questions::instance::workers::Workers),
+    Workers(Box<questions::instance::workers::Workers>, Vec<String>),
 }
 
 /// The role of this process in a distributed search.
@@ -146,14 +144,22 @@ pub enum Role {
 }
 
 impl Crew {
-    /// Returns a warning if the connection to another process was lost.
+    /// Returns a warning if another process was lost, or if the other processes could not help.
     pub fn finding(&self) -> Option<Diagnostic> {
         match self {
             Crew::Alone(_) => None,
             #[cfg(feature = "timely")]
-            Crew::Workers(workers) => workers.are_lost().then(|| {
-                Diagnostic::new(codes::PROCESSES_LOST, "other processes were lost, so process 0 continued alone")
-            }),
+            Crew::Workers(workers, addresses) => {
+                let Some(lost) = workers.cluster.lost() else {
+                    let message =
+                        "process 0 searched alone, because the facts of this program cannot be listed in advance";
+                    return workers.searched_alone.then(|| Diagnostic::new(codes::NOT_DISTRIBUTED, message));
+                };
+                let name = |&process: &usize| format!("process {process} at {}", addresses[process]);
+                let names = lost.iter().map(name).collect::<Vec<_>>().join(" and ");
+                let message = format!("lost the connection to {}", if lost.is_empty() { "a worker" } else { &names });
+                Some(Diagnostic::new(codes::PROCESSES_LOST, message).help("start all processes again"))
+            }
         }
     }
 
@@ -162,7 +168,7 @@ impl Crew {
         match self {
             Crew::Alone(_) => {}
             #[cfg(feature = "timely")]
-            Crew::Workers(workers) => workers.finish(exit.code()),
+            Crew::Workers(workers, _) => workers.cluster.finish(exit.code()),
         }
         exit
     }
@@ -172,15 +178,14 @@ impl Searcher for Crew {
     fn explore(
         &mut self,
         system: &mut Asynchronous<'_>,
-        counting: &Counting,
-        reductions: Reductions,
+        task: Task<'_>,
         budget: &Budget,
         watch: &mut dyn FnMut(Progress),
-    ) -> (Exploration, Tally) {
+    ) -> Exploration {
         match self {
-            Crew::Alone(alone) => alone.explore(system, counting, reductions, budget, watch),
+            Crew::Alone(alone) => alone.explore(system, task, budget, watch),
             #[cfg(feature = "timely")]
-            Crew::Workers(workers) => workers.explore(system, counting, reductions, budget, watch),
+            Crew::Workers(workers, _) => workers.explore(system, task, budget, watch),
         }
     }
 }
@@ -218,14 +223,16 @@ pub fn join(shape: &Shape, loaded: &Loaded, question: &str, budget: &Budget, ses
         Err(error) => return refuse(session, error.to_string()),
     };
     let layout = Layout { workers: shape.workers, process: shape.process, connections };
-    let workers = match Workers::start(&loaded.program, budget, layout) {
+    let workers = match Workers::start(budget, layout) {
         Ok(workers) => workers,
         Err(error) => return refuse(session, format!("cannot start the workers: {error}")),
     };
     if shape.process == 0 {
-        return Role::Answers(Crew::Workers(workers));
+        return Role::Answers(Crew::Workers(Box::new(workers), shape.addresses.clone()));
     }
-    Role::Ended(match workers.work(budget) {
+    // Process 0 may have started later, and must not lose this process before its own time is over.
+    session.output().deadline = budget.deadline.and_then(|deadline| deadline.checked_add(session.started.elapsed()));
+    Role::Ended(match workers.cluster.work(budget) {
         Ok(code) => Exit::from_code(code),
         Err(Left::Interrupted) => Exit::Interrupted,
         Err(Left::Lost) => {

@@ -31,8 +31,8 @@ pub fn run(
     let refusal = if !cfg!(feature = "z3") {
         Some(no_solver())
     } else if question.needs_one_instance() {
-        let message =
-            "`--shrink`, `--verify-reduction`, `--checkpoint` and several processes need values for the unknown inputs";
+        let message = "`--shrink`, `--verify-reduction`, `--checkpoint`, `--workers` and `--processes` need values \
+            for the unknown inputs";
         Some(Diagnostic::new(codes::NOT_SYMBOLIC, message).help("give the values with `--valuation`"))
     } else if open.program.nodes.is_empty() {
         Some(no_nodes())

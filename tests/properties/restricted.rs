@@ -11,7 +11,7 @@ use rand::{RngExt, SeedableRng};
 
 /// A restriction or fault to add to a random program.
 #[derive(Clone, Copy, PartialEq)]
-enum Extra {
+pub enum Extra {
     Serial,
     Connections,
     Drift,
@@ -28,7 +28,7 @@ fn generator(model: &Model) -> ChaCha8Rng {
 }
 
 /// Returns the program of a model with an extra. The same model gives the same program.
-fn with(model: &Model, extra: Extra) -> Option<Program> {
+pub fn with(model: &Model, extra: Extra) -> Option<Program> {
     let mut program = library::program(&model.text()).ok()?;
     let mut rng = generator(model);
     let idb: Vec<RelationId> = (0u32..)

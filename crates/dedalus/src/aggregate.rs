@@ -4,10 +4,11 @@
 //! evaluators, the analyses and the searches follow from that. The exports and the questions about unknown values know
 //! only the arithmetic function `sum`, and say so for others.
 
+use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
 
 /// An aggregate function.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum AggregateFunction {
     /// The number of distinct values.
     Count,

@@ -5,6 +5,7 @@
 
 use crate::lattice::Lattice;
 use crate::value::{Shape, TooLarge, Value};
+use serde::{Deserialize, Serialize};
 use std::any::Any;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -13,7 +14,7 @@ use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 /// An error during the evaluation of a rule.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, thiserror::Error)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, thiserror::Error, Serialize, Deserialize)]
 pub enum RuntimeError {
     /// Division or remainder by zero.
     #[error("divides by zero")]
@@ -69,6 +70,19 @@ pub struct Declared<T> {
     pub name: Arc<str>,
     /// What the name stands for.
     pub meaning: Arc<T>,
+}
+
+/// Always fails: the meaning of a declaration is code, which cannot be sent to another process.
+impl<T> Serialize for Declared<T> {
+    fn serialize<S: serde::Serializer>(&self, _: S) -> Result<S::Ok, S::Error> {
+        Err(serde::ser::Error::custom("cannot serialize a declared type or function"))
+    }
+}
+
+impl<'de, T> Deserialize<'de> for Declared<T> {
+    fn deserialize<D: serde::Deserializer<'de>>(_: D) -> Result<Self, D::Error> {
+        Err(serde::de::Error::custom("cannot deserialize a declared type or function"))
+    }
 }
 
 impl<T> Clone for Declared<T> {
@@ -134,7 +148,7 @@ pub fn meet<T: Ord>(met: &Mutex<BTreeSet<T>>, more: impl IntoIterator<Item = T>)
 }
 
 /// A function on values.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Function {
     /// `(a, b)`
     Tuple,

@@ -6,11 +6,12 @@
 
 use crate::function::{Call, Declared, RuntimeError, meet};
 use crate::value::Value;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, OnceLock};
 
 /// The type of a column that merges.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Lattice {
     /// The greatest value, in the order of all values.
     Max,

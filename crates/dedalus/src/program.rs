@@ -29,9 +29,10 @@ pub use rule::{
     Aggregate, Atom, Comparator, Condition, Destination, Expr, Head, HeadTerm, NegatedAtom, NegatedTerm, Pattern, Rule,
     RuleId, RuleKind, Term, VariableId,
 };
+use serde::{Deserialize, Serialize};
 
 /// The two ways to write locations in a program (semantics §1).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Spelling {
     /// The first column of every relation is its location. No atom contains `#`.
     FirstColumn,
@@ -40,7 +41,7 @@ pub enum Spelling {
 }
 
 /// A program without errors, together with its instance: the network and the facts.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Program {
     /// The names of the source files, as the user wrote them.
     pub files: Vec<String>,

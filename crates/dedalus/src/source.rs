@@ -4,14 +4,15 @@
 //! binary search. To find a column takes constant time, even if the whole file is one line.
 
 use crate::escape;
+use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
 /// Identifies a file of a [`SourceMap`]: its index in the order of loading.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct FileId(pub u32);
 
 /// A half-open range of bytes in one file.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Span {
     /// The file that contains the range.
     pub file: FileId,

@@ -6,6 +6,7 @@
 
 use crate::escape::is_hidden;
 use rustc_hash::{FxBuildHasher, FxHasher};
+use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
 use std::collections::HashSet;
 use std::fmt::{self, Display, Write as _};
@@ -25,6 +26,21 @@ pub enum Value {
     Symbol(SymbolId),
     /// A value that consists of others.
     Compound(Compound),
+}
+
+impl Serialize for Value {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut words = Vec::new();
+        self.encode(&mut words);
+        words.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Value {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let words = Vec::<u64>::deserialize(deserializer)?;
+        Value::decode(&mut words.into_iter()).ok_or_else(|| serde::de::Error::custom("expected a value"))
+    }
 }
 
 /// What a value that consists of others is. The derived order is the order of the language.
@@ -343,7 +359,7 @@ pub fn in_quotes(value: &str) -> String {
 }
 
 /// The symbols of a program, sorted by their bytes. Rules cannot create symbols, so the table never changes.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Symbols {
     names: Vec<String>,
 }

@@ -7,7 +7,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 /// A limit that ended a computation. JSON reports name it as `bound:<name>` (interface, *JSON*).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, thiserror::Error)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize, thiserror::Error,
+)]
 pub enum Bound {
     /// The search reached the maximum number of states (`--max-states`).
     #[error("states")]
@@ -42,6 +44,9 @@ pub enum Bound {
     /// The solver could not decide a condition.
     #[error("solver")]
     Solver,
+    /// Another process of a distributed search was lost, and its states with it.
+    #[error("process")]
+    Process,
     /// The user interrupted the computation, with Ctrl-C or a termination signal.
     #[error("interrupt")]
     Interrupt,

@@ -157,12 +157,6 @@ impl Checkpoints {
         state.written.elapsed() >= state.every.max(state.took * SHARE)
     }
 
-    /// Whether another write would stay within the share of time that writing may take.
-    pub fn is_cheap(&self) -> bool {
-        let state = self.state();
-        state.written.elapsed() >= state.took * SHARE
-    }
-
     /// Whether no search is saved.
     pub fn is_empty(&self) -> bool {
         self.state().segments.is_empty()

@@ -12,14 +12,14 @@ mod goals;
 
 use crate::budget::Budget;
 use crate::eval::ground::{Ground, GroundStep};
+use crate::system::words::Slices;
 use dedalus::program::{NodeId, Order, Program, RelationId, RuleKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-use rustc_hash::{FxHashMap, FxHashSet};
 use std::cmp::Reverse;
-use std::collections::{BTreeSet, BinaryHeap};
+use std::collections::BinaryHeap;
 
 /// Copies of a message are counted up to this number.
-const MOST_COPIES: u8 = 3;
+const MOST_COPIES: usize = 3;
 
 /// The cost of an atom that cannot be derived.
 const NEVER: u32 = u32::MAX;
@@ -34,17 +34,36 @@ struct Rule {
     body: Vec<Atom>,
 }
 
-/// A state of all nodes, without the messages that are lost when counts reach their limit.
-#[derive(Clone, PartialEq, Eq, Hash)]
-struct State {
-    /// The number of the next step of each node, up to one after its last event.
-    clocks: Vec<u64>,
-    /// The carried atoms of each node, as bits.
-    carried: Vec<Vec<u64>>,
-    /// The facts of the latest step of each node, as bits. Empty if no observer reads them.
-    shown: Vec<Vec<u64>>,
-    /// The messages in flight with their copies, sorted.
-    in_flight: Vec<(Atom, u8)>,
+/// The parts of a state, without the messages that are lost when counts reach their limit.
+struct State<'s> {
+    /// Three numbers of [`Search::lists`] for each node: its next step, up to one after its last event; its carried
+    /// atoms; and the facts of its latest step, if an observer reads them.
+    nodes: &'s [[u32; 3]],
+    /// The messages in flight, sorted, with an element for each copy.
+    in_flight: &'s [Atom],
+}
+
+/// A table of distinct lists of 64-bit words.
+#[derive(Default)]
+struct Lists {
+    halves: Slices,
+    buffer: Vec<u32>,
+}
+
+impl Lists {
+    fn intern(&mut self, words: &[u64]) -> u32 {
+        self.buffer.clear();
+        self.buffer.extend(words.iter().flat_map(|&word| [word as u32, (word >> 32) as u32]));
+        self.halves.intern(&self.buffer)
+    }
+
+    fn get(&self, list: u32) -> impl Iterator<Item = u64> {
+        self.halves.get(list).as_chunks().0.iter().map(|&[low, high]| u64::from(low) | u64::from(high) << 32)
+    }
+
+    fn has_bit(&self, list: u32, bit: u32) -> bool {
+        self.halves.get(list).get(bit as usize / 32).is_some_and(|word| word >> (bit % 32) & 1 > 0)
+    }
 }
 
 /// Returns a schedule after which a fact of `relation` holds, if the search finds one among `most` states. The search
@@ -76,8 +95,20 @@ struct Search<'p> {
     is_observed: bool,
     /// The estimated cost of each atom, and the rule that gives it. `None` if no rule is needed.
     costs: Vec<(u32, Option<u32>)>,
-    /// The steps taken: the state before, and the step.
-    steps: Vec<(u32, ScheduledStep)>,
+    lists: Lists,
+    /// The sets of delivered messages.
+    inboxes: Slices,
+    /// The step that discovered each state except the first.
+    steps: Vec<Step>,
+    /// Buffers for reuse: the carried atoms, the delivered atoms and the result of a step.
+    buffers: (Vec<u64>, Vec<u32>, GroundStep),
+}
+
+#[derive(Clone, Copy)]
+struct Step {
+    source: u32,
+    node: NodeId,
+    inbox: u32,
 }
 
 impl<'p> Search<'p> {
@@ -104,48 +135,44 @@ impl<'p> Search<'p> {
         let costs = vec![(NEVER, None); first.last().map_or(0, |&end| end as usize)];
         let goals = goals::goals(program, ground, &first, relation);
         let is_observed = program.relation(relation).observer;
-        Search { program, ground, first, rules, goals, is_observed, costs, steps: Vec::new() }
+        let (lists, inboxes, steps, buffers) = Default::default();
+        Search { program, ground, first, rules, goals, is_observed, costs, lists, inboxes, steps, buffers }
+    }
+
+    fn parts<'s>(&self, state: &'s [u32]) -> State<'s> {
+        let (nodes, in_flight) = state.split_at(3 * self.program.nodes.len());
+        State { nodes: nodes.as_chunks().0, in_flight }
     }
 
     fn run(mut self, most: usize, is_real: &dyn Fn(&Schedule) -> bool, budget: &Budget) -> Option<Schedule> {
-        let start = State {
-            clocks: vec![1; self.program.nodes.len()],
-            carried: self.program.node_ids().map(|node| vec![0; self.ground.carried_words(node)]).collect(),
-            shown: if self.is_observed { vec![Vec::new(); self.program.nodes.len()] } else { Vec::new() },
-            in_flight: Vec::new(),
-        };
-        let mut seen: FxHashSet<State> = FxHashSet::default();
-        let mut open = BinaryHeap::new();
-        let mut states = vec![start.clone()];
-        self.steps.push((0, ScheduledStep::of(NodeId(0), [])));
-        let (cost, wanted) = self.rate(&start)?;
-        seen.insert(start);
-        open.push(Reverse((cost, 0u32)));
-        let mut plans: Vec<BTreeSet<Atom>> = vec![wanted];
-        while let Some(Reverse((_, at))) = open.pop() {
-            if states.len() > most || budget.check().is_err() {
+        let (mut states, mut next) = (Slices::default(), Vec::new());
+        for node in self.program.node_ids() {
+            let carried = vec![0; self.ground.carried_words(node)];
+            next.extend([&[1][..], &carried, &[]].map(|list| self.lists.intern(list)));
+        }
+        let (cost, wanted) = self.rate(&next)?;
+        let (mut open, mut rated) = (BinaryHeap::from([Reverse((cost, states.intern(&next), wanted))]), 1);
+        while let Some(Reverse((_, source, wanted))) = open.pop() {
+            if rated > most || budget.check().is_err() {
                 return None;
             }
-            let state = states[at as usize].clone();
-            let wanted = std::mem::take(&mut plans[at as usize]);
             for node in self.program.node_ids() {
-                for delivered in self.deliveries(&state, node, &wanted) {
-                    let (next, violates) = self.step(&state, node, &delivered);
-                    let step = self.scheduled(node, &delivered);
-                    if violates {
-                        let found = self.schedule(at, step.clone());
-                        if is_real(&found) {
-                            return Some(found);
-                        }
+                for inbox in self.deliveries(states.get(source), node, wanted) {
+                    let step = Step { source, node, inbox };
+                    if self.step(states.get(source), step, &mut next)
+                        && let Some(found) = Some(self.schedule(step)).filter(is_real)
+                    {
+                        return Some(found);
                     }
-                    if !seen.insert(next.clone()) {
+                    let target = states.intern(&next);
+                    if target as usize <= self.steps.len() {
                         continue;
                     }
-                    let Some((cost, wanted)) = self.rate(&next) else { continue };
-                    open.push(Reverse((cost, states.len() as u32)));
-                    self.steps.push((at, step));
-                    states.push(next);
-                    plans.push(wanted);
+                    self.steps.push(step);
+                    if let Some((cost, wanted)) = self.rate(&next) {
+                        open.push(Reverse((cost, target, wanted)));
+                        rated += 1;
+                    }
                 }
             }
         }
@@ -153,84 +180,77 @@ impl<'p> Search<'p> {
     }
 
     /// Returns the sets of messages to deliver to a node: none, all, all that are wanted, and each of these.
-    fn deliveries(&self, state: &State, node: NodeId, wanted: &BTreeSet<Atom>) -> Vec<Vec<Atom>> {
+    fn deliveries(&mut self, state: &[u32], node: NodeId, wanted: u32) -> Vec<u32> {
         let here = self.first[node.0 as usize]..self.first[node.0 as usize + 1];
-        let all: Vec<Atom> =
-            state.in_flight.iter().map(|&(message, _)| message).filter(|message| here.contains(message)).collect();
-        let useful: Vec<Atom> = all.iter().copied().filter(|message| wanted.contains(message)).collect();
-        let mut found = vec![Vec::new()];
-        found.extend(useful.iter().map(|&message| vec![message]));
-        found.extend([useful, all].into_iter().filter(|set| set.len() > 1 || !found.contains(set)).collect::<Vec<_>>());
-        if self.program.is_serial(node) {
-            found.retain(|set| set.len() < 2);
+        let [mut all, useful] = [self.parts(state).in_flight, self.inboxes.get(wanted)]
+            .map(|messages| messages.iter().copied().filter(|message| here.contains(message)).collect::<Vec<_>>());
+        all.dedup();
+        let mut found = Vec::new();
+        for set in [&[][..]].into_iter().chain(useful.chunks(1)).chain([&useful[..], &all]) {
+            let inbox = self.inboxes.intern(set);
+            if (set.len() < 2 || !self.program.is_serial(node)) && !found.contains(&inbox) {
+                found.push(inbox);
+            }
         }
-        found.dedup();
         found
     }
 
-    /// Takes a step. Returns the next state, and whether a goal holds in the step.
-    fn step(&self, state: &State, node: NodeId, delivered: &[Atom]) -> (State, bool) {
-        let (at, first) = (node.0 as usize, self.first[node.0 as usize]);
-        let mut next = state.clone();
-        let events = self.ground.events(node);
-        let due: Vec<u32> =
-            events.iter().filter(|(step, _)| *step == state.clocks[at]).map(|&(_, atom)| atom).collect();
-        if events.last().is_some_and(|&(last, _)| state.clocks[at] <= last) {
-            next.clocks[at] += 1;
-        }
-        let local: Vec<u32> = delivered.iter().map(|message| message - first).collect();
-        let mut outcome = GroundStep::default();
-        self.ground.step(node, &state.carried[at], &local, &due, &mut outcome);
-        next.carried[at].clone_from(&outcome.next);
-        let mut in_flight: FxHashMap<Atom, u8> = next.in_flight.iter().copied().collect();
-        for message in delivered {
-            if let Some(copies) = in_flight.get_mut(message) {
-                *copies -= 1;
-            }
-        }
-        for message in outcome.sent {
+    /// Takes a step, and writes the next state into `next`. Returns whether a goal holds in the step.
+    fn step(&mut self, state: &[u32], Step { node, inbox, .. }: Step, next: &mut Vec<u32>) -> bool {
+        let (at, State { nodes, in_flight }) = (node.0 as usize, self.parts(state));
+        let ((carried, local, outcome), lists) = (&mut self.buffers, &mut self.lists);
+        let (clock, events) = (lists.get(nodes[at][0]).sum(), self.ground.events(node));
+        let due: Vec<u32> = events.iter().filter(|(step, _)| *step == clock).map(|&(_, atom)| atom).collect();
+        carried.splice(.., lists.get(nodes[at][1]));
+        local.splice(.., self.inboxes.get(inbox).iter().map(|message| message - self.first[at]));
+        self.ground.step(node, carried, local, &due, outcome);
+
+        next.clear();
+        next.extend_from_slice(nodes.as_flattened());
+        let clock = clock + u64::from(events.last().is_some_and(|&(last, _)| clock <= last));
+        next[3 * at..][..3]
+            .copy_from_slice(&[&[clock][..], &outcome.next, &outcome.derived].map(|list| lists.intern(list)));
+        let (start, mut delivered) = (next.len(), self.inboxes.get(inbox).iter().peekable());
+        next.extend(in_flight.iter().filter(|message| delivered.next_if_eq(message).is_none()));
+        for &message in &outcome.sent {
             let (to, atom) = self.ground.messages(node)[message as usize];
-            let copies = in_flight.entry(self.first[to.0 as usize] + atom).or_default();
-            *copies = (*copies + 1).min(MOST_COPIES);
-        }
-        next.in_flight = in_flight.into_iter().filter(|&(_, copies)| copies > 0).collect();
-        next.in_flight.sort_unstable();
-        if self.is_observed {
-            next.shown[at].clone_from(&outcome.derived);
+            let message = self.first[to.0 as usize] + atom;
+            let place = start + next[start..].partition_point(|&other| other < message);
+            if next.get(place + MOST_COPIES - 1) != Some(&message) {
+                next.insert(place, message);
+            }
         }
         let holds = |atom: &Atom| {
             let owner = self.first.partition_point(|first| first <= atom) - 1;
-            let derived = match next.shown.get(owner) {
-                Some(shown) => shown,
-                None if owner == at => &outcome.derived,
-                None => return false,
-            };
-            let bit = atom - self.first[owner];
-            derived.get(bit as usize / 64).is_some_and(|word| word >> (bit % 64) & 1 > 0)
+            lists.has_bit(next[3 * owner + 2], atom - self.first[owner])
         };
         let violates = self.goals.iter().any(|goal| goal.iter().all(holds));
-        (next, violates)
+        if !self.is_observed {
+            next[3 * at + 2] = nodes[at][2];
+        }
+        violates
     }
 
-    /// Estimates the distance of a state to a goal. Also returns the messages in flight that the estimate needs. Returns
-    /// `None` if no goal can be reached.
-    fn rate(&mut self, state: &State) -> Option<(u32, BTreeSet<Atom>)> {
+    /// Estimates the distance of a state to a goal. Also returns the inbox with the messages in flight that the estimate
+    /// needs. Returns `None` if no goal can be reached.
+    fn rate(&mut self, state: &[u32]) -> Option<(u32, u32)> {
+        let state = self.parts(state);
         self.costs.fill((NEVER, None));
         for node in self.program.node_ids() {
             let (at, first) = (node.0 as usize, self.first[node.0 as usize]);
-            for (word, &bits) in state.carried[at].iter().enumerate() {
-                let mut bits = bits;
+            let clock: u64 = self.lists.get(state.nodes[at][0]).sum();
+            for (word, mut bits) in self.lists.get(state.nodes[at][1]).enumerate() {
                 while bits != 0 {
                     self.costs[first as usize + word * 64 + bits.trailing_zeros() as usize].0 = 0;
                     bits &= bits - 1;
                 }
             }
-            for &(step, atom) in self.ground.events(node).iter().filter(|(step, _)| *step >= state.clocks[at]) {
+            for &(step, atom) in self.ground.events(node).iter().filter(|(step, _)| *step >= clock) {
                 let cost = &mut self.costs[(first + atom) as usize].0;
-                *cost = (*cost).min((step - state.clocks[at]).min(1 << 20) as u32);
+                *cost = (*cost).min((step - clock).min(1 << 20) as u32);
             }
         }
-        for &(message, _) in &state.in_flight {
+        for &message in state.in_flight {
             let cost = &mut self.costs[message as usize].0;
             *cost = (*cost).min(1);
         }
@@ -256,37 +276,30 @@ impl<'p> Search<'p> {
         if cost == NEVER {
             return None;
         }
-        let mut needed = BTreeSet::new();
-        let mut open = goal.clone();
-        let mut seen: FxHashSet<Atom> = FxHashSet::default();
+        let (mut open, mut needed) = (Vec::with_capacity(64), Vec::new());
+        open.extend_from_slice(goal);
         while let Some(atom) = open.pop() {
-            if !seen.insert(atom) {
-                continue;
-            }
-            match self.costs[atom as usize].1 {
-                Some(rule) => open.extend(&self.rules[rule as usize].body),
-                None => drop(needed.insert(atom)),
+            // The cost `NEVER` now marks the visited atoms.
+            match std::mem::replace(&mut self.costs[atom as usize], (NEVER, None)) {
+                (NEVER, _) => {}
+                (_, Some(rule)) => open.extend(&self.rules[rule as usize].body),
+                (_, None) => needed.extend(state.in_flight.contains(&atom).then_some(atom)),
             }
         }
-        needed.retain(|atom| state.in_flight.iter().any(|(message, _)| message == atom));
-        Some((cost, needed))
+        needed.sort_unstable();
+        Some((cost, self.inboxes.intern(&needed)))
     }
 
-    fn scheduled(&self, node: NodeId, delivered: &[Atom]) -> ScheduledStep {
+    fn scheduled(&self, Step { node, inbox, .. }: Step) -> ScheduledStep {
         let atoms = self.ground.atoms(node);
         let fact = |message: &Atom| atoms[(message - self.first[node.0 as usize]) as usize].clone();
-        let copies = delivered.iter().map(|message| Delivered { fact: fact(message), from: None, copies: 1 });
-        ScheduledStep::of(node, copies)
+        let copy = |message| Delivered { fact: fact(message), from: None, copies: 1 };
+        ScheduledStep::of(node, self.inboxes.get(inbox).iter().map(copy))
     }
 
-    fn schedule(&self, end: u32, last: ScheduledStep) -> Schedule {
-        let mut stem = vec![last];
-        let mut at = end;
-        while at != 0 {
-            let (before, step) = &self.steps[at as usize];
-            stem.push(step.clone());
-            at = *before;
-        }
+    fn schedule(&self, last: Step) -> Schedule {
+        let before = |step: &Step| Some(self.steps[step.source.checked_sub(1)? as usize]);
+        let mut stem: Vec<_> = std::iter::successors(Some(last), before).map(|step| self.scheduled(step)).collect();
         stem.reverse();
         Schedule { stem, cycle: Vec::new() }
     }

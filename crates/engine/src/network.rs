@@ -24,10 +24,9 @@ pub mod traffic;
 
 use crate::budget::{Bound, Budget};
 use crate::checkpoint::{Reader, Writer};
-use crate::system::words::{Slices, growth_of, number};
+use crate::system::words::{SharedSlices, Slices, growth_of, number};
 use crate::system::{Copies, OMEGA, Stop};
 use rustc_hash::FxHashSet;
-use serde::{Deserialize, Serialize};
 use std::io;
 
 /// The maximum number of deliveries to list for one buffer. If a buffer allows more, the search ends with
@@ -37,14 +36,13 @@ pub const MOST_DELIVERIES: u64 = 1 << 20;
 /// The mark of a message that is delivered at most once, and was delivered. It stands in place of the number of copies.
 const DELIVERED: Copies = OMEGA - 1;
 
-/// All buffers that the search has met. Facts are numbers here; the caller knows their meaning.
-#[derive(Debug)]
+/// All buffers that the search has met. Facts are numbers here; the caller knows their meaning. Clones share
+/// the numbers of buffers, but not those of sets of delivered facts.
+#[derive(Debug, Clone)]
 pub struct Buffers {
     /// For each buffer, alternating facts and numbers of copies or marks, sorted by fact.
-    slices: Slices,
+    slices: SharedSlices,
     inboxes: Slices,
-    most: Vec<Copies>,
-    saturated: Vec<bool>,
     /// All deliveries listed so far, and the range of each buffer in this list, by kind of node. A range is `None`
     /// until it is needed.
     deliveries: Vec<Delivery>,
@@ -69,7 +67,7 @@ pub enum Count {
 }
 
 /// One way to deliver messages from a buffer.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Delivery {
     /// The number of the set of delivered facts.
     pub inbox: u32,
@@ -84,10 +82,8 @@ impl Buffers {
     /// Creates a collection that contains only the empty buffer. Pumped messages are counted up to `cap`.
     pub fn new(cap: Copies, budget: &Budget) -> Self {
         let mut buffers = Buffers {
-            slices: Slices::default(),
+            slices: SharedSlices::new(&[], &budget.threads),
             inboxes: Slices::default(),
-            most: Vec::new(),
-            saturated: Vec::new(),
             deliveries: Vec::new(),
             listed: Vec::new(),
             serial: Vec::new(),
@@ -95,7 +91,6 @@ impl Buffers {
             cap,
             budget: budget.clone(),
         };
-        buffers.intern(&[]);
         buffers.inboxes.intern(&[]);
         buffers
     }
@@ -109,16 +104,6 @@ impl Buffers {
     /// [`Count::Presence`].
     pub fn with_once(self, once: Vec<FxHashSet<u32>>) -> Self {
         Buffers { once, ..self }
-    }
-
-    fn intern(&mut self, pairs: &[u32]) -> u32 {
-        let id = self.slices.intern(pairs);
-        if id as usize == self.most.len() {
-            let counts = || pairs.chunks_exact(2).map(|pair| pair[1]).filter(|&count| count != DELIVERED);
-            self.most.push(counts().filter(|&n| n != OMEGA).max().unwrap_or(0));
-            self.saturated.push(counts().any(|n| n == OMEGA));
-        }
-        id
     }
 
     /// Returns the facts in a buffer and their numbers of copies, sorted by fact.
@@ -140,17 +125,17 @@ impl Buffers {
     /// Returns the number of the buffer with these marked contents: alternating facts and numbers of copies or marks,
     /// sorted by fact.
     pub fn number_of(&mut self, contents: &[u32]) -> u32 {
-        self.intern(contents)
+        self.slices.intern(contents)
     }
 
     /// The greatest count in a buffer, apart from ω.
     pub fn most(&self, buffer: u32) -> Copies {
-        self.most[buffer as usize]
+        self.contents(buffer).map(|(_, copies)| copies).filter(|&copies| copies != OMEGA).max().unwrap_or(0)
     }
 
     /// Whether a count in the buffer is ω.
     pub fn saturated(&self, buffer: u32) -> bool {
-        self.saturated[buffer as usize]
+        self.contents(buffer).any(|(_, copies)| copies == OMEGA)
     }
 
     /// The facts in a set of delivered facts, sorted.
@@ -163,23 +148,12 @@ impl Buffers {
         self.inboxes.intern(facts)
     }
 
-    /// The number of distinct buffers.
-    pub fn len(&self) -> usize {
-        self.slices.len()
-    }
-
-    /// Always false, because the empty buffer is always present.
-    pub fn is_empty(&self) -> bool {
-        false
-    }
-
-    /// Saves all buffers and deliveries.
+    /// Saves all buffers.
     ///
     /// # Errors
     /// Returns an error if writing fails.
     pub fn save(&self, to: &mut Writer) -> io::Result<()> {
-        to.put(&(&self.slices, &self.inboxes, &self.most, &self.saturated))?;
-        to.put(&(&self.deliveries, &self.listed))
+        self.slices.save(to)
     }
 
     /// Restores what [`Self::save`] wrote. These buffers must be new, and have the same cap.
@@ -187,9 +161,7 @@ impl Buffers {
     /// # Errors
     /// Returns an error if reading fails.
     pub fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
-        (self.slices, self.inboxes, self.most, self.saturated) = from.get()?;
-        (self.deliveries, self.listed) = from.get()?;
-        Ok(())
+        self.slices.restore(from)
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
@@ -216,7 +188,7 @@ impl Buffers {
                 pairs.splice(at..at, [fact, 1]);
             }
         }
-        self.intern(&pairs)
+        self.slices.intern(&pairs)
     }
 
     /// Returns all deliveries from a buffer that include all copies of the `forced` facts. The order is always the
@@ -226,6 +198,7 @@ impl Buffers {
     /// # Errors
     /// Returns [`Bound::Transitions`] if there are more than [`MOST_DELIVERIES`] deliveries, or another limit that is
     /// reached.
+    #[inline]
     pub fn deliveries(&mut self, buffer: u32, kind: usize, forced: impl Fn(u32) -> bool) -> Result<&[Delivery], Stop> {
         let known = self.listed.get(kind).and_then(|listed| listed.get(buffer as usize).copied().flatten());
         let (start, end) = match known {
@@ -235,6 +208,7 @@ impl Buffers {
         Ok(&self.deliveries[start..end])
     }
 
+    #[cold]
     fn list(&mut self, buffer: u32, kind: usize, forced: impl Fn(u32) -> bool) -> Result<(usize, usize), Stop> {
         if self.serial.get(kind) == Some(&true) {
             return Ok(self.list_single(buffer, kind));
@@ -273,7 +247,7 @@ impl Buffers {
                     rest.extend([fact, left]);
                 }
             }
-            let delivery = Delivery { inbox: self.inboxes.intern(&inbox), rest: self.intern(&rest) };
+            let delivery = Delivery { inbox: self.inboxes.intern(&inbox), rest: self.slices.intern(&rest) };
             self.deliveries.push(delivery);
             if self.deliveries.len().is_multiple_of(4096) {
                 self.budget.check()?;
@@ -300,7 +274,7 @@ impl Buffers {
                 rest[at].1 = left;
                 let rest: Vec<u32> =
                     rest.into_iter().filter(|pair| pair.1 > 0).flat_map(|pair| [pair.0, pair.1]).collect();
-                let delivery = Delivery { inbox: self.inboxes.intern(&[fact]), rest: self.intern(&rest) };
+                let delivery = Delivery { inbox: self.inboxes.intern(&[fact]), rest: self.slices.intern(&rest) };
                 self.deliveries.push(delivery);
             }
         }
@@ -314,8 +288,8 @@ impl Buffers {
             self.listed.resize(kind + 1, Vec::new());
         }
         let listed = &mut self.listed[kind];
-        if listed.len() < self.slices.len() {
-            listed.resize(self.slices.len(), None);
+        if listed.len() <= buffer as usize {
+            listed.resize(buffer as usize + 1, None);
         }
         listed[buffer as usize] = Some(range);
         range
@@ -372,7 +346,7 @@ impl Buffers {
 
 /// Numbers for pairs of a node and a fact, in order of first appearance. Messages and output facts are numbered in
 /// this way.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Pairs {
     list: Vec<(u32, u32)>,
     /// For each node and fact, the number of the pair plus 1, or 0 if it has no number.
@@ -397,29 +371,9 @@ impl Pairs {
         row[fact] - 1
     }
 
-    /// Returns the number of a pair, if it has one.
-    pub fn find(&self, pair: (u32, u32)) -> Option<u32> {
-        self.index.get(pair.0 as usize)?.get(pair.1 as usize)?.checked_sub(1)
-    }
-
     /// The pair with this number.
     pub fn get(&self, id: u32) -> (u32, u32) {
         self.list[id as usize]
-    }
-
-    /// All pairs, in the order of their numbers.
-    pub fn list(&self) -> &[(u32, u32)] {
-        &self.list
-    }
-
-    /// The number of pairs.
-    pub fn len(&self) -> usize {
-        self.list.len()
-    }
-
-    /// Whether there are no pairs.
-    pub fn is_empty(&self) -> bool {
-        self.list.is_empty()
     }
 }
 

@@ -53,10 +53,11 @@ mod thresholds;
 
 use crate::system::{Choice, Stop, System};
 use dedalus::program::{Order, Program};
+use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// The reductions that are switched on (`--reduce` and `--no-reduction`).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Reductions {
     /// Leave out what no output depends on, and explore independent parts separately ([`slices`]).
     pub slices: bool,
@@ -72,6 +73,7 @@ pub struct Reductions {
     /// Explore only one of several states that differ only in the names of values ([`symmetry`]).
     pub symmetry: bool,
     /// A deliberate bug in one of the reductions, for tests.
+    #[serde(skip)]
     pub mutation: Option<Mutation>,
 }
 
@@ -144,8 +146,8 @@ pub enum Condition {
 }
 
 /// Removes choices that need not be tried in a state. Returns whether any were removed. It knows the program only by the
-/// steps that it takes.
-pub type Selection = fn(&mut dyn System, &[u32], &mut Vec<Choice>) -> Result<bool, Stop>;
+/// steps that it takes. The last argument is a buffer for their results.
+pub type Selection = fn(&mut dyn System, &[u32], &mut Vec<Choice>, &mut Vec<u32>) -> Result<bool, Stop>;
 
 /// The selections, each with the reduction that it belongs to. They are applied in this order.
 const SELECTIONS: [(&str, Selection); 1] = [("batches", idle::without_idle_steps)];

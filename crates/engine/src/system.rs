@@ -6,20 +6,19 @@
 //! searches.
 //!
 //! Inside a system, reductions change what a search sees in three ways only. [`System::enabled`] lists fewer choices,
-//! [`System::ample`] selects some of them, and [`System::step`] returns one state for all states that are symmetric
-//! to it.
+//! [`System::ample`] selects some of them, and [`System::represent`] returns one state for all states that are
+//! symmetric to it.
 
 pub mod asynchronous;
-pub mod block;
+pub mod cache;
 pub mod local;
 pub mod portable;
+pub mod team;
 pub mod words;
 
 use crate::budget::Bound;
 use crate::checkpoint::{Reader, Writer};
 use crate::eval::{EvalError, RuntimeError};
-use crate::threads::Threads;
-use block::Block;
 use dedalus::program::RuleId;
 use std::io;
 
@@ -29,9 +28,12 @@ pub type Copies = u32;
 /// The number of copies of a message if there are more than the cap. See [`crate::network`].
 pub const OMEGA: Copies = u32::MAX;
 
-/// The number of a message: an addressee and a fact. The system numbers messages in the order in which they first
-/// enter a buffer.
+/// The number of a message: an addressee and a fact. The system numbers messages in the order in which the analysis
+/// of a graph meets them.
 pub type Message = u32;
+
+/// A message as its link and its fact. Unlike its number, this is the same in all copies of a system.
+pub type MessageKey = (u32, u32);
 
 /// The number of an output fact at a node. The system numbers output facts in order of first appearance.
 pub type Output = u32;
@@ -58,7 +60,7 @@ pub struct Choice {
 }
 
 /// Why a system cannot compute a transition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize, thiserror::Error)]
 pub enum Stop {
     /// A limit was reached.
     #[error("bound: {0}")]
@@ -84,9 +86,20 @@ impl From<EvalError> for Stop {
 
 /// A transition system, with what a search needs to judge fairness and ultimate facts.
 ///
-/// A state is a slice of [`System::width`] words. Equal states have equal words. The system assigns numbers in the
-/// order in which the search first needs them, so a deterministic search sees deterministic numbers.
-pub trait System {
+/// A state is a slice of [`System::width`] words. Equal states have equal words. Nothing may depend on which words
+/// these are, because threads assign them in any order.
+pub trait System: Send + Sync {
+    /// Returns a copy for another thread, or `None` if the system can be used by one thread only.
+    ///
+    /// States and sets of output facts have the same numbers in all forks, and a state has the same choices in the
+    /// same order. A [`Choice`], a [`Message`] and an [`Output`] have a meaning only for the fork that returned them.
+    fn fork<'s>(&self) -> Option<Box<dyn System + 's>>
+    where
+        Self: 's,
+    {
+        None
+    }
+
     /// The number of words in a state.
     fn width(&self) -> usize;
 
@@ -131,22 +144,11 @@ pub trait System {
     /// Returns an error if the local step fails.
     fn step(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<bool, Stop>;
 
-    /// Like [`System::step`], but does not replace the next state by a symmetric one.
-    ///
-    /// # Errors
-    /// Returns an error if the local step fails.
-    fn step_itself(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<bool, Stop> {
-        self.step(state, choice, next)
-    }
-
-    /// Computes the next state for every choice in `block`. The states and their numbers are the same as if
-    /// [`System::step`] were called for one choice after another, for any number of threads.
-    ///
-    /// # Errors
-    /// Returns an error if a local step fails. Then `block` contains no usable results.
-    fn step_all(&mut self, block: &mut Block, threads: &Threads) -> Result<(), Stop> {
-        let _ = threads;
-        block.step_in_order(self)
+    /// Replaces a state by the one that stands for all states that are symmetric to it. Returns whether it applied a
+    /// renaming.
+    fn represent(&mut self, state: &mut Vec<u32>) -> bool {
+        let _ = state;
+        false
     }
 
     /// Returns which `never` relations hold in this transition, as sorted indices into the program's list of
@@ -168,7 +170,7 @@ pub trait System {
     }
 
     /// Writes the messages in flight in `state` into `messages`, sorted. `messages` is cleared first.
-    fn in_flight(&self, state: &[u32], messages: &mut Vec<(Message, Copies)>);
+    fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(Message, Copies)>);
 
     /// Whether no message is in flight in `state`.
     fn at_rest(&self, state: &[u32]) -> bool;
@@ -255,7 +257,7 @@ pub trait System {
     /// Compares two states on one path. If `later` has the local states of `earlier` and its buffers strictly cover
     /// those of `earlier`, returns the messages of which `later` has more copies. Then the part of the run between
     /// the two states can be repeated forever.
-    fn pumped(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<Message>>;
+    fn pumped(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>>;
 }
 
 /// The parts of a transition that fairness and ultimate models depend on.

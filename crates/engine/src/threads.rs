@@ -5,12 +5,30 @@
 //! must make sure that neither does.
 
 use std::num::NonZeroUsize;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::ops::Range;
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
+
+/// A value that shares no cache line with another value. Threads that write to the same line slow each other down.
+#[derive(Debug, Default)]
+#[repr(align(64))]
+pub struct Padded<T>(pub T);
+
+/// Locks a mutex, even if another thread panicked while it held the lock. That panic reaches the caller anyway.
+pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Returns a function that hands out each of `shares` once, in order and with its index.
+pub fn queue<'a, T: Send>(shares: &'a mut [T]) -> impl Fn() -> Option<(usize, &'a mut T)> + Sync {
+    let queue = Mutex::new(shares.iter_mut().enumerate());
+    move || lock(&queue).next()
+}
 
 /// A number of threads. The threads start when there is work for them. Clones share them.
 #[derive(Debug, Clone)]
 pub struct Threads {
     count: NonZeroUsize,
+    grain: usize,
     /// All threads except the caller's. `None` if the operating system provides none: then the caller's thread does
     /// all the work.
     pool: Arc<OnceLock<Option<rayon::ThreadPool>>>,
@@ -22,7 +40,29 @@ impl Threads {
 
     /// Creates a handle for `count` threads. They start when there is work for them.
     pub fn new(count: NonZeroUsize) -> Self {
-        Threads { count, pool: Arc::default() }
+        Threads { count, grain: 1 << 12, pool: Arc::default() }
+    }
+
+    /// The caller's thread alone.
+    pub fn single() -> &'static Threads {
+        static SINGLE: LazyLock<Threads> = LazyLock::new(Threads::default);
+        &SINGLE
+    }
+
+    /// Sets [`Self::grain`]. Tests use a small grain, so that small programs need several threads and rounds.
+    #[must_use]
+    pub fn with_grain(self, grain: NonZeroUsize) -> Self {
+        Threads { grain: grain.get(), ..self }
+    }
+
+    /// The number of transitions that a thread takes before it asks for more work.
+    pub fn grain(&self) -> usize {
+        self.grain
+    }
+
+    /// Returns the threads for about this many transitions. For a few, waking other threads costs more than it saves.
+    pub fn for_work(&self, transitions: usize) -> &Threads {
+        if transitions < 2 * self.grain { Threads::single() } else { self }
     }
 
     /// The number of processors that this process may use at the same time, or 1 if that is unknown.
@@ -35,29 +75,56 @@ impl Threads {
         self.count.get()
     }
 
+    /// Calls `work` once on each thread that could be started, with the number of the thread. The caller has number 0.
+    fn broadcast(&self, work: &(dyn Fn(usize) + Sync)) {
+        let start = || rayon::ThreadPoolBuilder::new().num_threads(self.count() - 1).build().ok();
+        let pool = if self.count() > 1 { self.pool.get_or_init(start).as_ref() } else { None };
+        let Some(pool) = pool else { return work(0) };
+        pool.in_place_scope(|scope| {
+            scope.spawn_broadcast(|_, thread| work(thread.index() + 1));
+            work(0);
+        });
+    }
+
+    /// Calls `work` once on each thread that could be started, with the number of the thread and the element of `own`
+    /// at this index. The caller has number 0.
+    pub fn on_each<T: Send>(&self, own: &mut [T], work: impl Fn(usize, &mut T) + Sync) {
+        let own: Vec<Mutex<&mut T>> = own.iter_mut().map(Mutex::new).collect();
+        self.broadcast(&|thread| work(thread, &mut lock(&own[thread])));
+    }
+
     /// Calls `work` once for each element of `shares`, with its index, on all threads. Returns when all calls have
     /// returned.
     pub fn share<T: Send>(&self, shares: &mut [T], work: impl Fn(usize, &mut T) + Sync) {
-        if self.count() > 1 && shares.len() > 1 {
-            let start = || rayon::ThreadPoolBuilder::new().num_threads(self.count() - 1).build().ok();
-            if let Some(pool) = self.pool.get_or_init(start) {
-                let helpers = self.count().min(shares.len()) - 1;
-                let queue = Mutex::new(shares.iter_mut().enumerate());
-                let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
-                let help = || {
-                    while let Some((at, share)) = next() {
-                        work(at, share);
-                    }
-                };
-                // The caller works too. It does not wait for the other threads to wake up.
-                pool.in_place_scope(|scope| {
-                    (0..helpers).for_each(|_| scope.spawn(|_| help()));
-                    help();
-                });
-                return;
-            }
+        let work: &(dyn Fn(usize, &mut T) + Sync) = &work;
+        if self.count() == 1 || shares.len() < 2 {
+            return shares.iter_mut().enumerate().for_each(|(at, share)| work(at, share));
         }
-        shares.iter_mut().enumerate().for_each(|(at, share)| work(at, share));
+        let next = queue(shares);
+        self.broadcast(&|_| std::iter::from_fn(&next).for_each(|(at, share)| work(at, share)));
+    }
+
+    /// Appends the elements with the indices `new` to a list that is stored in chunks of `size` elements. `fill` appends
+    /// a range of them to one chunk.
+    pub fn fill_chunks<T: Send + Default>(
+        &self,
+        chunks: &mut Vec<T>,
+        size: usize,
+        new: Range<usize>,
+        fill: impl Fn(Range<usize>, &mut T) + Sync,
+    ) {
+        if new.is_empty() {
+            return;
+        }
+        let first = new.start / size;
+        chunks.resize_with(new.end.div_ceil(size), T::default);
+        self.share(&mut chunks[first..], |at, place| {
+            let start = (first + at) * size;
+            // Neighbors in `chunks` share a cache line.
+            let mut chunk = std::mem::take(place);
+            fill(start.max(new.start)..(start + size).min(new.end), &mut chunk);
+            *place = chunk;
+        });
     }
 }
 

@@ -23,11 +23,13 @@
 
 pub mod fairness;
 pub mod lasso;
+mod quiescent;
 pub mod rates;
 
 use crate::system::words::Rows;
 use crate::system::{NO_OUTPUTS, Output, OutputSet, Stop, System};
-use fairness::{Component, FairnessPrecheck, Region};
+use crate::threads::Threads;
+use fairness::{Component, Region};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeMap;
 
@@ -55,7 +57,7 @@ impl Analysis {
     }
 }
 
-/// Distinct ultimate models, in the order in which they were found.
+/// Distinct ultimate models, first those of quiescent states. Both kinds are in the order of their components.
 #[derive(Debug)]
 pub struct Models {
     /// For each model, the set of facts of each node.
@@ -67,12 +69,12 @@ pub struct Models {
 }
 
 impl Models {
-    fn new(nodes: usize) -> Self {
-        Models { rows: Rows::new(nodes), first_states: Vec::new(), complete: true }
+    fn new(nodes: usize, threads: &Threads) -> Self {
+        Models { rows: Rows::new(nodes, threads), first_states: Vec::new(), complete: true }
     }
 
     fn add(&mut self, model: &[OutputSet], state: u32) {
-        let id = self.rows.number_of(model) as usize;
+        let id = self.rows.intern(model) as usize;
         match self.first_states.get_mut(id) {
             Some(first) => *first = state.min(*first),
             None => self.first_states.push(state),
@@ -110,7 +112,9 @@ impl Models {
         let (mut certain, mut possible) = (Vec::new(), Vec::new());
         for node in 0..if self.is_empty() { 0 } else { system.nodes() } {
             let sets = (0..self.len()).map(|model| self.rows.get(model as u32)[node]);
-            let sets: Vec<OutputSet> = sets.filter(|&set| set != NO_OUTPUTS).collect();
+            let mut previous = NO_OUTPUTS;
+            let sets: Vec<OutputSet> =
+                sets.filter(|&set| set != NO_OUTPUTS && set != std::mem::replace(&mut previous, set)).collect();
             if sets.is_empty() {
                 continue;
             }
@@ -190,34 +194,17 @@ pub fn with_model(region: &mut Region<'_>, component: Component, model: &[Output
 /// # Errors
 /// Returns an error if a limit is reached or a local step fails.
 pub fn analyse(region: &mut Region<'_>, most_models: usize) -> Result<Analysis, Stop> {
-    let mut tally = Tally { models: Models::new(region.system.nodes()), most_models };
-    let mut components = 0;
+    let mut tally = Tally { models: Models::new(region.system.nodes(), &region.budget.threads), most_models };
     let mut contradicted = BTreeMap::new();
-    let mut looked_at = 0u32;
-    region.strongly_connected(|region, states| {
-        looked_at += 1;
-        if looked_at.is_multiple_of(1024) {
-            region.budget.check()?;
-        }
-        if let &[state] = states {
-            match region.precheck(state)? {
-                FairnessPrecheck::Unfair => return Ok(()),
-                FairnessPrecheck::Quiet => {
-                    components += 1;
-                    tally.models.add(&region.quiet, state);
-                    return contradictions(region, states, &mut contradicted);
-                }
-                FairnessPrecheck::Open => {}
-            }
-        }
-        let whole = region.component(states.to_vec())?;
+    let mut components = quiescent::add_models(region, &mut tally.models, &mut contradicted)?;
+    for states in region.strongly_connected() {
+        let whole = region.component(states)?;
         for part in region.fair_parts(whole)? {
             components += 1;
             contradictions(region, &part.states, &mut contradicted)?;
             tally.add(region, part)?;
         }
-        Ok(())
-    })?;
+    }
     // Every model of a component contains the component's smallest one. So the facts that are in all smallest models
     // are in all models. The restrictions of each component by one fact decide which facts are possible, and all of
     // them are among the models.

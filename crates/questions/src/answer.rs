@@ -78,7 +78,7 @@ pub struct Statistics {
     pub states: usize,
     /// The number of transitions in the same searches, including transitions from a state to itself.
     pub transitions: usize,
-    /// The number of local steps that were evaluated.
+    /// The number of local steps in all searches, including searches that started over. Each transition has one.
     pub local_steps: u64,
     /// The number of maximal fair components, in one of which each fair run ends. Schedules that end in the same
     /// component count once.
@@ -164,12 +164,6 @@ pub struct CheckObject {
     pub contested_complete: bool,
     /// The number of states whose transitions were not all explored.
     pub frontier: usize,
-    /// The number of local steps whose results were reused.
-    pub remembered: u64,
-    /// The number of distinct local states.
-    pub local_states: usize,
-    /// The share of recent local steps that led to a new local state. `null` for short searches.
-    pub novelty: Option<f64>,
     /// The cap on the number of copies of messages that are sent forever. 0 if all copies were counted exactly.
     pub copies_cap: u32,
     /// The number of maximal fair components.
@@ -341,9 +335,6 @@ impl CheckObject {
             models_found: findings.models_found,
             contested_complete: complete,
             frontier: figures.frontier,
-            remembered: figures.remembered,
-            local_states: figures.local_states,
-            novelty: figures.novelty,
             copies_cap: figures.cap,
             fair_components: figures.components,
             searches: figures.searches,

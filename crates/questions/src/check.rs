@@ -5,6 +5,7 @@ pub mod explained;
 pub mod instances;
 pub mod minimize;
 pub mod points;
+mod proving;
 pub mod question;
 mod relevant;
 pub mod vacuous;

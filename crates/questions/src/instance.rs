@@ -33,19 +33,17 @@ use crate::instance::figures::Figures;
 use crate::instance::judge::Judge;
 use crate::instance::losses::explore_losses;
 use crate::instance::part::Part;
-use crate::instance::searcher::{Alone, Searcher};
+use crate::instance::searcher::{Alone, Searcher, Task};
 use crate::instance::slices::explore_slices;
 use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::Schedule;
 use engine::budget::{Bound, Budget};
 use engine::checkpoint::Checkpoints;
 use engine::eval::ground::Ground;
-use engine::explore::breadth_first::Stopped;
-use engine::explore::{LeftOut, Progress, explore};
+use engine::explore::{Progress, Stopped, explore};
 use engine::reduce::slices::Slices;
 use engine::reduce::{Mutation, Reductions};
 use engine::system::asynchronous::Counting;
-use engine::system::portable::Portable as _;
 use engine::system::{Stop, System};
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -201,7 +199,7 @@ pub fn explore_instance(
     explore_instance_with(program, budget, options, &mut Alone, watch)
 }
 
-/// Like [`explore_instance`], but `searcher` makes the search if a single one covers the whole instance.
+/// Like [`explore_instance`], but `searcher` makes the searches.
 pub fn explore_instance_with(
     program: &Program,
     budget: &Budget,
@@ -210,12 +208,12 @@ pub fn explore_instance_with(
     watch: &mut dyn FnMut(Progress),
 ) -> Findings {
     let ground = Ground::new(program, budget);
-    // This search is made in this process. Workers in other processes know only the program that the user wrote.
     if ground.is_none()
         && options.reductions != Reductions::NONE
         && let Some(bounded) = bounded::bounded(program, budget)
         && Ground::new(&bounded, budget).is_some()
-        && let Some(findings) = bounded::accept(program, explore_instance(&bounded, budget, options, watch))
+        && let Some(findings) =
+            bounded::accept(program, explore_instance_with(&bounded, budget, options, searcher, watch))
     {
         return findings;
     }
@@ -228,12 +226,12 @@ pub fn explore_instance_with(
         && !program.faults.allow_any()
         && let Some(ground) = &ground
         && let Some(slices) = Slices::new(program, ground, options.reductions)
-        && let Some(findings) = explore_slices(program, ground, &slices, budget, alone, watch)
+        && let Some(findings) = explore_slices(program, ground, &slices, budget, alone, searcher, watch)
     {
         return findings;
     }
     if let Some(ground) = &ground
-        && let Some(findings) = explore_losses(program, ground, budget, options, watch)
+        && let Some(findings) = explore_losses(program, ground, budget, options, searcher, watch)
     {
         return findings;
     }
@@ -286,20 +284,21 @@ pub(super) fn explore_part(
         let reductions = Reductions { persistent, symmetry, ..options.reductions };
         let mut system = part.system(budget, &counting, reductions);
         let share = budget.search_share();
-        let (found, by_others) = searcher.explore(&mut system, &counting, reductions, &share, watch);
+        let task = Task {
+            program: part.program(),
+            ground: part.ground(),
+            counting: &counting,
+            options: Options { reductions, ..options },
+        };
+        let found = searcher.explore(&mut system, task, &share, watch);
         system.settle();
         figures.searches += 1;
-        let mut tally = system.tally();
-        tally += by_others;
-        figures.local_steps += tally.evaluated;
-        figures.remembered += tally.asked - tally.evaluated;
-        let taken = system.local_steps();
-        figures.local_states = taken.states();
-        figures.novelty = taken.novelty();
+        let statistics = found.statistics;
+        figures.local_steps += statistics.taken as u64;
         let is_pumped = matches!(found.stopped, Some(Stopped::Pumped(_)));
         let keeps_loops = options.reductions.mutation == Some(Mutation::Folded);
         if system.symmetric().is_some()
-            && (is_pumped || (!keeps_loops && (tally.folded > 0 || orbits::has_loops(&found.graph))))
+            && (is_pumped || (!keeps_loops && (statistics.folded || found.graph.cycles().any())))
         {
             // A loop may lead to a renaming of its first state, and not to the state itself. So the search starts over
             // without symmetry.
@@ -314,7 +313,7 @@ pub(super) fn explore_part(
             matches!(stopped, Stopped::At { stop: Stop::Bound(Bound::States | Bound::Transitions), .. })
         };
         if (persistent || system.symmetric().is_some())
-            && found.grew
+            && statistics.grew
             && !budget.is_enough()
             && found.stopped.as_ref().is_some_and(counted_out)
         {
@@ -334,16 +333,13 @@ pub(super) fn explore_part(
             best.admit(Judge { part, budget, options, system, found, figures }.findings(), options);
             break;
         }
-        figures.states = found.graph.states.len();
-        figures.frontier = found.graph.states.len() - found.graph.expanded();
-        figures.transitions = found.graph.transitions();
+        figures.states = statistics.states;
+        figures.frontier = statistics.states - statistics.expanded();
+        figures.transitions = statistics.transitions();
         // For each state but the first, there is one transition that led to a new state.
         figures.duplicates = (figures.transitions + 1).saturating_sub(figures.states);
         figures.eager_messages = system.eager_messages();
-        let LeftOut { states, again } = &found.left_out;
-        figures.in_part = Reductions::OF_STATES.map(|name| states.get(name).copied().unwrap_or_default());
-        figures.again = *again;
-        figures.mapped = tally.mapped as usize;
+        (figures.in_part, figures.again, figures.mapped) = (statistics.partial, statistics.again, statistics.mapped);
         figures.cap = if counting.pumped.is_empty() { 0 } else { counting.cap };
         let budget_to_judge = budget.after_interrupt();
         let mut judge = Judge { part, budget: &budget_to_judge, options, system, found, figures };

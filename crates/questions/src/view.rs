@@ -151,9 +151,8 @@ pub fn search(statistics: &Statistics, figures: &Figures) -> Vec<Row> {
     let mut rows = vec![Row::new(
         "search",
         format!(
-            "{}, {} more from memory; {} to known states; {} in which runs end",
+            "{}; {} to known states; {} in which runs end",
             counted(statistics.local_steps, "local step"),
-            figures.remembered,
             counted(statistics.duplicates as u64, "transition"),
             counted(statistics.schedules as u64, "component")
         ),

@@ -571,10 +571,15 @@ table! {
          wrong:  node(a);   node(b);   limit(1);\n\
          right:  nodes a, b;   limit(#a, 1);";
     PROCESSES_LOST = "W0620", "other processes were lost during the search",
-        "A process ended, or a connection broke. Process 0 took over the missing work and continued alone. The\n\
-         answer is the same, but it took longer.\n\n\
+        "A process ended, or a connection broke. The states of that process exist nowhere else, so the search\n\
+         ends with `bound:process`. A verdict that was already known is still printed.\n\n\
          wrong: process 1 is killed during the search\n\
          right: all processes run until process 0 has answered";
+    NOT_DISTRIBUTED = "W0621", "a search that processes cannot share",
+        "Processes must agree on all possible facts before they search. That fails if the program has lattices,\n\
+         declared functions, rules that can fail, or too many values. The answer is the same as in one process.\n\n\
+         wrong: watershed check --processes 2 lattices.ded\n\
+         right: watershed check lattices.ded";
     CHECKPOINT_NOT_WRITTEN = "W0630", "a checkpoint that cannot be written",
         "The search continues and its answer is the same, but it is not saved. The directory after `--checkpoint`\n\
          does not exist, watershed has no permission to write there, or the disk is full.\n\n\

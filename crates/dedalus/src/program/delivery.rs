@@ -1,9 +1,10 @@
 //! Restrictions on deliveries and steps (semantics §2). They are part of the instance, like the nodes.
 
 use super::{NodeId, Order, Program, RelationId};
+use serde::{Deserialize, Serialize};
 
 /// Restrictions that a program declares, or that an option adds. They only remove runs.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Delivery {
     /// For each node, whether it receives at most one message in each step. Empty if no node does.
     pub serial: Vec<bool>,

@@ -2,13 +2,14 @@
 
 use super::{RelationId, Value};
 use crate::source::Span;
+use serde::{Deserialize, Serialize};
 
 /// Identifies a node of the network: its index in [`super::Program::nodes`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct NodeId(pub u32);
 
 /// A fact without its location: a relation and columns. The context determines the node.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Fact {
     /// The relation.
     pub relation: RelationId,
@@ -17,7 +18,7 @@ pub struct Fact {
 }
 
 /// A fact with the node at which it holds, or to which it is sent.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct LocatedFact {
     /// The node.
     pub node: NodeId,
@@ -26,7 +27,7 @@ pub struct LocatedFact {
 }
 
 /// The steps at which a fact of the program holds.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum When {
     /// At every step. Such a fact is static.
     Always,
@@ -35,7 +36,7 @@ pub enum When {
 }
 
 /// A fact that the program text gives.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct InitialFact {
     /// The node at which the fact holds.
     pub node: NodeId,

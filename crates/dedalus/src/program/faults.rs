@@ -1,6 +1,7 @@
 //! The faults of a step, and limits on the faults of a run (semantics §5).
 
 use super::{NodeId, Program};
+use serde::{Deserialize, Serialize};
 
 /// A fault of a step (semantics §5).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -28,7 +29,7 @@ impl Fault {
 }
 
 /// The maximum number of faults of each kind in one run.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct FaultLimits {
     /// Messages that one node sends another in one step, and that are lost.
     pub omissions: u32,

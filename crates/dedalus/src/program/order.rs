@@ -1,7 +1,9 @@
 //! The order in which the network may deliver messages. It is part of the instance, like the nodes.
 
+use serde::{Deserialize, Serialize};
+
 /// What the network guarantees about the order of deliveries (interface, *FIFO channels*).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub enum Order {
     /// No guarantee: any messages in flight may be delivered (semantics §2).
     #[default]

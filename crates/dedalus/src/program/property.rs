@@ -3,9 +3,10 @@
 use super::{Program, RelationId, Value, When};
 use crate::source::Span;
 pub use crate::syntax::ast::PropertyKind;
+use serde::{Deserialize, Serialize};
 
 /// A property that the program declares.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Property {
     /// What it says.
     pub kind: PropertyKind,
@@ -29,7 +30,7 @@ impl Property {
 
 /// A declaration that restricts the facts of a relation (semantics §1, *Shorthands*). If it is broken, a generated
 /// relation has a fact, so the promise is the property that this relation never has one.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Promise {
     /// `key r(K, _);`
     Key(RelationId),
@@ -38,7 +39,7 @@ pub enum Promise {
 }
 
 /// A declared key: two facts of the relation at one node that agree in these columns are equal.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Key {
     /// The relation.
     pub relation: RelationId,

@@ -2,13 +2,14 @@
 
 use crate::lattice::Lattice;
 use crate::source::Span;
+use serde::{Deserialize, Serialize};
 
 /// Identifies a relation of a program: its index in [`super::Program::relations`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct RelationId(pub u32);
 
 /// Where the facts of a relation come from (semantics §1, *EDB*).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Kind {
     /// An EDB relation whose facts hold at every step. This includes relations whose facts are given `@1` and persisted
     /// exactly.
@@ -20,7 +21,7 @@ pub enum Kind {
 }
 
 /// A relation of the program. Its columns never include the location.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Relation {
     /// The name as written in the program.
     pub name: String,

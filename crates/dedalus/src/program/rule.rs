@@ -9,17 +9,18 @@ use crate::function::{Function, Role};
 use crate::lattice::Lattice;
 use crate::source::Span;
 pub use crate::syntax::ast::{BinaryOperator, Comparator};
+use serde::{Deserialize, Serialize};
 
 /// Identifies a rule: its index in a list of rules, such as [`super::Program::rules`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct RuleId(pub u32);
 
 /// Identifies a variable of a rule: its index in [`Rule::variables`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct VariableId(pub u32);
 
 /// When and where the head of a rule holds, relative to the body.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum RuleKind {
     /// In the same step of the same node.
     Deductive,
@@ -30,7 +31,7 @@ pub enum RuleKind {
 }
 
 /// A rule with resolved names and numbered variables.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Rule {
     /// When the head holds.
     pub kind: RuleKind,
@@ -58,7 +59,7 @@ pub struct Rule {
 }
 
 /// The head of a rule.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Head {
     /// The relation that the rule derives.
     pub relation: RelationId,
@@ -71,7 +72,7 @@ pub struct Head {
 }
 
 /// The node at which a derived fact holds.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Destination {
     /// The node that evaluates the body. Deductive and inductive rules of one node always have this destination.
     Here,
@@ -82,7 +83,7 @@ pub enum Destination {
 }
 
 /// A column of a head.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum HeadTerm {
     /// An expression.
     Expr(Expr),
@@ -91,7 +92,7 @@ pub enum HeadTerm {
 }
 
 /// An aggregate `function<variable; keys>` over the distinct tuples (variable, keys) of a group.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Aggregate {
     /// The aggregate function.
     pub function: AggregateFunction,
@@ -109,7 +110,7 @@ impl Head {
 }
 
 /// A positive atom. The same variable may occur several times in it.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Atom {
     /// The relation that it reads.
     pub relation: RelationId,
@@ -125,7 +126,7 @@ pub struct Atom {
 }
 
 /// An argument of a positive atom.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Term {
     /// A constant.
     Constant(Value),
@@ -136,7 +137,7 @@ pub enum Term {
 }
 
 /// A negated atom. It holds if no fact matches.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct NegatedAtom {
     /// The relation that it reads.
     pub relation: RelationId,
@@ -149,7 +150,7 @@ pub struct NegatedAtom {
 }
 
 /// An argument of a negated atom.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum NegatedTerm {
     /// An expression over bound variables.
     Expr(Expr),
@@ -158,7 +159,7 @@ pub enum NegatedTerm {
 }
 
 /// An expression of a rule.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Expr {
     /// A constant.
     Constant(Value),
@@ -287,7 +288,7 @@ impl Rule {
 }
 
 /// What a value must be like.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Pattern {
     /// `_`: any value.
     Any,
@@ -320,7 +321,7 @@ impl Pattern {
 }
 
 /// A comparison, or a condition that binds variables.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Condition {
     /// Compares two expressions whose variables are bound.
     Compare {

@@ -6,6 +6,7 @@
 use crate::aggregate::AggregateFunction;
 use crate::source::Span;
 use crate::value::Constant;
+use serde::{Deserialize, Serialize};
 
 /// A comment, with its markers (`// …` or `/* … */`).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -223,7 +224,7 @@ pub struct Table {
 ///
 /// `Never` is about every reachable step. If r is an observer relation, it is about every reachable global snapshot.
 /// The other properties are about all global snapshots from some point on, in every fair run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum PropertyKind {
     /// `never r;`: r has no fact.
     Never,
@@ -321,7 +322,7 @@ pub enum LiteralKind {
 }
 
 /// The comparison operators. `=` is read as `==`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Comparator {
     /// `==` or `=`
     Eq,
@@ -487,7 +488,7 @@ pub enum Function {
 }
 
 /// Binary operators. `*`, `/` and `%` bind tighter than `+` and `-`. All of them associate to the left.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum BinaryOperator {
     /// `+`
     Add,

@@ -26,10 +26,11 @@ use circuit::Circuit;
 pub use circuit::Numbered;
 use dedalus::program::{Fact, NodeId, Program, RelationId, RuleKind};
 use instances::{AtomId, Instances, instances};
+use serde::{Deserialize, Serialize};
 use simplify::simplify;
 
 /// A program without variables, ready for evaluation.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Ground {
     nodes: Vec<GroundNode>,
     /// The number of relations in the program. Facts with greater relation numbers are hidden atoms.
@@ -40,7 +41,7 @@ pub struct Ground {
 }
 
 /// The atoms and rules of one node. Each atom has a number at its node, which is its bit in D.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct GroundNode {
     /// The atoms that can be carried, sorted, and then the others, sorted.
     atoms: Vec<Fact>,

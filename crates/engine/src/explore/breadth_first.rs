@@ -1,358 +1,210 @@
-//! Breadth-first search over the states of a [`System`].
+//! The search in rounds. It finds the same graph as [`super::reference`], with the same numbers.
 //!
-//! Breadth-first search finds the shortest schedules, which are the easiest to read. It also numbers states in the
-//! order of discovery.
+//! A *round* expands many states of one level together. This module decides which states these are, and checks the
+//! limits between rounds. A [`Store`] has the graph and does the work, on threads ([`parallel`]) or on several machines.
 //!
-//! **Blocks.** The search expands the states of a level in blocks of several thousand. It lists the choices of a
-//! block in order. Then all threads together compute the next states ([`System::step_all`]) and find out which of
-//! them are new ([`Graph::discover_all`]). Finally, the search adds the transitions and looks for pumping loops,
-//! again in order. No number depends on which thread finishes first, so the graph is the same for any number of
-//! threads. If something may end the search inside a block, its states are expanded one after another. That is the
-//! case if a limit is near, or if a step fails.
+//! **Why the numbers are the same.** The transitions of a state depend only on the state. The reference search takes
+//! the transitions of a round in the order of their positions: by source, and then by choice. A store takes them in any
+//! order, but numbers the new states by the least position that leads to them. Each reason to end the search also has a
+//! position: a limit, an error or a pumping loop. The least one wins, and the store drops everything from there on.
 //!
-//! **Pumping.** While copies are counted exactly, a message that is sent again and again would make the system
-//! infinite. When the count of a message grows ([`System::grew`]), the search looks for a self-covering loop on the
-//! path to the new state (Karp and Miller). It stops at the first such loop, and reports the messages that the loop
-//! pumps. The caller can then count these messages up to a cap.
-//!
-//! **Reductions.** If the system names a subset of the choices that is enough ([`System::ample`]), the search takes
-//! only these choices. The state is then *partially expanded*. That is sound only for states that no run passes
-//! infinitely often. So the search finds the partially expanded states on cycles, expands them in full, and repeats
-//! this until there are none. Then every state on a cycle of the graph is fully expanded.
-//!
-//! This cycle proviso is stronger than the usual one, which requires one fully expanded state on each cycle. The
-//! usual proviso preserves runs except for idle steps, but output facts must hold in idle steps too to become
-//! permanently true. If more than half of the partially expanded states lie on cycles, the search stops using
-//! reductions.
+//! The size of a round depends only on the statistics so far. So the caller sees the same progress on any number of
+//! threads and machines, and may end the search because of it.
 
-mod block;
 mod checkpoint;
 mod estimate;
+mod parallel;
 
-use super::Graph;
-use super::components::components;
+use super::part::Allowance;
+use super::reference::{AND_AGAIN, CYCLES_AFTER};
+use super::{Exploration, Omitted, Progress, Statistics, Stopped};
 use crate::budget::{Bound, Budget};
-use crate::system::{Choice, Message, Stop, System};
-use block::{BLOCK, Listed};
-use checkpoint::SavedSearch;
+use crate::system::System;
 use estimate::ProgressEstimate;
-use std::collections::BTreeMap;
+use parallel::Parallel;
+use serde::{Deserialize, Serialize};
+use std::collections::VecDeque;
+use std::ops::Range;
 
-/// The result of a search.
-#[derive(Debug)]
-pub struct Exploration {
-    /// The states and transitions found.
-    pub graph: Graph,
-    /// Why the search ended early. `None` if it explored all states.
-    pub stopped: Option<Stopped>,
-    /// Whether a `never` relation holds in some transition.
-    pub alarm: bool,
-    /// Whether the count of some message grew. Then an unexplored loop may pump that message.
-    pub grew: bool,
-    /// How often reductions left out choices.
-    pub left_out: LeftOut,
+/// Explores `system` breadth-first within `budget`, on all its threads. Calls `watch` regularly with the progress.
+pub fn explore(system: &mut dyn System, budget: &Budget, watch: &mut dyn FnMut(Progress)) -> Exploration {
+    let mut search = Search::default();
+    let mut store = Parallel::new(system, budget);
+    let stopped = store.resume(&mut search).and_then(|()| search.run(&mut store, budget, watch)).err();
+    if stopped.is_none() {
+        store.save_if_long(&search);
+    }
+    store.graph.freeze();
+    Exploration { graph: store.graph, stopped, statistics: search.statistics, omitted: Omitted::default() }
 }
 
-/// Statistics on the choices that reductions left out.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct LeftOut {
-    /// The number of partially expanded states, by the name of the reduction.
-    pub states: BTreeMap<&'static str, usize>,
-    /// How many of those states were later expanded in full, because they lie on cycles.
-    pub again: usize,
+/// The states that a round expands, in ascending order.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) enum Sources {
+    /// The first states of the frontier.
+    Frontier(Range<u32>),
+    /// Partially expanded states.
+    Again(Vec<u32>),
 }
 
-/// Why a search ended early.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Stopped {
-    /// A limit was reached, a rule failed, or a state has too many choices.
-    At {
-        /// The limit or the error.
-        stop: Stop,
-        /// The state that was being expanded.
-        state: u32,
-        /// The choice that was being taken. `None` if the choices of the state were being listed.
-        choice: Option<Choice>,
-    },
-    /// A self-covering loop pumps these messages.
-    Pumped(Vec<Message>),
-}
+impl Sources {
+    fn len(&self) -> usize {
+        match self {
+            Sources::Frontier(states) => states.len(),
+            Sources::Again(states) => states.len(),
+        }
+    }
 
-/// The progress of a search, for display.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Progress {
-    /// The number of states discovered.
-    pub states: usize,
-    /// The number of states expanded.
-    pub expanded: usize,
-    /// The number of transitions taken.
-    pub transitions: usize,
-    /// The estimated fraction of all states that are expanded, based on how levels shrink. `None` if there is no
-    /// basis for an estimate.
-    pub share: Option<f64>,
-    /// Whether a `never` relation was true in some step so far, perhaps only with approximated message counts.
-    pub alarm: bool,
-}
-
-impl Progress {
-    /// Returns the progress of several searches, of which the earlier ones have this many states and transitions.
-    #[must_use]
-    pub fn after(self, states: usize, transitions: usize) -> Progress {
-        Progress {
-            states: states + self.states,
-            expanded: states + self.expanded,
-            transitions: transitions + self.transitions,
-            share: None,
-            alarm: self.alarm,
+    fn get(&self, at: usize) -> u32 {
+        match self {
+            Sources::Frontier(states) => states.start + at as u32,
+            Sources::Again(states) => states[at],
         }
     }
 }
 
-/// How many states are expanded between two checks of the clock, the memory and the interrupt flag.
-const LOOK_EVERY: usize = 64;
+/// Has the graph of a search, and expands its states.
+pub(super) trait Store {
+    /// Expands `sources`, as far as the allowance goes. Returns the statistics of this round, and why the search ends.
+    fn expand(&mut self, search: &Search, sources: Sources, allowance: Allowance) -> (Statistics, Option<Stopped>);
 
-/// Explores `system` breadth-first within `budget`. Calls `watch` regularly with the progress.
-pub fn explore(system: &mut dyn System, budget: &Budget, watch: &mut dyn FnMut(Progress)) -> Exploration {
-    explore_by(BLOCK, system, budget, watch)
-}
+    /// Returns the partially expanded states that lie on cycles, in ascending order, each with its number of transitions.
+    fn partial_on_cycles(&mut self, search: &Search) -> Result<Vec<(u32, usize)>, Bound>;
 
-/// Like [`explore`], but expands one state after another on one thread. Tests compare both functions: they must find
-/// the same graph.
-pub fn explore_one_by_one(system: &mut dyn System, budget: &Budget, watch: &mut dyn FnMut(Progress)) -> Exploration {
-    explore_by(1, system, budget, watch)
-}
-
-fn explore_by(most: usize, system: &mut dyn System, budget: &Budget, watch: &mut dyn FnMut(Progress)) -> Exploration {
-    let mut state = Vec::new();
-    system.initial(&mut state);
-    let mut search = Search {
-        graph: Graph::new(&state),
-        targets: Vec::new(),
-        most,
-        listed: Listed::default(),
-        level_end: 0,
-        look_for_loops: LOOPS_AFTER,
-        kept: None,
-        estimate: ProgressEstimate::default(),
-        state,
-        next: Vec::new(),
-        choices: Vec::new(),
-        alarm: false,
-        in_part: true,
-        grew: false,
-        left_out: LeftOut::default(),
-    };
-    let stopped = search.resume(system, budget).and_then(|()| search.run(system, budget, watch)).err();
-    match &stopped {
-        None => search.keep_if_long(system, budget),
-        Some(Stopped::At { stop: Stop::Bound(_), .. }) => search.keep_start(system, budget),
-        Some(_) => {}
+    /// The number of bytes that this process may allocate at the next growth of its tables.
+    fn growth(&self) -> usize {
+        0
     }
-    search.graph.freeze();
-    Exploration { graph: search.graph, stopped, alarm: search.alarm, grew: search.grew, left_out: search.left_out }
+
+    /// Saves a search that a limit ends, if the store supports checkpoints.
+    fn save_at_limit(&self, _: &Search) {}
 }
 
-/// The search looks for cycles at the end of the level in which it has expanded this many states. It looks again
-/// whenever it has expanded [`AND_AGAIN`] times as many. A level contains the states at one distance from the initial
-/// state. The result therefore does not depend on how a level is divided into blocks.
-pub(super) const LOOPS_AFTER: usize = 1 << 11;
-pub(super) const AND_AGAIN: usize = 4;
+/// The progress is reported before each round that passes a multiple of this many expansions.
+const REPORT_EVERY: usize = 64;
 
-struct Search {
-    graph: Graph,
-    /// The targets of the transitions taken from the state that is being expanded.
-    targets: Vec<u32>,
-    /// The maximum number of states in a block.
-    most: usize,
-    listed: Listed,
+/// The planned size of a round, in multiples of [`Threads::grain`](crate::threads::Threads::grain). Rounds grow with the
+/// search: small ones need little memory, and in large ones threads rarely wait for each other.
+const GRAINS: Range<usize> = 8..32;
+
+/// The maximum number of states. Numbers have 32 bits, and a round needs provisional numbers too.
+const MAX_STATES: usize = 15 << 28;
+
+/// Everything that a search knows between two rounds, except the graph.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Search {
+    pub statistics: Statistics,
     /// The end of the level that is being expanded.
     level_end: usize,
     /// The search looks for cycles when this many states are expanded.
-    look_for_loops: usize,
-    kept: Option<SavedSearch>,
-    estimate: ProgressEstimate,
-    /// Buffers that [`Search::visit`] reuses.
-    state: Vec<u32>,
-    next: Vec<u32>,
-    choices: Vec<Choice>,
-    alarm: bool,
+    cycles_after: usize,
+    /// The partially expanded states that were found on cycles, and wait for their full expansion.
+    on_cycles: VecDeque<u32>,
     /// Whether the search uses reductions.
-    in_part: bool,
-    grew: bool,
-    left_out: LeftOut,
+    reduces: bool,
+    /// The average number of transitions of a state in the latest round, at least 1.
+    degree: usize,
+    #[serde(skip)]
+    estimate: ProgressEstimate,
+}
+
+impl Default for Search {
+    fn default() -> Self {
+        Search {
+            statistics: Statistics { states: 1, ..Statistics::default() },
+            level_end: 0,
+            cycles_after: CYCLES_AFTER,
+            on_cycles: VecDeque::new(),
+            reduces: true,
+            degree: 1,
+            estimate: ProgressEstimate::default(),
+        }
+    }
 }
 
 impl Search {
-    fn run(
+    /// Continues the search until all states are expanded.
+    pub fn run(
         &mut self,
-        system: &mut dyn System,
+        store: &mut dyn Store,
         budget: &Budget,
         watch: &mut dyn FnMut(Progress),
     ) -> Result<(), Stopped> {
         loop {
-            while self.graph.expanded() < self.graph.states.len() {
-                if self.graph.expanded() >= self.level_end {
-                    self.level_end = self.graph.states.len();
-                    self.estimate.begin_level(self.graph.expanded(), self.level_end);
+            let expanded = self.statistics.expanded();
+            if expanded < self.level_end || !self.on_cycles.is_empty() {
+                self.round(store, budget, watch)?;
+            } else if expanded >= self.cycles_after {
+                self.cycles_after = AND_AGAIN * expanded;
+                self.find_cycles(store)?;
+            } else if expanded < self.statistics.states {
+                self.level_end = self.statistics.states;
+                self.estimate.begin_level(expanded, self.level_end);
+            } else {
+                self.find_cycles(store)?;
+                if self.on_cycles.is_empty() {
+                    return Ok(());
                 }
-                while self.graph.expanded() < self.level_end {
-                    self.expand_block(system, budget, watch)?;
-                }
-                if self.graph.expanded() >= self.look_for_loops {
-                    self.expand_cycles(system, budget, watch)?;
-                    self.look_for_loops = AND_AGAIN * self.graph.expanded();
-                }
-            }
-            if !self.expand_cycles(system, budget, watch)? {
-                return Ok(());
             }
         }
     }
 
-    /// Checks the limits once every [`LOOK_EVERY`] states.
-    fn look(
-        &self,
-        system: &dyn System,
-        budget: &Budget,
-        at: u32,
-        watch: &mut dyn FnMut(Progress),
-    ) -> Result<(), Stopped> {
-        if (at as usize).is_multiple_of(LOOK_EVERY) { self.look_now(system, budget, at, watch) } else { Ok(()) }
-    }
-
-    fn look_now(
-        &self,
-        system: &dyn System,
-        budget: &Budget,
-        at: u32,
-        watch: &mut dyn FnMut(Progress),
-    ) -> Result<(), Stopped> {
-        let stop = |bound: Bound| Stopped::At { stop: bound.into(), state: at, choice: None };
-        budget.check_growth(self.graph.growth() + system.growth()).map_err(stop)?;
-        watch(Progress {
-            states: self.graph.states.len(),
-            expanded: self.graph.expanded(),
-            transitions: self.graph.transitions(),
-            share: self.estimate.share(self.graph.expanded()),
-            alarm: self.alarm,
-        });
-        if budget.is_enough() { Err(stop(Bound::Transitions)) } else { Ok(()) }
-    }
-
-    /// Lists the choices of state `at` into [`Self::choices`]. If `in_part` is true, a reduction may leave out some
-    /// of them; then returns the name of the reduction.
-    fn list(&mut self, system: &mut dyn System, at: u32, in_part: bool) -> Result<Option<&'static str>, Stopped> {
-        let stop = |stop: Stop| Stopped::At { stop, state: at, choice: None };
-        self.state.clear();
-        self.state.extend_from_slice(self.graph.states.get(at));
-        system.enabled(&self.state, &mut self.choices).map_err(stop)?;
-        if in_part { system.ample(&self.state, &mut self.choices).map_err(stop) } else { Ok(None) }
-    }
-
-    /// Takes the listed choices of a state.
-    fn visit(&mut self, system: &mut dyn System, budget: &Budget, at: u32) -> Result<(), Stopped> {
-        let state = std::mem::take(&mut self.state);
-        let mut next = std::mem::take(&mut self.next);
-        let choices = std::mem::take(&mut self.choices);
-        self.targets.clear();
-        for (index, &choice) in choices.iter().enumerate() {
-            if index % 4096 == 4095 {
-                let stop = |bound: Bound| Stopped::At { stop: bound.into(), state: at, choice: None };
-                budget.check().map_err(stop)?;
-            }
-            self.take(system, budget, at, &state, choice, &mut next)?;
+    fn find_cycles(&mut self, store: &mut dyn Store) -> Result<(), Stopped> {
+        let partial = self.statistics.still_partial();
+        if partial > 0 {
+            let found = store.partial_on_cycles(self).map_err(|bound| Stopped::At { stop: bound.into(), state: 0 })?;
+            self.reduces &= found.len() <= partial / 2;
+            self.statistics.replaced += found.iter().map(|&(_, degree)| degree).sum::<usize>();
+            self.on_cycles = found.into_iter().map(|(state, _)| state).collect();
         }
-        (self.state, self.next, self.choices) = (state, next, choices);
         Ok(())
     }
 
-    /// Adds the transitions of the next state to the graph. Their targets are in [`Self::targets`].
-    fn expand(&mut self, reduction: Option<&'static str>) -> Result<(), Stopped> {
-        if let Some(name) = reduction {
-            *self.left_out.states.entry(name).or_default() += 1;
-        }
-        let state = self.graph.expanded() as u32;
-        let full = || Stopped::At { stop: Bound::Memory.into(), state, choice: None };
-        self.graph.expand(&self.targets, reduction.is_some()).ok_or_else(full)
-    }
-
-    /// Expands in full the partially expanded states that lie on cycles. Returns whether there are any.
-    fn expand_cycles(
+    fn round(
         &mut self,
-        system: &mut dyn System,
+        store: &mut dyn Store,
         budget: &Budget,
         watch: &mut dyn FnMut(Progress),
-    ) -> Result<bool, Stopped> {
-        let partial = self.graph.partial();
-        if partial == 0 {
-            return Ok(false);
-        }
-        let graph = &self.graph;
-        let mut on_loops: Vec<u32> = Vec::new();
-        components(
-            graph.expanded(),
-            0..graph.expanded() as u32,
-            |state| graph.successors(state),
-            |state| graph.is_expanded(state),
-            |members| {
-                if members.len() > 1 || graph.successors(members[0]).contains(&members[0]) {
-                    on_loops.extend(members.iter().filter(|&&state| graph.is_partial(state)));
-                }
-            },
-        );
-        on_loops.sort_unstable();
-        self.in_part &= on_loops.len() <= partial / 2;
-        for &state in &on_loops {
-            self.look(system, budget, state, watch)?;
-            self.list(system, state, false)?;
-            self.visit(system, budget, state)?;
-            self.graph.expand_again(state, &self.targets);
-            self.left_out.again += 1;
-        }
-        Ok(!on_loops.is_empty())
-    }
-
-    fn take(
-        &mut self,
-        system: &mut dyn System,
-        budget: &Budget,
-        at: u32,
-        state: &[u32],
-        choice: Choice,
-        next: &mut Vec<u32>,
     ) -> Result<(), Stopped> {
-        let stop = |stop: Stop| Stopped::At { stop, state: at, choice: Some(choice) };
-        if self.graph.transitions() + self.targets.len() >= budget.max_transitions {
-            return Err(stop(Bound::Transitions.into()));
+        let Statistics { states, taken, expansions, .. } = self.statistics;
+        let grain = budget.threads.grain();
+        let planned = (taken / 64).clamp(GRAINS.start * grain, GRAINS.end * grain);
+        let (first, count) = (self.statistics.expanded(), planned.div_ceil(self.degree));
+        let is_again = !self.on_cycles.is_empty();
+        let sources = if is_again {
+            Sources::Again(self.on_cycles.iter().take(count).copied().collect())
+        } else {
+            Sources::Frontier(first as u32..self.level_end.min(first + count) as u32)
+        };
+        if (expansions.next_multiple_of(REPORT_EVERY) < expansions + sources.len() || self.degree >= grain)
+            && let Err(bound) = self.report(store, budget, watch)
+        {
+            store.save_at_limit(self);
+            return Err(Stopped::At { stop: bound.into(), state: sources.get(0) });
         }
-        self.alarm |= system.step(state, choice, next).map_err(stop)?;
-        if next == state {
-            self.targets.push(at);
-            return Ok(());
+        let allowance = Allowance {
+            reduces: self.reduces && !is_again,
+            pause: 2 * planned,
+            transitions: budget.max_transitions.saturating_sub(self.statistics.transitions()),
+            states: budget.max_states.min(MAX_STATES).saturating_sub(states),
+        };
+        let (mut round, stopped) = store.expand(self, sources, allowance);
+        if is_again {
+            round.again = round.expansions;
+            self.on_cycles.drain(..round.again);
         }
-        let discovered = self.graph.discover(next, at, budget.max_states);
-        let (target, new) = discovered.ok_or_else(|| stop(Bound::States.into()))?;
-        if new && system.grew(state, next) {
-            self.grew = true;
-            self.look_for_pumping(system, at, next)?;
-        }
-        self.targets.push(target);
-        Ok(())
+        self.degree = round.taken.div_ceil(round.expansions.max(1)).max(1);
+        self.statistics.add(&round);
+        stopped.map_or(Ok(()), Err)
     }
 
-    /// Looks for a self-covering loop: walks back from the new state `next`, whose parent is `at`, and looks for a
-    /// state that `next` covers.
-    fn look_for_pumping(&self, system: &dyn System, at: u32, next: &[u32]) -> Result<(), Stopped> {
-        let mut earlier = at;
-        loop {
-            if let Some(messages) = system.pumped(self.graph.states.get(earlier), next) {
-                return Err(Stopped::Pumped(messages));
-            }
-            if earlier == 0 {
-                return Ok(());
-            }
-            earlier = self.graph.parent(earlier);
-        }
+    /// Checks the limits, and reports the progress.
+    fn report(&self, store: &dyn Store, budget: &Budget, watch: &mut dyn FnMut(Progress)) -> Result<(), Bound> {
+        budget.check_growth(store.growth())?;
+        let Statistics { states, alarm, .. } = self.statistics;
+        let (expanded, transitions) = (self.statistics.expanded(), self.statistics.transitions());
+        watch(Progress { states, expanded, transitions, share: self.estimate.share(expanded), alarm });
+        if budget.is_enough() { Err(Bound::Transitions) } else { Ok(()) }
     }
 }
 
@@ -361,7 +213,7 @@ mod tests {
     use super::*;
     use crate::reduce::{Reductions, testing::program};
     use crate::system::asynchronous::{Asynchronous, Counting};
-    use crate::system::{Copies, Effect, Output, OutputBounds, OutputSet};
+    use crate::system::{Choice, Copies, Effect, Message, MessageKey, Output, OutputBounds, OutputSet, Stop};
 
     /// Node 0 flips a bit forever, and node 1 sets a bit. The reduction claims that the choice of node 0 is always
     /// enough, which is wrong on cycles.
@@ -384,7 +236,7 @@ mod tests {
         }
         fn ample(&mut self, _: &[u32], choices: &mut Vec<Choice>) -> Result<Option<&'static str>, Stop> {
             choices.truncate(1);
-            Ok(Some("test"))
+            Ok(Some("persistent"))
         }
         fn step(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<bool, Stop> {
             next.clear();
@@ -394,7 +246,7 @@ mod tests {
         fn violated_invariants(&mut self, _: &[u32], _: Choice) -> Result<Vec<u32>, Stop> {
             Ok(Vec::new())
         }
-        fn in_flight(&self, _: &[u32], messages: &mut Vec<(Message, Copies)>) {
+        fn in_flight(&mut self, _: &[u32], messages: &mut Vec<(Message, Copies)>) {
             messages.clear();
         }
         fn at_rest(&self, _: &[u32]) -> bool {
@@ -425,7 +277,7 @@ mod tests {
         fn grew(&self, _: &[u32], _: &[u32]) -> bool {
             false
         }
-        fn pumped(&self, _: &[u32], _: &[u32]) -> Option<Vec<Message>> {
+        fn pumped(&self, _: &[u32], _: &[u32]) -> Option<Vec<MessageKey>> {
             None
         }
     }
@@ -444,14 +296,15 @@ mod tests {
             latest = progress.expanded;
         });
         longest = longest.max(found.graph.expanded() - latest);
-        assert!(longest <= 2 * LOOK_EVERY, "{longest} states without a check");
+        assert!(longest <= 2 * REPORT_EVERY, "{longest} states without a check");
     }
 
     #[test]
     fn states_in_part_on_loops_are_expanded_in_full() {
         let found = explore(&mut Flipping, &Budget::default(), &mut |_| ());
         assert!(found.stopped.is_none());
-        assert_eq!((found.graph.states.len(), found.graph.partial(), found.graph.transitions()), (4, 0, 8));
-        assert_eq!(found.left_out.again, found.left_out.states["test"]);
+        let statistics = found.statistics;
+        assert_eq!((statistics.states, statistics.still_partial(), statistics.transitions()), (4, 0, 8));
+        assert!(statistics.again > 0 && !(0..4).any(|state| found.graph.is_partial(state)));
     }
 }

@@ -1,27 +1,27 @@
-//! A search that runs on several workers: threads, processes or machines.
+//! A search that runs on several workers: threads, processes or machines. Their memory adds up.
 //!
-//! **How the work is divided.** Each state belongs to one worker, chosen by the hash of the state's packed form
-//! ([`parcel::owner`]). Only that worker deduplicates the state and takes its transitions ([`expand`]). A transition
-//! may lead to a state of another worker. The state is then sent to that worker, in a timely dataflow ([`dataflow`]).
-//! Process 0 collects all results, so its memory contains the whole graph ([`gather`]).
+//! **How the work is divided.** Each state belongs to one worker, chosen by a hash of what the state means
+//! ([`dictionary`]). Only that worker stores the state and its transitions. Process 0 plans the same rounds as a search
+//! on threads ([`super::breadth_first`]), and sends each as a command to all workers ([`coordinator`]). The workers
+//! exchange successors and their numbers in a timely dataflow ([`dataflow`], [`round`]).
 //!
-//! **Why the answer is the same.** Workers answer one question: where do the choices of this state lead? A reduction
-//! may have left out some of them. The answer depends only on the state. All copies of the system are made from the
-//! same program and number its facts in the same way. So choices have the same order everywhere. One search in
-//! process 0 decides everything else: the numbers of states, the limits, pumping, and the expansion of cycles. It
-//! processes the answers in the order of the sequential search ([`search`]). If an answer does not arrive, it
-//! computes the answer itself. So nothing that a worker does, or fails to do, can change the graph. The graph has the
-//! same numbers as that of the sequential search.
+//! **Why the numbers are the same.** All copies of the system number facts alike, so a state has the same choices in
+//! the same order everywhere. The owner of a state receives all transitions of a round that lead to it, so it knows the
+//! first one. All workers learn these first transitions, and their order gives the numbers. Whole states are compared,
+//! not fingerprints, so the search is exact.
 //!
-//! **Why it is faster.** Most of the work is taking transitions: local steps, buffers and looking up states. Process
-//! 0 only looks up two numbers for each transition, and stores each state once.
+//! **Fair components.** The workers together remove the states that lead to no cycle ([`trim`]). Process 0 then
+//! receives only the states that the answer depends on ([`excerpt`]).
 
 pub mod cluster;
 pub mod connect;
+mod coordinator;
 mod dataflow;
-mod expand;
-mod gather;
-mod parcel;
-mod search;
+mod dictionary;
+mod excerpt;
+mod round;
+mod trim;
+mod worker;
 
 pub use cluster::{Cluster, Layout, Left, is_lost_connection};
+pub use excerpt::Wanted;

@@ -9,56 +9,79 @@
 //! All data is stored in chunks of [`CHUNK`] states, which never move. A search can therefore use almost all of its
 //! memory. A single array that doubles when it is full would briefly need three times its size.
 
+use super::components::on_cycles;
+use super::label::Label;
+use super::part::Part;
 use crate::checkpoint::{Reader, Writer, misfit};
-use crate::system::words::{Batch, Rows};
+use crate::system::words::{Rows, number};
 use crate::system::{Choice, Stop, System};
 use crate::threads::Threads;
 use bitvec::vec::BitVec;
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 use std::io;
+use std::sync::OnceLock;
 
 /// The states and transitions of a transition system that were explored so far.
 #[derive(Debug)]
 pub struct Graph {
-    /// The words of each state.
+    /// The words of each state. During a round, there are also rows that a limit may still exclude.
     pub states: Rows,
     /// For each state, the state from which it was discovered. The initial state has itself.
     parents: Vec<Vec<u32>>,
+    discovered: usize,
     /// The transitions of the expanded states, by chunk.
     transitions: Vec<Transitions>,
     expanded: usize,
-    taken: usize,
-    /// Marks the partially expanded states. It may be shorter than the list of states; the rest are not partially
-    /// expanded.
-    partial: BitVec,
     /// The transitions of states that were first partially expanded, and later in full.
     again: FxHashMap<u32, Box<[u32]>>,
+    cycles: OnceLock<BitVec>,
+    threads: Threads,
 }
 
-const CHUNK: usize = 1 << 12;
+const CHUNK: usize = 1 << 10;
 
 /// The transitions of the states of one chunk.
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Transitions {
     /// For each state, where its transitions end in `targets`.
     ends: Vec<u32>,
+    labels: Vec<Label>,
     targets: Vec<u32>,
+}
+
+impl Transitions {
+    fn push(&mut self, targets: impl Iterator<Item = u32>, label: Label) {
+        self.targets.extend(targets);
+        self.ends.push(number(self.targets.len()));
+        self.labels.push(label);
+        if self.ends.len() == CHUNK {
+            self.targets.shrink_to_fit();
+            self.ends.shrink_to_fit();
+        }
+    }
 }
 
 impl Graph {
     /// Creates a graph that contains only the initial state, not expanded.
-    pub fn new(initial: &[u32]) -> Self {
-        let mut states = Rows::new(initial.len());
-        states.number_of(initial);
+    pub fn new(initial: &[u32], threads: &Threads) -> Self {
+        let mut graph = Graph::empty(initial.len(), threads);
+        graph.states.intern(initial);
+        graph.discover(0);
+        graph
+    }
+
+    /// Creates a graph without states. Its states will have `width` words.
+    pub fn empty(width: usize, threads: &Threads) -> Self {
         Graph {
-            states,
-            parents: vec![vec![0]],
+            states: Rows::new(width, threads),
+            parents: Vec::new(),
+            discovered: 0,
             transitions: Vec::new(),
             expanded: 0,
-            taken: 0,
-            partial: BitVec::new(),
             again: FxHashMap::default(),
+            cycles: OnceLock::new(),
+            threads: threads.clone(),
         }
     }
 
@@ -67,80 +90,80 @@ impl Graph {
         self.expanded
     }
 
-    /// The number of transitions of all expanded states.
-    pub fn transitions(&self) -> usize {
-        self.taken
-    }
-
     /// Whether the transitions of this state are in the graph.
     pub fn is_expanded(&self, state: u32) -> bool {
         (state as usize) < self.expanded
     }
 
-    /// Returns the number of the state with these words, and whether it is new. A new state is stored as discovered
-    /// from `parent`. Returns `None`, and stores nothing, if the state is new and there are already `most` states.
-    pub fn discover(&mut self, words: &[u32], parent: u32, most: usize) -> Option<(u32, bool)> {
-        let (state, new) = self.states.intern(words, most)?;
-        if new {
-            if (state as usize).is_multiple_of(CHUNK) {
-                self.parents.push(Vec::with_capacity(CHUNK));
-            }
-            self.parents[state as usize / CHUNK].push(parent);
+    /// Makes the next row of [`Self::states`] a state that was discovered from `parent`.
+    #[inline]
+    pub fn discover(&mut self, parent: u32) {
+        if self.discovered.is_multiple_of(CHUNK) {
+            self.parents.push(Vec::with_capacity(CHUNK));
         }
-        Some((state, new))
+        self.parents[self.discovered / CHUNK].push(parent);
+        self.discovered += 1;
     }
 
-    /// Like [`Self::discover`] for `count` states, without a limit. `parent` returns the parent of the state at an
-    /// index of `words`.
-    pub fn discover_all(&mut self, words: &mut Batch, count: usize, parent: impl Fn(usize) -> u32, threads: &Threads) {
-        let first = self.states.len();
-        self.states.number_all(words, count, threads);
-        for (state, &at) in (first..).zip(&words.new) {
-            if state.is_multiple_of(CHUNK) {
-                self.parents.push(Vec::with_capacity(CHUNK));
-            }
-            self.parents[state / CHUNK].push(parent(at as usize));
+    /// Sets the transitions of a state. It must be the first state of the frontier, or partially expanded. `targets`
+    /// are in the order of the choices.
+    pub fn expand(&mut self, state: u32, targets: impl Iterator<Item = u32>, label: Label) {
+        self.cycles.take();
+        if self.is_expanded(state) {
+            self.transitions[state as usize / CHUNK].labels[state as usize % CHUNK] = label;
+            self.again.insert(state, targets.collect());
+        } else {
+            self.transitions.resize_with(self.expanded / CHUNK + 1, Transitions::default);
+            self.transitions[self.expanded / CHUNK].push(targets, label);
+            self.expanded += 1;
         }
     }
 
-    /// Adds the transitions of the next state. `targets` are the states that they lead to, in the order of the
-    /// choices. `partial` says that a reduction left out choices. Returns `None`, and changes nothing, if a chunk
-    /// would contain 2³² transitions or more.
-    pub fn expand(&mut self, targets: &[u32], partial: bool) -> Option<()> {
-        if self.expanded.is_multiple_of(CHUNK) {
-            if let Some(full) = self.transitions.last_mut() {
-                full.targets.shrink_to_fit();
-            }
-            self.transitions.push(Transitions { ends: Vec::with_capacity(CHUNK), targets: Vec::new() });
+    /// Like [`Self::expand`] for all states of `parts`, whose successors must have their numbers.
+    pub(super) fn expand_all(&mut self, parts: &[Part], threads: &Threads) {
+        let mut all = parts.iter().flat_map(|part| part.expansions.iter().map(move |expansion| (part, expansion)));
+        if all.clone().next().is_none_or(|(_, first)| self.is_expanded(first.state)) {
+            return all.for_each(|(part, of)| self.expand(of.state, part.targets(of), of.label));
         }
-        let chunk = &mut self.transitions[self.expanded / CHUNK];
-        let end = u32::try_from(chunk.targets.len() + targets.len()).ok()?;
-        chunk.targets.extend_from_slice(targets);
-        chunk.ends.push(end);
-        if partial {
-            self.partial.resize(self.expanded + 1, false);
-            self.partial.set(self.expanded, true);
-        }
-        self.expanded += 1;
-        self.taken += targets.len();
-        Some(())
+        self.cycles.take();
+        let end = all.next_back().map_or(0, |(_, last)| last.state as usize + 1);
+        threads.fill_chunks(&mut self.transitions, CHUNK, self.expanded..end, |range, chunk| {
+            let inside = parts.iter().map(|part| (part, part.expansions_of(&range)));
+            chunk.targets.reserve(inside.clone().flat_map(|(_, list)| list).map(|of| of.transitions.len()).sum());
+            chunk.ends.reserve(range.len());
+            chunk.labels.reserve(range.len());
+            inside.for_each(|(part, list)| list.iter().for_each(|of| chunk.push(part.targets(of), of.label)));
+        });
+        self.expanded = end;
     }
 
-    /// Replaces the transitions of a partially expanded state by `targets`, the targets of all its choices.
-    pub fn expand_again(&mut self, state: u32, targets: &[u32]) {
-        self.taken += targets.len() - self.successors(state).len();
-        self.partial.set(state as usize, false);
-        self.again.insert(state, targets.into());
+    /// What the search noted about an expanded state.
+    #[inline]
+    pub fn label(&self, state: u32) -> Label {
+        self.transitions[state as usize / CHUNK].labels[state as usize % CHUNK]
+    }
+
+    /// Returns the expanded states whose labels satisfy `wanted`, in ascending order.
+    pub fn labeled(&self, wanted: impl Fn(Label) -> bool) -> impl Iterator<Item = u32> {
+        let labels = self.transitions.iter().flat_map(|chunk| &chunk.labels);
+        labels.enumerate().filter(move |&(_, &label)| wanted(label)).map(|(state, _)| state as u32)
     }
 
     /// Whether the state is partially expanded.
     pub fn is_partial(&self, state: u32) -> bool {
-        self.partial.get(state as usize).is_some_and(|bit| *bit)
+        self.is_expanded(state) && self.label(state).is_partial()
     }
 
-    /// The number of partially expanded states.
-    pub fn partial(&self) -> usize {
-        self.partial.count_ones()
+    /// For each expanded state, whether it lies on a cycle of several states. The first call after a change of the
+    /// graph takes linear time.
+    pub fn cycles(&self) -> &BitVec {
+        self.cycles.get_or_init(|| on_cycles(self.expanded, |state| self.successors(state), &self.threads))
+    }
+
+    /// Returns the partially expanded states that lie on cycles, including self-loops, in ascending order.
+    pub fn partial_on_cycles(&self) -> Vec<u32> {
+        let is_on_cycle = |&state: &u32| self.label(state).loops() || self.cycles()[state as usize];
+        self.labeled(Label::is_partial).filter(is_on_cycle).collect()
     }
 
     /// Writes the choices that were taken in a state into `choices`, in the order of its transitions. `choices` is
@@ -162,52 +185,47 @@ impl Graph {
         self.parents[state as usize / CHUNK][state as usize % CHUNK]
     }
 
+    /// Returns a state, its parent, and so on, up to the initial state.
+    pub fn ancestors(&self, state: u32) -> impl Iterator<Item = u32> {
+        std::iter::successors(Some(state), |&state| (state > 0).then(|| self.parent(state)))
+    }
+
     /// Saves the graph.
     ///
     /// # Errors
     /// Returns an error if writing fails.
     pub fn save(&self, to: &mut Writer) -> io::Result<()> {
-        let partial: Vec<usize> = self.partial.iter_ones().collect();
         let mut again: Vec<_> = self.again.iter().collect();
         again.sort_unstable();
-        to.put(&(&self.states, &self.parents, &self.transitions))?;
-        to.put(&(self.expanded, self.taken))?;
-        to.put(&partial)?;
-        to.put(&again)
+        self.states.save(self.discovered, to)?;
+        to.put(&(&self.parents, &self.transitions, again))
     }
 
-    /// Restores a graph that [`Self::save`] wrote.
+    /// Restores a graph that [`Self::save`] wrote. Its states must have `width` words.
     ///
     /// # Errors
     /// Returns an error if reading fails, or if the values contradict each other.
-    pub fn restore(from: &mut Reader) -> io::Result<Self> {
-        let (states, parents, transitions): (Rows, Vec<Vec<u32>>, Vec<Transitions>) = from.get()?;
-        let (expanded, taken): (usize, usize) = from.get()?;
-        let ones: Vec<usize> = from.get()?;
-        let again: Vec<(u32, Box<[u32]>)> = from.get()?;
-        // Check that every parent has a smaller number, so that walks along parents end. Check also that all targets
-        // exist.
-        let discovered =
-            parents.iter().flatten().zip(0..).all(|(&parent, state)| parent < state || state == 0 && parent == 0);
-        let mut named = transitions.iter().flat_map(|chunk| &chunk.targets).chain(again.iter().flat_map(|(_, to)| to));
-        if !discovered
-            || parents.iter().map(Vec::len).sum::<usize>() != states.len()
-            || transitions.iter().map(|chunk| chunk.ends.len()).sum::<usize>() != expanded
-            || ones.last().is_some_and(|&last| last >= expanded)
-            || named.any(|&state| state as usize >= states.len())
-        {
+    pub fn restore(width: usize, threads: &Threads, from: &mut Reader) -> io::Result<Self> {
+        let mut graph = Graph::empty(width, threads);
+        graph.states.restore(from)?;
+        let again: Vec<(u32, Box<[u32]>)>;
+        (graph.parents, graph.transitions, again) = from.get()?;
+        graph.discovered = graph.parents.iter().map(Vec::len).sum();
+        graph.expanded = graph.transitions.iter().map(|chunk| chunk.ends.len()).sum();
+        // Every parent must have a smaller number, so that walks along parents end.
+        let is_tree = graph.parents.iter().flatten().zip(0u32..).all(|(&parent, state)| parent < state.max(1));
+        let first = graph.transitions.iter().flat_map(|chunk| &chunk.targets);
+        let mut targets = first.chain(again.iter().flat_map(|(_, to)| to));
+        if !is_tree || graph.discovered != graph.states.len() || targets.any(|&to| to as usize >= graph.discovered) {
             return Err(misfit());
         }
-        let mut partial = BitVec::new();
-        partial.resize(ones.last().map_or(0, |&last| last + 1), false);
-        ones.iter().for_each(|&at| partial.set(at, true));
-        let again = again.into_iter().collect();
-        Ok(Graph { states, parents, transitions, expanded, taken, partial, again })
+        graph.again = again.into_iter().collect();
+        Ok(graph)
     }
 
-    /// Frees the memory that only a search needs. No states can be added after this.
+    /// Frees the memory that only a search needs. No states can be looked up after this.
     pub fn freeze(&mut self) {
-        self.states.freeze();
+        self.states.freeze(self.discovered);
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
@@ -218,6 +236,7 @@ impl Graph {
 
     /// The targets of a state's transitions, in the order of its choices. The slice is empty if the state is not
     /// expanded.
+    #[inline]
     pub fn successors(&self, state: u32) -> &[u32] {
         if !self.is_expanded(state) {
             return &[];
@@ -241,33 +260,30 @@ mod tests {
     #[test]
     fn transitions_and_parents_are_read_back_across_chunks() {
         let states = 3 * CHUNK as u32 + 5;
-        let mut graph = Graph::new(&[0]);
-        let targets = |state: u32| (0..state % 4).map(|at| (state * 7 + at) % states).collect::<Vec<_>>();
+        let mut graph = Graph::new(&[0], Threads::single());
+        let targets = |state: u32| (0..state % 4).map(move |at| (state * 7 + at) % states);
         for state in 1..states {
-            assert_eq!(graph.discover(&[state], state / 2, usize::MAX), Some((state, true)));
-            assert_eq!(graph.discover(&[state], state / 3, usize::MAX), Some((state, false)));
+            assert_eq!(graph.states.intern(&[state]), state);
+            graph.discover(state / 2);
         }
         for state in 0..states - 1 {
-            graph.expand(&targets(state), false).expect("few transitions");
+            graph.expand(state, targets(state), Label::default());
         }
         for state in 0..states - 1 {
-            assert_eq!(graph.successors(state), targets(state));
+            assert!(targets(state).eq(graph.successors(state).iter().copied()));
             assert_eq!(graph.parent(state), state / 2);
         }
         assert!(graph.successors(states - 1).is_empty() && !graph.is_expanded(states - 1));
-        assert_eq!(graph.transitions(), (0..states - 1).map(|state| state as usize % 4).sum::<usize>());
-        assert_eq!(graph.discover(&[states], 0, states as usize), None);
     }
 
     #[test]
     fn a_state_expanded_again_has_its_new_transitions_only() {
-        let mut graph = Graph::new(&[0]);
-        graph.discover(&[1], 0, 9).expect("no limit");
-        graph.expand(&[1], true).expect("few transitions");
-        graph.expand(&[1], false).expect("few transitions");
-        assert!(graph.is_partial(0) && !graph.is_partial(1) && graph.partial() == 1);
-        graph.expand_again(0, &[0, 1, 0]);
-        assert_eq!((graph.successors(0), graph.successors(1)), (&[0, 1, 0][..], &[1][..]));
-        assert_eq!((graph.partial(), graph.transitions()), (0, 4));
+        let mut graph = Graph::new(&[0], Threads::single());
+        graph.expand(0, [1].into_iter(), Label::default());
+        graph.expand(1, [1].into_iter(), Label::default());
+        assert!(graph.cycles().not_any());
+        graph.expand(1, [0, 1, 0].into_iter(), Label::default());
+        assert_eq!((graph.successors(0), graph.successors(1)), (&[1][..], &[0, 1, 0][..]));
+        assert!(graph.cycles().all());
     }
 }

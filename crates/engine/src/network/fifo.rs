@@ -31,13 +31,13 @@
 //!
 //! **Overflow.** If a sender alternates between sets, a channel gets more and more entries, and no count grows. If
 //! one pumped set has more than K + 1 entries in a channel, the buffer becomes [`OVERFLOW`]. The search does not
-//! continue from there, and its caller must check [`FifoBuffers::overflowed`]. Without the runs through such states,
+//! continue from there, and its caller must look for states with this buffer. Without the runs through such states,
 //! the result is an under-approximation.
 
 use super::{Delivery, MOST_DELIVERIES};
 use crate::budget::{Bound, Budget};
 use crate::checkpoint::{Reader, Writer};
-use crate::system::words::{Slices, growth_of};
+use crate::system::words::{SharedSlices, Slices, growth_of};
 use crate::system::{Copies, OMEGA, Stop};
 use rustc_hash::FxHashSet;
 use std::io;
@@ -45,22 +45,23 @@ use std::io;
 /// The number of the buffer that stands for all buffers with too many entries.
 pub const OVERFLOW: u32 = 1;
 
+/// The number of words of a buffer before its channels.
+const HEADER: usize = 3;
+
 /// An entry of a channel: a set of facts, and how often it occurs in a row.
 type Run = (u32, Copies);
 
 /// All buffers of ordered channels that the search has met. Facts and senders are numbers here; the caller knows
-/// their meaning.
-#[derive(Debug)]
+/// their meaning. Clones share the numbers of buffers.
+#[derive(Debug, Clone)]
 pub struct FifoBuffers {
     /// Sets of facts, sorted. Number 0 is the empty set.
-    sets: Slices,
-    /// For each buffer: the set of eager facts, and then for each channel the sender, the number of entries, and the
-    /// entries.
-    slices: Slices,
+    sets: SharedSlices,
+    /// For each buffer: the set of eager facts, [`Self::most`] and [`Self::saturated`]. Then follow, for each channel,
+    /// the sender, the number of entries, and the entries. The overflow buffer has no words.
+    slices: SharedSlices,
     /// For each set of delivered facts: its size, the facts, and their senders as alternating senders and facts.
     inboxes: Slices,
-    most: Vec<Copies>,
-    saturated: Vec<bool>,
     deliveries: Vec<Delivery>,
     /// For each addressee and buffer, the range of its deliveries. `None` until it is needed.
     listed: Vec<Vec<Option<(usize, usize)>>>,
@@ -69,7 +70,6 @@ pub struct FifoBuffers {
     /// The pumped messages, as lane, addressee and fact.
     pumped: FxHashSet<(u32, u32, u32)>,
     cap: Copies,
-    overflowed: bool,
     budget: Budget,
 }
 
@@ -85,25 +85,18 @@ impl FifoBuffers {
     /// the pumped messages as sender, addressee and fact. They are counted up to `cap`.
     pub fn new(cap: Copies, pumped: FxHashSet<(u32, u32, u32)>, budget: &Budget) -> Self {
         let mut buffers = FifoBuffers {
-            sets: Slices::default(),
-            slices: Slices::default(),
+            sets: SharedSlices::new(&[], &budget.threads),
+            slices: SharedSlices::new(&[0; HEADER], &budget.threads),
             inboxes: Slices::default(),
-            most: Vec::new(),
-            saturated: Vec::new(),
             deliveries: Vec::new(),
             listed: Vec::new(),
             serial: Vec::new(),
             pumped,
             cap,
-            overflowed: false,
             budget: budget.clone(),
         };
-        buffers.sets.intern(&[]);
         buffers.inboxes.intern(&[0]);
-        buffers.intern(0, &[]);
         buffers.slices.intern(&[]);
-        buffers.most.push(0);
-        buffers.saturated.push(true);
         buffers
     }
 
@@ -113,24 +106,22 @@ impl FifoBuffers {
     }
 
     fn intern(&mut self, eager: u32, channels: &[(u32, Vec<Run>)]) -> u32 {
-        let mut words = vec![eager];
+        let most = channels.iter().map(|(_, runs)| longest(runs)).max().unwrap_or(0);
+        let is_saturated = channels.iter().flat_map(|(_, runs)| runs).any(|run| run.1 == OMEGA);
+        let mut words = vec![eager, most, u32::from(is_saturated)];
         for (sender, runs) in channels.iter().filter(|(_, runs)| !runs.is_empty()) {
             words.extend([*sender, runs.len() as u32]);
             words.extend(runs.iter().flat_map(|&(set, copies)| [set, copies]));
         }
-        let id = self.slices.intern(&words);
-        if id as usize == self.most.len() {
-            let copies = || channels.iter().flat_map(|(_, runs)| runs).map(|run| run.1);
-            self.most.push(channels.iter().map(|(_, runs)| longest(runs)).max().unwrap_or(0));
-            self.saturated.push(copies().any(|n| n == OMEGA));
-        }
-        id
+        self.slices.intern(&words)
     }
 
     /// Returns the set of eager facts, and all channels that are not empty, sorted by sender. Returns nothing for the
     /// overflow buffer.
     fn parts(&self, buffer: u32) -> (u32, Vec<(u32, Vec<Run>)>) {
-        let Some((&eager, mut words)) = self.slices.get(buffer).split_first() else { return (0, Vec::new()) };
+        let Some((&[eager, ..], mut words)) = self.slices.get(buffer).split_first_chunk::<HEADER>() else {
+            return (0, Vec::new());
+        };
         let mut channels = Vec::new();
         while let &[sender, runs, ref rest @ ..] = words {
             let (here, behind) = rest.split_at(2 * runs as usize);
@@ -178,17 +169,37 @@ impl FifoBuffers {
 
     /// How often the most frequent set occurs in one channel, not counting ω.
     pub fn most(&self, buffer: u32) -> Copies {
-        self.most[buffer as usize]
+        self.slices.get(buffer).get(1).copied().unwrap_or(0)
     }
 
     /// Whether a count in the buffer is ω, or the buffer is the overflow buffer.
     pub fn saturated(&self, buffer: u32) -> bool {
-        self.saturated[buffer as usize]
+        self.slices.get(buffer).get(2) != Some(&0)
     }
 
-    /// Whether the search has met the overflow buffer.
-    pub fn overflowed(&self) -> bool {
-        self.overflowed
+    /// Appends a buffer to `packed`, with the size and the facts of each set instead of its number.
+    pub fn pack(&self, buffer: u32, packed: &mut Vec<u32>) {
+        if buffer == OVERFLOW {
+            return;
+        }
+        let (eager, channels) = self.parts(buffer);
+        let entries = channels.iter().flat_map(|(sender, runs)| runs.iter().map(move |&run| (*sender, run)));
+        for (sender, (set, copies)) in std::iter::once((0, (eager, 0))).chain(entries) {
+            packed.extend([sender, copies, self.sets.get(set).len() as u32]);
+            packed.extend_from_slice(self.sets.get(set));
+        }
+    }
+
+    /// Returns the number of the buffer that [`Self::pack`] wrote.
+    pub fn unpack(&mut self, mut packed: &[u32]) -> u32 {
+        let mut entries: Vec<(u32, Run)> = Vec::new();
+        while let &[sender, copies, size, ref rest @ ..] = packed {
+            entries.push((sender, (self.sets.intern(&rest[..size as usize]), copies)));
+            packed = &rest[size as usize..];
+        }
+        let Some((&(_, (eager, _)), entries)) = entries.split_first() else { return OVERFLOW };
+        let channel = |entries: &[(u32, Run)]| (entries[0].0, entries.iter().map(|entry| entry.1).collect());
+        self.intern(eager, &entries.chunk_by(|a, b| a.0 == b.0).map(channel).collect::<Vec<_>>())
     }
 
     /// The delivered facts, sorted.
@@ -203,13 +214,13 @@ impl FifoBuffers {
         words[1 + words[0] as usize..].chunks_exact(2).map(|pair| (pair[0], pair[1]))
     }
 
-    /// Saves all buffers and deliveries.
+    /// Saves all buffers.
     ///
     /// # Errors
     /// Returns an error if writing fails.
     pub fn save(&self, to: &mut Writer) -> io::Result<()> {
-        to.put(&(&self.sets, &self.slices, &self.inboxes, &self.most, &self.saturated))?;
-        to.put(&(&self.deliveries, &self.listed, self.overflowed))
+        self.sets.save(to)?;
+        self.slices.save(to)
     }
 
     /// Restores what [`Self::save`] wrote. These buffers must be new, and created with the same arguments.
@@ -217,9 +228,8 @@ impl FifoBuffers {
     /// # Errors
     /// Returns an error if reading fails.
     pub fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
-        (self.sets, self.slices, self.inboxes, self.most, self.saturated) = from.get()?;
-        (self.deliveries, self.listed, self.overflowed) = from.get()?;
-        Ok(())
+        self.sets.restore(from)?;
+        self.slices.restore(from)
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
@@ -262,7 +272,6 @@ impl FifoBuffers {
             }
             let alike = runs.iter().filter(|run| run.0 == set).count();
             if alike as u64 > u64::from(self.cap) + 1 && self.is_pumped(sender, addressee, set) {
-                self.overflowed = true;
                 return OVERFLOW;
             }
         }
@@ -285,6 +294,7 @@ impl FifoBuffers {
         Ok(&self.deliveries[start..end])
     }
 
+    #[cold]
     fn list(&mut self, buffer: u32, addressee: u32) -> Result<(usize, usize), Stop> {
         let start = self.deliveries.len();
         if self.serial.get(addressee as usize) == Some(&true) {
@@ -316,8 +326,8 @@ impl FifoBuffers {
             self.listed.resize(addressee + 1, Vec::new());
         }
         let listed = &mut self.listed[addressee];
-        if listed.len() < self.slices.len() {
-            listed.resize(self.slices.len(), None);
+        if listed.len() <= buffer as usize {
+            listed.resize(buffer as usize + 1, None);
         }
         listed[buffer as usize] = Some(range);
         Ok(range)

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 /// The buffers of a network.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub enum Traffic {
     /// The network is unordered: copies may overtake each other.
     Any(Buffers),
@@ -81,6 +81,7 @@ impl Traffic {
     }
 
     /// The delivered facts, sorted.
+    #[inline]
     pub fn inbox(&self, inbox: u32) -> &[u32] {
         match self {
             Traffic::Any(buffers) => buffers.inbox(inbox),
@@ -92,6 +93,7 @@ impl Traffic {
     ///
     /// # Errors
     /// Returns an error if there are too many deliveries to list, or if another limit is reached.
+    #[inline(always)]
     pub fn deliveries(
         &mut self,
         buffer: u32,
@@ -217,9 +219,20 @@ impl Traffic {
         matches!(self, Traffic::Fifo(..)) && buffer == OVERFLOW
     }
 
-    /// Whether the search has met the overflow buffer.
-    pub fn overflowed(&self) -> bool {
-        matches!(self, Traffic::Fifo(buffers, _) if buffers.overflowed())
+    /// Appends a buffer to `packed`, as words that have the same meaning in every process.
+    pub fn pack(&self, buffer: u32, packed: &mut Vec<u32>) {
+        match self {
+            Traffic::Any(buffers) => packed.extend(buffers.marked_contents(buffer).flat_map(<[u32; 2]>::from)),
+            Traffic::Fifo(buffers, _) => buffers.pack(buffer, packed),
+        }
+    }
+
+    /// Returns the number of the buffer that [`Self::pack`] wrote.
+    pub fn unpack(&mut self, packed: &[u32]) -> u32 {
+        match self {
+            Traffic::Any(buffers) => buffers.number_of(packed),
+            Traffic::Fifo(buffers, _) => buffers.unpack(packed),
+        }
     }
 
     /// If the buffer `later` of `addressee` covers `earlier`, returns the links and facts of which `later` has more
@@ -240,12 +253,12 @@ impl Traffic {
     /// Whether no message is in flight.
     pub fn is_empty(&self, buffer: u32) -> bool {
         match self {
-            Traffic::Any(buffers) => buffers.contents(buffer).next().is_none(),
+            Traffic::Any(buffers) => buffer == EMPTY || buffers.contents(buffer).next().is_none(),
             Traffic::Fifo(..) => buffer == EMPTY,
         }
     }
 
-    /// Saves all buffers and deliveries.
+    /// Saves all buffers.
     ///
     /// # Errors
     /// Returns an error if writing fails.

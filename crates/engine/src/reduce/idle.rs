@@ -9,19 +9,18 @@ use crate::system::{Choice, Stop, System};
 ///
 /// # Errors
 /// Never fails. If a step fails, it stays, and the search reports the error.
-pub fn without_idle_steps(system: &mut dyn System, state: &[u32], choices: &mut Vec<Choice>) -> Result<bool, Stop> {
-    let mut next = Vec::new();
-    let mut kept = Vec::with_capacity(choices.len());
-    for &choice in &*choices {
-        let idles = choice.inbox == 0 && system.step_itself(state, choice, &mut next) == Ok(false) && next == state;
-        if !idles {
-            kept.push(choice);
-        }
-    }
+pub fn without_idle_steps(
+    system: &mut dyn System,
+    state: &[u32],
+    choices: &mut Vec<Choice>,
+    next: &mut Vec<u32>,
+) -> Result<bool, Stop> {
+    let mut idles =
+        |choice: Choice| choice.inbox == 0 && system.step(state, choice, next) == Ok(false) && next == state;
+    let before = choices.len();
     // A run need not have any fault, so a fault is not another choice.
-    let fewer = kept.iter().any(|choice| choice.faults == 0) && kept.len() < choices.len();
-    if fewer {
-        *choices = kept;
+    if choices.iter().any(|&choice| choice.faults == 0 && !idles(choice)) {
+        choices.retain(|&choice| !idles(choice));
     }
-    Ok(fewer)
+    Ok(choices.len() < before)
 }

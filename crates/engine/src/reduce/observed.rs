@@ -95,10 +95,15 @@ pub fn is_order_unobserved(program: &Program, ground: &Ground, atoms: &Atoms) ->
     })
 }
 
-/// Whether observers may find less if a node shows the facts `after` instead of the facts `before`. Each fact comes
-/// with its relation. Both lists must be sorted.
-pub fn is_seen_early(readings: &[Reading], before: &[(u32, RelationId)], after: &[(u32, RelationId)]) -> bool {
-    let reading = |&(_, relation): &(u32, RelationId)| readings.get(relation.0 as usize).copied().unwrap_or_default();
+/// Whether observers may find less if a node shows the facts `after` instead of the facts `before`. `relation` returns
+/// the relation of a fact. Both lists must be sorted.
+pub fn is_seen_early(
+    readings: &[Reading],
+    before: &[u32],
+    after: &[u32],
+    relation: impl Fn(u32) -> RelationId,
+) -> bool {
+    let reading = |&fact: &u32| readings.get(relation(fact).0 as usize).copied().unwrap_or_default();
     let lost = before.iter().any(|fact| reading(fact).needed && after.binary_search(fact).is_err());
     lost || after.iter().any(|fact| reading(fact).forbidden && before.binary_search(fact).is_err())
 }

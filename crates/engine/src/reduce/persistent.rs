@@ -45,7 +45,7 @@ use crate::eval::ground::Ground;
 use dedalus::program::{Program, RuleKind};
 
 /// Computes what a node may send from a local state on.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Future {
     nodes: Vec<Node>,
     holds: Vec<u64>,
@@ -54,7 +54,7 @@ pub struct Future {
 }
 
 /// The rules of one node, with the node's own atom numbers.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct Node {
     atoms: usize,
     rules: Vec<Derivation>,
@@ -64,7 +64,7 @@ struct Node {
     free: Vec<u32>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Derivation {
     head: u32,
     sends: bool,

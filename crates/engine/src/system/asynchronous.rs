@@ -6,8 +6,8 @@
 //! exactly if these numbers are equal, because the future of a node depends on nothing else.
 
 mod batches;
-mod block;
 mod ledger;
+mod persistent;
 mod portable;
 pub mod probe;
 mod reduced;
@@ -15,36 +15,32 @@ mod snapshots;
 pub mod symmetric;
 mod transitions;
 
-use super::block::Block;
-use super::local::block::StepBlock;
 use super::local::{LocalSteps, Moved};
-use super::{Choice, Copies, Effect, Message, Output, OutputBounds, OutputSet, Stop, System};
+use super::{Choice, Copies, Effect, Message, MessageKey, Output, OutputBounds, OutputSet, Stop, System};
 use crate::budget::Budget;
 use crate::checkpoint::{Reader, Writer};
 use crate::eval::ground::Ground;
 use crate::eval::store::FactId;
 use crate::network::fifo::FifoBuffers;
-use crate::network::traffic::{Lanes, Link, Traffic};
+use crate::network::traffic::{Lanes, Traffic};
 use crate::network::{Buffers, Delivery, EMPTY, Pairs};
 use crate::reduce::Reductions;
-use crate::threads::Threads;
 use batches::Needed;
 use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Order, Program};
 use ledger::Ledger;
 use reduced::Reduced;
 use rustc_hash::FxHashSet;
+use serde::{Deserialize, Serialize};
 use snapshots::Contradictions;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use symmetric::Symmetric;
-
-/// How many sets of nodes are checked in one state when looking for a persistent set, per node.
-const LOOKS_A_NODE: usize = 4;
+use transitions::Caches;
 
 /// How copies of messages are counted. See [`crate::network`].
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Counting {
     /// The messages that were found to be pumped. They are counted up to `cap`. On ordered channels, each one comes
     /// with its sender.
@@ -70,20 +66,11 @@ pub struct Asynchronous<'p> {
     symmetric: Option<Symmetric>,
     needed: Needed,
     identity: u64,
+    caches: Caches,
     /// Buffers for reuse.
-    asked: StepBlock,
+    candidates: persistent::Candidates,
+    kept: Vec<Choice>,
     next: Vec<u32>,
-}
-
-/// What [`Asynchronous::persistent_set`] reads about the choices of a node.
-#[derive(Clone, Default)]
-struct StepsOfNode {
-    /// The number of choices with an effect.
-    count: usize,
-    /// Whether the first choice has no effect.
-    idles: bool,
-    /// Whether the node takes a step with an effect in every fair run. Faults need not happen.
-    moves: bool,
 }
 
 impl<'p> Asynchronous<'p> {
@@ -133,7 +120,7 @@ impl<'p> Asynchronous<'p> {
         };
         let link = |lane, addressee| traffic.link(addressee, |_| Some(lane));
         let pumped = numbered.iter().map(|&(lane, addressee, fact)| (link(lane, addressee), fact)).collect();
-        let ledger = Ledger::new(program);
+        let ledger = Ledger::new(program, &budget.threads);
         // Symmetry is not supported for pumped messages, restrictions and faults.
         let renames = reductions.symmetry && !program.is_restricted() && ledger.is_none() && counting.pumped.is_empty();
         let symmetric = renames.then(|| Symmetric::new(program, &steps, &reduced, reductions.mutation)).flatten();
@@ -152,19 +139,20 @@ impl<'p> Asynchronous<'p> {
             symmetric,
             needed: Needed::default(),
             identity,
-            asked: StepBlock::default(),
+            caches: Caches::default(),
+            candidates: persistent::Candidates::default(),
+            kept: Vec::new(),
             next: Vec::new(),
         }
     }
 
     /// Returns the message with this number.
     pub fn message(&self, message: Message) -> LocatedFact {
-        self.sent_message(message).1
+        self.sent_message(self.messages.get(message)).1
     }
 
-    /// Returns the message with this number, and its sender if messages of different senders have different numbers.
-    pub fn sent_message(&self, message: Message) -> (Option<NodeId>, LocatedFact) {
-        let (link, fact) = self.messages.get(message);
+    /// Returns a message, and its sender if messages of different senders have different keys.
+    pub fn sent_message(&self, (link, fact): MessageKey) -> (Option<NodeId>, LocatedFact) {
         let (sender, addressee) = self.traffic.ends(self.nodes(), link);
         let fact = self.steps.fact(FactId(fact)).clone();
         (sender.map(NodeId), LocatedFact { node: NodeId(addressee), fact })
@@ -192,25 +180,14 @@ impl<'p> Asynchronous<'p> {
         copies.map(|(sender, id, copies)| (fact(id), sender.map(NodeId), u64::from(copies))).collect()
     }
 
-    /// Whether the search stopped at some states because an ordered channel had too many entries
-    /// ([`crate::network::fifo`]).
-    pub fn overflowed(&self) -> bool {
-        self.traffic.overflowed()
+    /// Whether a state has no choices because an ordered channel has too many entries ([`crate::network::fifo`]).
+    pub fn overflows(&self, state: &[u32]) -> bool {
+        self.program.node_ids().any(|node| self.traffic.is_overflow(buffer(state, node.0)))
     }
 
     /// Returns the faults of a choice.
     pub fn faults(&self, choice: Choice) -> Vec<Fault> {
         self.ledger.as_ref().map_or_else(Vec::new, |ledger| ledger.faults(choice.faults))
-    }
-
-    /// The local steps taken so far, for statistics.
-    pub fn local_steps(&self) -> &LocalSteps {
-        &self.steps
-    }
-
-    /// Returns the number of a message that is in flight somewhere, so it was sent and has a number.
-    fn number(&self, link: Link, fact: u32) -> Message {
-        self.messages.find((link, fact)).expect("internal error: a message in flight that was never sent")
     }
 
     /// The number of eager messages: those that are delivered as soon as their addressee takes a step.
@@ -256,7 +233,7 @@ impl<'p> Asynchronous<'p> {
             if self.traffic.inbox(inbox).is_empty() {
                 continue;
             }
-            self.step_itself(state, choice, &mut next)?;
+            self.step(state, choice, &mut next)?;
             let moved = self.steps.moved(node, local(state, node), inbox, self.traffic.inbox(inbox))?;
             let sent = self.steps.sent(moved.sent);
             if next != state
@@ -269,69 +246,6 @@ impl<'p> Asynchronous<'p> {
         }
         self.next = next;
         Ok(None)
-    }
-
-    /// Looks for the smallest set of nodes that receives nothing before it takes a step. If there is one, keeps only
-    /// the choices of its nodes and returns true.
-    fn persistent_set(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<bool, Stop> {
-        if !self.reduced.looks_ahead() {
-            return Ok(false);
-        }
-        let nodes = self.nodes();
-        let mut steps_of = vec![StepsOfNode::default(); nodes];
-        let mut next = std::mem::take(&mut self.next);
-        for of_node in choices.chunk_by(|a, b| a.node == b.node) {
-            let choice = of_node[0];
-            let alarm = self.step_itself(state, choice, &mut next)?;
-            let idles = next == state && !alarm && choice.inbox == 0;
-            let count = of_node.len() - usize::from(idles);
-            let moves = of_node.partition_point(|choice| choice.faults == 0) > usize::from(idles);
-            steps_of[choice.node as usize] = StepsOfNode { count, idles, moves };
-        }
-        self.next = next;
-        let unseen = self.unseen(state, choices)?;
-        let Some(steps) = self.steps.ground() else { return Ok(false) };
-        // Each set grows by the nodes that may send to it. All sets grow in turn, so a small closed set is found
-        // first. If all sets keep growing, further checks cost more than they save.
-        let mut senders = Vec::new();
-        let mut looks = LOOKS_A_NODE * nodes;
-        // The set that starts with a node is row `node`.
-        let mut sets = vec![false; nodes * nodes];
-        let mut best: Option<(usize, usize)> = None;
-        let starts = (0..nodes).filter(|&node| steps_of[node].moves && unseen[node]);
-        let mut open: Vec<(usize, usize)> = starts.map(|start| (steps_of[start].count, start)).collect();
-        open.iter().for_each(|&(_, start)| sets[start * nodes + start] = true);
-        while !open.is_empty() && looks > 0 {
-            open.retain_mut(|(size, start)| {
-                let apart = &mut sets[*start * nodes..][..nodes];
-                if looks == 0 || best.as_ref().is_some_and(|(least, _)| *size >= *least) {
-                    return false;
-                }
-                looks -= 1;
-                self.reduced.senders(steps, &self.traffic, apart, state, &mut senders);
-                if senders.is_empty() {
-                    best = Some((*size, *start));
-                    return false;
-                }
-                if senders.iter().any(|&node| !unseen[node]) {
-                    return false;
-                }
-                for &node in &senders {
-                    apart[node] = true;
-                    *size += steps_of[node].count;
-                }
-                true
-            });
-        }
-        let Some((size, start)) = best.filter(|(size, _)| *size < choices.len()) else { return Ok(false) };
-        let apart = &sets[start * nodes..][..nodes];
-        // The first choice of a node is the one that may have no effect.
-        choices.retain(|choice| {
-            let node = choice.node as usize;
-            apart[node] && !std::mem::take(&mut steps_of[node].idles)
-        });
-        debug_assert_eq!(choices.len(), size);
-        Ok(true)
     }
 
     /// Returns the node with the most messages in flight to it, and their number. Returns `None` if no message is in
@@ -356,6 +270,30 @@ fn buffer(state: &[u32], node: u32) -> u32 {
 }
 
 impl System for Asynchronous<'_> {
+    fn fork<'s>(&self) -> Option<Box<dyn System + 's>>
+    where
+        Self: 's,
+    {
+        Some(Box::new(Asynchronous {
+            steps: self.steps.fork()?,
+            traffic: self.traffic.clone(),
+            messages: Pairs::default(),
+            outputs: Pairs::default(),
+            shown: Vec::new(),
+            pumped: self.pumped.clone(),
+            ledger: self.ledger.clone(),
+            contradictions: self.contradictions.clone(),
+            reduced: self.reduced.clone(),
+            symmetric: self.symmetric.clone(),
+            needed: Needed::default(),
+            caches: Caches::default(),
+            candidates: persistent::Candidates::default(),
+            kept: Vec::new(),
+            next: Vec::new(),
+            ..*self
+        }))
+    }
+
     fn width(&self) -> usize {
         self.nodes() * if self.observers { 3 } else { 2 } + usize::from(self.ledger.is_some())
     }
@@ -404,7 +342,9 @@ impl System for Asynchronous<'_> {
     }
 
     fn ample(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<Option<&'static str>, Stop> {
-        if let Some(choice) = self.extra_step(state, choices)? {
+        if self.reduced.has_eager_messages()
+            && let Some(choice) = self.extra_step(state, choices)?
+        {
             choices.clear();
             choices.push(choice);
             return Ok(Some("eager"));
@@ -414,9 +354,11 @@ impl System for Asynchronous<'_> {
         // A persistent set is small, so selecting among its choices costs more than it saves.
         for at in 0..if is_persistent { 0 } else { self.reduced.selections.len() } {
             let (name, select) = self.reduced.selections[at];
-            if select(self, state, choices)? {
+            let mut next = std::mem::take(&mut self.next);
+            if select(self, state, choices, &mut next)? {
                 reduction.get_or_insert(name);
             }
+            self.next = next;
         }
         if self.reduced.splits_batches() && self.without_batches(state, choices)? {
             reduction.get_or_insert("batches");
@@ -425,17 +367,17 @@ impl System for Asynchronous<'_> {
     }
 
     fn step(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<bool, Stop> {
-        let alarm = self.step_itself(state, choice, next)?;
-        self.represent(state, next);
-        Ok(alarm)
+        let Choice { node, inbox, .. } = choice;
+        let moved = self.steps.moved(node, local(state, node), inbox, self.traffic.inbox(inbox))?;
+        self.lead(state, choice, moved, next)
     }
 
-    fn step_itself(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<bool, Stop> {
-        Asynchronous::step_itself(self, state, choice, next)
-    }
-
-    fn step_all(&mut self, block: &mut Block, threads: &Threads) -> Result<(), Stop> {
-        self.step_block(block, threads)
+    fn represent(&mut self, state: &mut Vec<u32>) -> bool {
+        let mut is_renamed = false;
+        if let Some(symmetric) = &mut self.symmetric {
+            symmetric.represent(&mut self.steps, &mut self.traffic, state, |_| is_renamed = true);
+        }
+        is_renamed
     }
 
     fn violated_invariants(&mut self, state: &[u32], choice: Choice) -> Result<Vec<u32>, Stop> {
@@ -443,7 +385,7 @@ impl System for Asynchronous<'_> {
         let mut held = self.own_violated_invariants(choice.node, local(state, choice.node), &delivered)?;
         if self.observers {
             let mut next = Vec::new();
-            self.step_itself(state, choice, &mut next)?;
+            self.step(state, choice, &mut next)?;
             held.extend(self.observed_violations(&next[2 * self.nodes()..3 * self.nodes()])?);
             held.sort_unstable();
         }
@@ -460,11 +402,11 @@ impl System for Asynchronous<'_> {
         Ok(self.contradictions(&state[2 * nodes..3 * nodes])?.iter().filter(is_eventual).copied().collect())
     }
 
-    fn in_flight(&self, state: &[u32], messages: &mut Vec<(Message, Copies)>) {
+    fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(Message, Copies)>) {
         messages.clear();
         for node in self.program.node_ids() {
             self.traffic.messages(buffer(state, node.0), node.0, |link, fact, copies| {
-                messages.push((self.number(link, fact), copies));
+                messages.push((self.messages.intern((link, fact)), copies));
             });
         }
         messages.sort_unstable();
@@ -529,7 +471,7 @@ impl System for Asynchronous<'_> {
 
     fn settle(&mut self) {
         self.needed.clear();
-        self.asked = StepBlock::default();
+        self.caches = Caches::default();
         self.steps.forget();
     }
 
@@ -548,53 +490,35 @@ impl System for Asynchronous<'_> {
     fn save(&self, to: &mut Writer) -> io::Result<()> {
         self.steps.save(to)?;
         self.traffic.save(to)?;
-        self.ledger.iter().try_for_each(|ledger| ledger.save(to))?;
-        let mut needed: Vec<_> = self.needed.iter().collect();
-        needed.sort_unstable_by_key(|entry| entry.0);
-        to.put(self.messages.list())?;
-        to.put(&self.symmetric.as_ref().map_or([0; 2], |symmetric| [symmetric.mapped, symmetric.folded]))?;
-        to.put(&needed)
+        self.ledger.iter().try_for_each(|ledger| ledger.entries().save(to))
     }
 
     fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
         self.steps.restore(from)?;
         self.traffic.restore(from)?;
-        self.ledger.iter_mut().try_for_each(|ledger| ledger.restore(from))?;
-        self.messages = Pairs::default();
-        for pair in from.get::<Vec<(u32, u32)>>()? {
-            self.messages.intern(pair);
-        }
-        let [mapped, folded] = from.get()?;
-        if let Some(symmetric) = &mut self.symmetric {
-            (symmetric.mapped, symmetric.folded) = (mapped, folded);
-        }
-        self.needed = from.get::<Vec<([u32; 3], Option<Box<[bool]>>)>>()?.into_iter().collect();
-        Ok(())
+        self.ledger.iter().try_for_each(|ledger| ledger.entries().restore(from))
     }
 
     fn grew(&self, state: &[u32], next: &[u32]) -> bool {
-        self.program.node_ids().any(|node| {
+        self.program.node_ids().filter(|node| buffer(state, node.0) != buffer(next, node.0)).any(|node| {
             let most = self.traffic.most(buffer(next, node.0));
             most >= 2 && most.is_power_of_two() && most > self.traffic.most(buffer(state, node.0))
         })
     }
 
-    fn pumped(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<Message>> {
+    fn pumped(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>> {
         let mut more = Vec::new();
         if self.ledger.is_some() && earlier.last() != later.last() {
             return None;
         }
+        if self.program.node_ids().any(|node| local(earlier, node.0) != local(later, node.0)) {
+            return None;
+        }
         for node in self.program.node_ids() {
-            if local(earlier, node.0) != local(later, node.0) {
-                return None;
-            }
             let (before, after) = (buffer(earlier, node.0), buffer(later, node.0));
             let grown = self.traffic.covered(before, after, node.0)?;
             more.extend(grown.into_iter().filter(|pair| !self.pumped.contains(pair)));
         }
-        if more.is_empty() {
-            return None;
-        }
-        Some(more.into_iter().map(|(link, fact)| self.number(link, fact)).collect())
+        (!more.is_empty()).then_some(more)
     }
 }

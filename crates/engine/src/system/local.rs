@@ -13,28 +13,24 @@
 //! they are evaluated with semi-naive joins ([`relational`]). Both give the same results as the reference evaluator,
 //! and code outside this module cannot tell them apart.
 
-pub mod block;
 mod ground;
 mod memo;
 mod relational;
 
-use super::words::{Batch, Sets, Slices};
+use super::words::{SharedSlices, Slices};
 use super::{OutputBounds, OutputSet, Stop};
 use crate::budget::Budget;
 use crate::checkpoint::{Reader, Writer};
 use crate::eval::ground::Ground;
 use crate::eval::store::FactId;
-use crate::threads::Threads;
-use block::Evaluated;
 use dedalus::program::{Fact, InitialFact, Kind, NodeId, Program, RelationId, When};
 pub use ground::GroundSteps;
 use memo::Memo;
 use relational::RelationalSteps;
-use serde::{Deserialize, Serialize};
 use std::io;
 
 /// The effects of a local step on the rest of the system.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Moved {
     /// The number of the node's next local state.
     pub next: u32,
@@ -86,19 +82,6 @@ trait NodeSteps: std::fmt::Debug + Send + Sync {
 
     fn take(&mut self, node: u32, local: u32, delivered: &[u32], taken: &mut Taken) -> Result<(), Stop>;
 
-    /// Takes a step (node, local state, inbox) and adds the result to `evaluated`, without assigning numbers. Only
-    /// the bit evaluator supports this.
-    fn evaluate(&self, step: [u32; 3], delivered: &[u32], evaluated: &mut Evaluated) -> Result<(), Stop> {
-        let _ = (step, delivered, evaluated);
-        unreachable!("internal error: steps of this evaluator are taken one by one");
-    }
-
-    /// Assigns numbers to local states of a node. Only the bit evaluator supports this.
-    fn number_all(&mut self, node: u32, rows: &mut Batch, count: usize, threads: &Threads) {
-        let _ = (node, rows, count, threads);
-        unreachable!("internal error: local states of this evaluator are numbered one by one");
-    }
-
     /// Writes D of a step into `facts`, sorted. `facts` is cleared first.
     fn derived(&mut self, node: u32, local: u32, delivered: &[u32], facts: &mut Vec<FactId>) -> Result<(), Stop>;
 
@@ -134,24 +117,13 @@ trait NodeSteps: std::fmt::Debug + Send + Sync {
         None
     }
 
-    /// Appends a local state to `packed`, as words that have the same meaning for every copy of the system. Only the
-    /// bit evaluator supports this.
-    fn pack(&self, node: u32, local: u32, packed: &mut Vec<u32>) {
-        let _ = (node, local, packed);
-        unreachable!("internal error: local states of this evaluator are not packed");
-    }
-
-    /// Takes the words of a local state from the front of `packed`, and returns its number.
-    fn unpack(&mut self, node: u32, packed: &mut &[u32]) -> u32 {
-        let _ = (node, packed);
-        unreachable!("internal error: local states of this evaluator are not packed");
+    fn ground_mut(&mut self) -> Option<&mut GroundSteps> {
+        None
     }
 
     fn save(&self, to: &mut Writer) -> io::Result<()>;
 
     fn restore(&mut self, from: &mut Reader) -> io::Result<()>;
-
-    fn states(&self) -> usize;
 
     fn growth(&self) -> usize;
 }
@@ -161,23 +133,14 @@ trait NodeSteps: std::fmt::Debug + Send + Sync {
 pub struct LocalSteps {
     steps: Box<dyn NodeSteps>,
     sends: Slices,
-    snapshots: Sets,
+    snapshots: SharedSlices,
     observes: bool,
     memo: Memo,
     nodes: usize,
     taken: Taken,
     /// The number of local steps evaluated.
     pub evaluated: u64,
-    /// The number of local steps requested, including remembered ones.
-    pub asked: u64,
-    /// The numbers of local states and of requested steps when the current interval of [`STRETCH`] steps began.
-    /// `novelty` is the fraction of steps in the previous interval that led to a new local state.
-    stretch: (usize, u64),
-    novelty: Option<f64>,
 }
-
-/// The number of requested steps in an interval.
-const STRETCH: u64 = 10_000;
 
 impl LocalSteps {
     /// Creates the local steps of `program`. `ground` contains its ground rules, if it could be grounded. `observed`
@@ -197,13 +160,12 @@ impl LocalSteps {
         };
         let observes = !watched.observed.is_empty();
         let steps: Box<dyn NodeSteps> = match ground {
-            Some(ground) => Box::new(GroundSteps::new(program, ground, &watched)),
+            Some(ground) => Box::new(GroundSteps::new(program, ground, &watched, &budget.threads)),
             None => Box::new(RelationalSteps::new(program, budget, watched)),
         };
         let mut sends = Slices::default();
         sends.intern(&[]);
-        let mut snapshots = Sets::default();
-        snapshots.intern(&[]);
+        let snapshots = SharedSlices::new(&[], &budget.threads);
         LocalSteps {
             steps,
             sends,
@@ -213,10 +175,22 @@ impl LocalSteps {
             nodes: program.nodes.len(),
             taken: Taken::default(),
             evaluated: 0,
-            asked: 0,
-            stretch: (0, 0),
-            novelty: None,
         }
+    }
+
+    /// Returns a copy that shares the tables of local states, snapshots and sets of output facts.
+    ///
+    /// Returns `None` if the program could not be grounded. Its facts are numbered during the search, and their numbers
+    /// determine the order of choices.
+    pub fn fork(&self) -> Option<Self> {
+        Some(LocalSteps {
+            steps: Box::new(self.ground()?.clone()),
+            sends: self.sends.clone(),
+            snapshots: self.snapshots.clone(),
+            memo: Memo::new(self.nodes),
+            taken: Taken::default(),
+            ..*self
+        })
     }
 
     /// Returns the number of the local state in which a node starts: it carries no facts, and takes its first step
@@ -232,33 +206,12 @@ impl LocalSteps {
         self.steps.restarted(node, local)
     }
 
-    /// The number of distinct local states so far, over all nodes.
-    pub fn states(&self) -> usize {
-        self.steps.states()
-    }
-
-    /// Appends a local state to `packed`, as words that have the same meaning for every copy of the system.
+    /// The grounded program and its local states.
     ///
     /// # Panics
     /// Panics if the program could not be grounded.
-    pub fn pack(&self, node: u32, local: u32, packed: &mut Vec<u32>) {
-        self.steps.pack(node, local, packed);
-    }
-
-    /// Takes the words of a local state from the front of `packed`, and returns its number.
-    ///
-    /// # Panics
-    /// Panics if the program could not be grounded, or if there are too few words.
-    pub fn unpack(&mut self, node: u32, packed: &mut &[u32]) -> u32 {
-        self.steps.unpack(node, packed)
-    }
-
-    /// Appends a snapshot to `packed`: the number of its facts, and then the facts.
-    pub fn pack_snapshot(&self, snapshot: u32, packed: &mut Vec<u32>) {
-        let at = packed.len();
-        packed.push(0);
-        self.snapshots.read(snapshot, packed);
-        packed[at] = (packed.len() - at - 1) as u32;
+    pub fn grounded(&mut self) -> &mut GroundSteps {
+        self.steps.ground_mut().expect("internal error: the program is not grounded")
     }
 
     /// Returns the number of the snapshot with these facts, which must be sorted.
@@ -269,12 +222,6 @@ impl LocalSteps {
     /// The grounded program and its local states. `None` if the program could not be grounded.
     pub fn ground(&self) -> Option<&GroundSteps> {
         self.steps.ground()
-    }
-
-    /// The fraction of recent local steps that led to a new local state. It is near 0 when a search has seen most of
-    /// what nodes can do. `None` during the first [`STRETCH`] steps.
-    pub fn novelty(&self) -> Option<f64> {
-        self.novelty
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
@@ -310,17 +257,9 @@ impl LocalSteps {
         self.sends.get(sent)
     }
 
-    /// The facts of a snapshot.
-    pub fn snapshot(&self, snapshot: u32) -> Vec<FactId> {
-        self.snapshots.members(snapshot).into_iter().map(FactId).collect()
-    }
-
-    fn count_asked(&mut self) {
-        self.asked += 1;
-        if self.asked - self.stretch.1 >= STRETCH {
-            let (states, asked) = std::mem::replace(&mut self.stretch, (self.steps.states(), self.asked));
-            self.novelty = Some((self.stretch.0 - states) as f64 / (self.asked - asked) as f64);
-        }
+    /// The facts of a snapshot, sorted.
+    pub fn snapshot(&self, snapshot: u32) -> &[u32] {
+        self.snapshots.get(snapshot)
     }
 
     /// Takes the step of `node` from the local state `local`, with the facts `delivered`. `inbox` is the number of
@@ -328,8 +267,8 @@ impl LocalSteps {
     ///
     /// # Errors
     /// Returns an error if the step fails.
+    #[inline(always)]
     pub fn moved(&mut self, node: u32, local: u32, inbox: u32, delivered: &[u32]) -> Result<Moved, Stop> {
-        self.count_asked();
         let key = [node, local, inbox];
         if let Some(moved) = self.memo.get(key) {
             return Ok(moved);
@@ -345,6 +284,7 @@ impl LocalSteps {
     ///
     /// # Errors
     /// Returns an error if the step fails.
+    #[inline(never)]
     pub fn moved_anew(&mut self, node: u32, local: u32, delivered: &[u32]) -> Result<Moved, Stop> {
         self.steps.take(node, local, delivered, &mut self.taken)?;
         let sent = if self.taken.sent.is_empty() { 0 } else { self.sends.intern(&self.taken.sent) };
@@ -387,14 +327,13 @@ impl LocalSteps {
         self.steps.common_outputs(node, sets)
     }
 
-    /// Saves all tables. Remembered steps are included, because the statistics depend on them.
+    /// Saves the tables whose numbers occur in states.
     ///
     /// # Errors
     /// Returns an error if writing fails.
     pub fn save(&self, to: &mut Writer) -> io::Result<()> {
         self.steps.save(to)?;
-        to.put(&(&self.sends, &self.snapshots, &self.memo))?;
-        to.put(&(self.evaluated, self.asked, self.stretch, self.novelty))
+        self.snapshots.save(to)
     }
 
     /// Restores what [`Self::save`] wrote. These local steps must be new, and belong to the same program.
@@ -403,9 +342,7 @@ impl LocalSteps {
     /// Returns an error if reading fails.
     pub fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
         self.steps.restore(from)?;
-        (self.sends, self.snapshots, self.memo) = from.get()?;
-        (self.evaluated, self.asked, self.stretch, self.novelty) = from.get()?;
-        Ok(())
+        self.snapshots.restore(from)
     }
 
     /// Forgets all remembered steps. They are evaluated again if they are needed.

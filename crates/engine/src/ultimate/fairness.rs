@@ -21,25 +21,11 @@ use super::rates;
 use crate::budget::Budget;
 use crate::explore::Graph;
 use crate::explore::components::components;
+use crate::explore::label::Label;
 use crate::system::words::Sets;
-use crate::system::{Choice, Copies, Effect, Message, NO_OUTPUTS, OMEGA, OutputSet, Stop, System};
+use crate::system::{Choice, Copies, Effect, Message, OMEGA, OutputSet, Stop, System};
 use bitvec::vec::BitVec;
 use rustc_hash::FxHashMap;
-use std::ops::Range;
-
-/// The result of a quick check of a component with a single state.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum FairnessPrecheck {
-    /// No run that stays in this state is fair. Either a message is in flight and no transition back to the state
-    /// delivers anything. Or no message is in flight, and some node cannot take a step without leaving the state.
-    Unfair,
-    /// No message is in flight, and the idle step of every node leads back to the state. So the run is fair. Its
-    /// ultimate model consists of the facts that hold in the idle steps. [`Region::quiet`] contains them for each
-    /// node.
-    Quiet,
-    /// The quick check gives no result.
-    Open,
-}
 
 /// A transition inside a component.
 #[derive(Debug, Clone, Copy)]
@@ -87,17 +73,12 @@ pub struct Region<'a> {
     pub budget: &'a Budget,
     /// The sets of messages of the transitions analyzed so far.
     pub marks: Marks,
-    /// For each node, the set of output facts in its idle step. Valid after [`Region::precheck`] has returned
-    /// [`FairnessPrecheck::Quiet`].
-    pub quiet: Vec<OutputSet>,
-    /// A buffer for reuse.
-    choices: Vec<Choice>,
 }
 
 impl<'a> Region<'a> {
     /// Creates the region of `graph` with the states `within`, or with all expanded states if `within` is `None`.
     pub fn new(graph: &'a Graph, system: &'a mut dyn System, within: Option<&'a BitVec>, budget: &'a Budget) -> Self {
-        Region { graph, system, within, budget, marks: Marks::default(), quiet: Vec::new(), choices: Vec::new() }
+        Region { graph, system, within, budget, marks: Marks::default() }
     }
 
     /// Whether a state belongs to the region.
@@ -105,86 +86,45 @@ impl<'a> Region<'a> {
         self.graph.is_expanded(state) && self.within.is_none_or(|within| within[state as usize])
     }
 
-    /// Calls `found` for each strongly connected component that has a transition. The argument contains its states,
-    /// sorted.
-    ///
-    /// # Errors
-    /// Returns the first error of `found`. After an error, `found` is not called again.
-    pub fn strongly_connected(&mut self, found: impl FnMut(&mut Self, &[u32]) -> Result<(), Stop>) -> Result<(), Stop> {
-        self.strongly_connected_from(0..self.graph.expanded() as u32, found)
+    /// Returns the quiescent states of the region, in ascending order. Each of them is a maximal fair component.
+    pub fn quiescent(&self) -> Vec<u32> {
+        self.graph.labeled(Label::is_quiescent).filter(|&state| self.has(state)).collect()
     }
 
-    /// Returns the states of the strongly connected component of `state`, sorted. Returns no states if the component
-    /// has no transition.
-    ///
-    /// # Errors
-    /// Currently never returns an error.
-    pub fn strongly_connected_with(&mut self, state: u32) -> Result<Vec<u32>, Stop> {
-        let mut states = Vec::new();
-        self.strongly_connected_from(state..state + 1, |_, members| {
-            if members.binary_search(&state).is_ok() {
-                states = members.to_vec();
-            }
-            Ok(())
-        })?;
-        Ok(states)
-    }
-
-    fn strongly_connected_from(
-        &mut self,
-        roots: Range<u32>,
-        mut found: impl FnMut(&mut Self, &[u32]) -> Result<(), Stop>,
-    ) -> Result<(), Stop> {
-        let (graph, within) = (self.graph, self.within);
-        let has = |state: u32| graph.is_expanded(state) && within.is_none_or(|within| within[state as usize]);
-        let mut result = Ok(());
-        components(
-            graph.expanded(),
-            roots,
-            |state| graph.successors(state),
-            has,
-            |members| {
-                if result.is_ok() && (members.len() > 1 || graph.successors(members[0]).contains(&members[0])) {
-                    result = found(self, members);
+    /// Returns the strongly connected components that contain all fair components, except the quiescent states. The
+    /// components and their states are sorted.
+    pub fn strongly_connected(&self) -> Vec<Vec<u32>> {
+        let (graph, cycles) = (self.graph, self.graph.cycles());
+        let alone = graph.labeled(Label::may_stay).filter(|&state| self.has(state) && !cycles[state as usize]);
+        let mut found: Vec<Vec<u32>> = alone.map(|state| vec![state]).collect();
+        if cycles.any() {
+            self.cycles_from(0..graph.expanded() as u32, |members| {
+                if members.len() > 1 || graph.label(members[0]).may_stay() {
+                    found.push(members.to_vec());
                 }
-            },
-        );
-        result
+            });
+        }
+        found.sort_unstable();
+        found
     }
 
-    /// Quickly checks a component with a single state. In a large system, most components are like this.
-    ///
-    /// # Errors
-    /// Returns an error if a limit is reached or a local step fails.
-    pub fn precheck(&mut self, state: u32) -> Result<FairnessPrecheck, Stop> {
-        if self.graph.is_partial(state) {
-            return Ok(FairnessPrecheck::Open);
+    /// Returns the states of the strongly connected component of `state`, sorted. `state` must belong to the region.
+    pub fn strongly_connected_with(&self, state: u32) -> Vec<u32> {
+        let mut states = vec![state];
+        if self.graph.cycles()[state as usize] {
+            self.cycles_from(state..state + 1, |members| {
+                if members.binary_search(&state).is_ok() {
+                    states = members.to_vec();
+                }
+            });
         }
-        let words = self.graph.states.get(state);
-        let targets = self.graph.successors(state);
-        self.system.enabled(words, &mut self.choices)?;
-        if !self.system.at_rest(words) {
-            let mut loops = self.choices.iter().zip(targets).filter(|&(_, &target)| target == state);
-            let starves = loops.all(|(choice, _)| choice.inbox == 0);
-            return Ok(if starves { FairnessPrecheck::Unfair } else { FairnessPrecheck::Open });
-        }
-        if self.choices.iter().any(|choice| choice.faults > 0) {
-            // A run need not have the faults that are still possible.
-            return Ok(FairnessPrecheck::Open);
-        }
-        if targets.iter().any(|&target| target != state) {
-            return Ok(FairnessPrecheck::Unfair);
-        }
-        let live = (0..self.system.nodes() as u32).filter(|&node| !self.system.has_stopped(words, node));
-        if !self.choices.iter().map(|choice| choice.node).eq(live) {
-            return Ok(FairnessPrecheck::Open);
-        }
-        self.quiet.clear();
-        self.quiet.resize(self.system.nodes(), NO_OUTPUTS);
-        for &choice in &self.choices {
-            self.quiet[choice.node as usize] = self.system.outputs(words, choice)?;
-        }
-        Ok(FairnessPrecheck::Quiet)
+        states
+    }
+
+    fn cycles_from(&self, roots: std::ops::Range<u32>, found: impl FnMut(&[u32])) {
+        let (graph, cycles) = (self.graph, self.graph.cycles());
+        let keep = |state: u32| self.has(state) && cycles[state as usize];
+        components(graph.expanded(), roots, |state| graph.successors(state), keep, found);
     }
 
     /// Returns the component with the given states and all transitions between them. `states` must be sorted.
@@ -242,7 +182,7 @@ impl<'a> Region<'a> {
 
     /// Returns all messages that are in flight in some state of the part, sorted. For each one, tells whether it is
     /// in flight in all states, and whether its count is ω in some state.
-    fn in_flight(&self, part: &Component) -> Vec<(Message, InFlight)> {
+    fn in_flight(&mut self, part: &Component) -> Vec<(Message, InFlight)> {
         let mut found: FxHashMap<Message, (usize, bool)> = FxHashMap::default();
         let mut messages: Vec<(Message, Copies)> = Vec::new();
         for &state in &part.states {

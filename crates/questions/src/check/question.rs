@@ -7,6 +7,7 @@
 //! the search so far. The amount of work depends on counts and not on time. Every run in an answer was replayed.
 
 use crate::check::choice;
+use crate::check::proving::{PROVE_AFTER, Proofs};
 use crate::check::relevant::relevant;
 use crate::instance;
 use crate::instance::figures::Figures;
@@ -14,8 +15,7 @@ use crate::instance::sampling;
 use crate::instance::sampling::RunSampler;
 use crate::instance::searcher::{Alone, Searcher};
 use crate::instance::{Cut, Findings, Invariant, explore_instance_with};
-use crate::prove::prover::ProofLimits;
-use crate::prove::{datalog_model, semantic};
+use crate::prove::datalog_model;
 use analysis::faultless::is_faultless;
 use analysis::{Analysis, Theorem};
 use dedalus::program::{FaultLimits, LocatedFact, Order, Program, Property};
@@ -144,38 +144,6 @@ pub const ENOUGH: usize = 1 << 20;
 /// Single runs are simulated when a search has this many transitions, and each time this number doubles.
 const LARGE: usize = 1 << 18;
 
-/// A proof is tried when a search has this many transitions, and each time it has [`PROVE_AGAIN`] times as many.
-const PROVE_AFTER: usize = 1 << 17;
-const PROVE_AGAIN: usize = 8;
-
-/// Attempts to prove that all instances are confluent, while a search is running.
-struct Proofs<'p> {
-    program: &'p Program,
-    analysis: &'p Analysis,
-    budget: &'p Budget,
-    /// The number of transitions at which the next attempt is made. `None` if there are no more attempts.
-    next: Option<usize>,
-    questions: u64,
-    found: Option<Theorem>,
-}
-
-impl Proofs<'_> {
-    /// Makes an attempt if the search is large enough for the next one. Returns whether there is a proof.
-    fn try_beside(&mut self, transitions: usize) -> bool {
-        if self.next.is_some_and(|next| transitions >= next) {
-            self.attempt(transitions);
-            self.next = self.next.map(|_| transitions.saturating_mul(PROVE_AGAIN));
-        }
-        self.found.is_some()
-    }
-
-    fn attempt(&mut self, transitions: usize) {
-        let semantic = semantic::prove(self.program, self.analysis, ProofLimits::like_search(transitions), self.budget);
-        self.questions += semantic.questions as u64;
-        self.found = semantic.proof;
-    }
-}
-
 impl Default for Options {
     fn default() -> Self {
         Options {
@@ -270,7 +238,6 @@ pub fn check_with(
     searcher: &mut dyn Searcher,
     watch: &mut dyn FnMut(Progress),
 ) -> Result<Answer, Box<RuntimeFailure>> {
-    let given = program;
     let needed = needed_faults(program, options.outcome || program.asks_for_outcome());
     let program = needed.as_ref().unwrap_or(program);
     // No theorem and no proof covers faults.
@@ -302,15 +269,20 @@ pub fn check_with(
     let searched = searched.as_ref();
     let instance = if questions.chooses { choice::options(program, options.instance) } else { options.instance };
     let mut sampler = RunSampler::new(searched, budget);
-    // Workers in other processes know only the program that the user wrote.
-    let mut alone = Alone;
-    let searcher = if std::ptr::eq(searched, given) { searcher } else { &mut alone };
     let may_stop = Cell::new(true);
-    let (mut next_sample, mut only_properties) = (LARGE, false);
+    let (mut next_sample, mut postponed, mut only_properties) = (LARGE, 0, false);
     let mut watch_beside = |progress: Progress| {
-        if progress.transitions >= next_sample && !(sampler.differs() && sampler.violates_all()) {
-            next_sample = progress.transitions.saturating_mul(2);
-            sampler.go_on(sampling::WORK);
+        if progress.transitions >= next_sample && !sampler.is_done() {
+            if options.enough.is_some() {
+                sampler.go_on(sampling::WORK);
+            } else {
+                // Runs cannot end this search, so they matter only after a limit. A few now serve an interrupt.
+                if postponed == 0 {
+                    sampler.go_on(sampling::WORK / 16);
+                }
+                postponed += 1;
+            }
+            next_sample = (progress.transitions + 1).next_power_of_two();
         }
         // Runs that differ may do so only because of a choice.
         let is_outcome_known = !questions.asks || (sampler.differs() && !questions.chooses);
@@ -348,7 +320,7 @@ pub fn check_with(
         let Figures { states, transitions, .. } = findings.figures;
         let left = budget.after(states, transitions);
         let mut watch = |now: Progress| watch(now.after(states, transitions));
-        let more = explore_instance_with(part, &left, instance, &mut Alone, &mut watch);
+        let more = explore_instance_with(part, &left, instance, searcher, &mut watch);
         findings.figures.add(&more.figures);
         findings.invariants = more.invariants;
         findings.cut = more.cut.or(findings.cut);
@@ -367,6 +339,13 @@ pub fn check_with(
     findings.figures.solver_calls += proofs.questions;
     let wanted = !matches!(findings.cut, Some(Cut::RuntimeError { .. } | Cut::Bound(Bound::Facts)));
     if wanted && (part.is_some() || judge(&findings, budget, questions).0 == Verdict::Inconclusive) {
+        // The last round of a search reports no progress.
+        for _ in 0..postponed + usize::from(findings.figures.transitions >= next_sample) {
+            sampler.go_on(sampling::WORK);
+            if sampler.is_done() {
+                break;
+            }
+        }
         if !sampler.differs() {
             sampler.go_on(sampling::WORK);
         }

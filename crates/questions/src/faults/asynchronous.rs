@@ -427,7 +427,6 @@ impl Search<'_> {
         sum.states += more.states + more.joint_states;
         sum.transitions += more.transitions + more.joint_transitions;
         sum.local_steps += more.local_steps;
-        sum.remembered += more.remembered;
         sum.duplicates += more.duplicates;
         sum.components += more.components;
         sum.searches += more.searches;

@@ -16,14 +16,8 @@ pub struct Figures {
     /// The number of transitions to known states, summed over all searches. Such transitions show that different
     /// schedules lead to the same state.
     pub duplicates: usize,
-    /// The number of local steps evaluated.
+    /// The number of local steps in all searches. Each transition has one.
     pub local_steps: u64,
-    /// The number of requested local steps whose results were remembered.
-    pub remembered: u64,
-    /// The number of distinct local states.
-    pub local_states: usize,
-    /// The fraction of recent local steps that led to a new local state. `None` in short searches.
-    pub novelty: Option<f64>,
     /// The number of maximal fair components.
     pub components: usize,
     /// The number of searches. Each pumped message, and each increase of the cap, starts another search.
@@ -64,7 +58,6 @@ impl Figures {
         self.transitions += other.transitions;
         self.duplicates += other.duplicates;
         self.local_steps += other.local_steps;
-        self.remembered += other.remembered;
         self.components += other.components;
         self.searches += other.searches;
         self.solver_calls += other.solver_calls;

@@ -9,8 +9,7 @@ use bitvec::vec::BitVec;
 use dedalus::program::{LocatedFact, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use engine::budget::{Bound, Budget};
-use engine::explore::Exploration;
-use engine::explore::breadth_first::Stopped;
+use engine::explore::{Exploration, Stopped};
 use engine::system::asynchronous::Asynchronous;
 use engine::system::{Choice, Output, Stop, System};
 use engine::ultimate::fairness::{Component, Region};
@@ -53,7 +52,7 @@ impl Judge<'_> {
                 return Findings { invariants, ..self.nothing(cut) };
             }
         };
-        self.figures.components = over.as_ref().unwrap_or(&under).components;
+        self.figures.components = over.as_ref().unwrap_or(&under).components + self.found.omitted.components;
         self.eventual(&mut invariants, exact.as_ref(), [&under, over.as_ref().unwrap_or(&under)], cut.is_none());
         let contested = under.contested();
         let mut contested_facts = self.facts(&contested);
@@ -75,7 +74,7 @@ impl Judge<'_> {
                 facts.into_iter().map(|output| self.system.output(output)).collect()
             })
             .collect();
-        let mut models_found = listed.len();
+        let mut models_found = self.found.omitted.all_models.unwrap_or(listed.len());
         let mut models_complete = models_complete && listed.len() <= self.options.max_models;
         let models = match self.system.symmetric() {
             None => plain_models,
@@ -172,12 +171,15 @@ impl Judge<'_> {
 
     fn cut(&mut self) -> Option<Cut> {
         let Some(stopped) = self.found.stopped.clone() else {
-            return self.system.overflowed().then_some(Cut::Bound(Bound::Copies));
+            let states = &self.found.graph.states;
+            let overflows = |state| self.system.overflows(states.get(state));
+            let may_overflow = self.figures.cap > 0 && self.system.is_ordered();
+            return (may_overflow && (0..states.len() as u32).any(overflows)).then_some(Cut::Bound(Bound::Copies));
         };
         match stopped {
             Stopped::Pumped(_) => None,
-            Stopped::At { stop: Stop::Bound(bound), state, choice } => {
-                if bound == Bound::Transitions && choice.is_none() {
+            Stopped::At { stop: Stop::Bound(bound), state } => {
+                if bound == Bound::Transitions {
                     let words = self.found.graph.states.get(state).to_vec();
                     let listed = self.system.enabled(&words, &mut Vec::new());
                     let crowded = listed == Err(Stop::Bound(Bound::Transitions));
@@ -185,10 +187,14 @@ impl Judge<'_> {
                 }
                 Some(Cut::Bound(bound))
             }
-            Stopped::At { stop, state, choice } => {
+            Stopped::At { stop, state } => {
                 let graph = &self.found.graph;
                 let mut path = lasso::path_to(graph, &mut self.system, |state| graph.parent(state), state);
-                path.extend(choice.map(|choice| (state, choice)));
+                let (words, mut choices) = (graph.states.get(state), Vec::new());
+                // If the choices cannot be listed, the run below shows no error.
+                let _ = self.system.enabled(words, &mut choices);
+                let fails = |&choice: &Choice| self.system.step(words, choice, &mut Vec::new()) == Err(stop);
+                path.extend(choices.into_iter().find(fails).map(|choice| (state, choice)));
                 let schedule = self.schedule(&path, &[], None).unwrap_or_default();
                 // If the path has approximated message counts, the error may not occur in any real run.
                 let replayed = replay(self.part.program(), &schedule, &Budget::default());
@@ -230,7 +236,7 @@ impl Judge<'_> {
     pub fn invariants(&mut self, exact: Option<&BitVec>, complete: bool) -> Vec<Invariant> {
         let properties = self.part.program().properties.clone();
         let is_decided = |property: &Property| complete && property.kind == PropertyKind::Never;
-        if !self.found.alarm {
+        if !self.found.statistics.alarm {
             let kept = |property| if is_decided(property) { Invariant::Kept } else { Invariant::Unknown };
             return properties.iter().map(kept).collect();
         }
@@ -278,7 +284,7 @@ impl Judge<'_> {
     /// Returns a fair run that visits `state` infinitely often. The state must be in a fair component.
     fn lasso_through(&mut self, exact: Option<&BitVec>, state: u32) -> Result<Option<Schedule>, Stop> {
         let mut region = Region::new(&self.found.graph, &mut self.system, exact, self.budget);
-        let states = region.strongly_connected_with(state)?;
+        let states = region.strongly_connected_with(state);
         let whole = region.component(states)?;
         let parts = region.fair_parts(whole)?;
         let Some(part) = parts.iter().find(|part| part.states.binary_search(&state).is_ok()) else { return Ok(None) };
@@ -301,6 +307,9 @@ impl Judge<'_> {
         let (mut choices, mut next) = (Vec::new(), Vec::new());
         for at in 0..count {
             let state = reached.as_ref().map_or(at as u32, |reached| reached.order[at]);
+            if !graph.is_expanded(state) || !graph.label(state).has_alarm() {
+                continue;
+            }
             if found.iter().flatten().count() == nevers {
                 break;
             }
@@ -308,8 +317,7 @@ impl Judge<'_> {
             if self.budget.check().is_err() || graph.choices(&mut self.system, state, &mut choices).is_err() {
                 return (found, false);
             }
-            let taken = graph.successors(state).len();
-            for &choice in &choices[..taken] {
+            for &choice in &choices {
                 if self.system.step(words, choice, &mut next) != Ok(true) {
                     continue;
                 }
@@ -419,7 +427,7 @@ impl Judge<'_> {
     fn run_to(&mut self, under: &Analysis, exact: Option<&BitVec>, model: usize) -> Result<Option<Schedule>, Stop> {
         let facts = under.models.facts(&mut self.system, model);
         let mut region = Region::new(&self.found.graph, &mut self.system, exact, self.budget);
-        let states = region.strongly_connected_with(under.models.first_state(model))?;
+        let states = region.strongly_connected_with(under.models.first_state(model));
         let whole = region.component(states)?;
         let mut found = None;
         for part in region.fair_parts(whole)? {
@@ -442,7 +450,7 @@ impl Judge<'_> {
         swap: Option<usize>,
     ) -> Result<Option<Schedule>, Stop> {
         let mut region = Region::new(&self.found.graph, &mut self.system, exact, self.budget);
-        let states = region.strongly_connected_with(anchor)?;
+        let states = region.strongly_connected_with(anchor);
         let whole = region.component(states)?;
         let around = |parts: Vec<Component>| {
             let mut parts = parts;

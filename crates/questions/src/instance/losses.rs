@@ -9,7 +9,8 @@
 //! each run of a search is a run of the program. Runs without omissions are runs of each search. So suppose that a fact
 //! becomes permanently true in every run of one search, but not of another one. Then it is contested in the other one.
 
-use crate::instance::{Findings, Invariant, Options, explore_instance};
+use crate::instance::searcher::Searcher;
+use crate::instance::{Findings, Invariant, Options, explore_instance_with};
 use dedalus::program::{FaultLimits, LocatedFact, NodeId, Program};
 use engine::budget::Budget;
 use engine::eval::ground::Ground;
@@ -29,6 +30,7 @@ pub fn explore_losses(
     ground: &Ground,
     budget: &Budget,
     options: Options,
+    searcher: &mut dyn Searcher,
     watch: &mut dyn FnMut(Progress),
 ) -> Option<Findings> {
     if program.faults.lossy.is_some()
@@ -44,7 +46,7 @@ pub fn explore_losses(
         let before = all.as_ref().map(|all| all.figures).unwrap_or_default();
         let left = budget.after(before.states, before.transitions);
         let mut watch = |now: Progress| watch(now.after(before.states, before.transitions));
-        let found = explore_instance(&Program { faults, ..program.clone() }, &left, options, &mut watch);
+        let found = explore_instance_with(&Program { faults, ..program.clone() }, &left, options, searcher, &mut watch);
         let joined = match all.take() {
             Some(before) => join(before, found, options.max_models),
             None => found,

@@ -27,24 +27,9 @@
 //! If the search was cut, its runs are still real runs, and so are their images. But there may be other models.
 
 use dedalus::program::LocatedFact;
-use engine::explore::Graph;
-use engine::explore::components::components;
 use engine::reduce::symmetry::Swap;
 use engine::system::asynchronous::symmetric::Symmetric;
 use std::collections::BTreeSet;
-
-/// Whether the graph has a cycle of several states.
-pub fn has_loops(graph: &Graph) -> bool {
-    let mut loops = false;
-    components(
-        graph.expanded(),
-        0..graph.expanded() as u32,
-        |state| graph.successors(state),
-        |state| graph.is_expanded(state),
-        |members| loops |= members.len() > 1,
-    );
-    loops
-}
 
 /// Returns the facts in `facts` whose images are all in `facts`, too.
 pub fn kept(symmetric: &Symmetric, facts: &[LocatedFact]) -> Vec<LocatedFact> {

@@ -99,6 +99,11 @@ impl<'p> Part<'p> {
         &self.program
     }
 
+    /// The ground rules of the searched program, if it could be grounded.
+    pub fn ground(&self) -> Option<&Ground> {
+        self.ground.as_ref()
+    }
+
     /// The whole program, also if this part is a slice.
     pub fn whole_program(&self) -> &Program {
         self.whole

@@ -102,7 +102,7 @@ pub struct Wrong {
 /// Returns the first choice that must not be left out.
 pub fn recheck(system: &mut Asynchronous<'_>, graph: &Graph, budget: &Budget) -> Result<Rechecked, Box<Wrong>> {
     let eager = system.has_eager_messages();
-    if !eager && graph.partial() == 0 {
+    if !eager && graph.labeled(|label| label.is_partial()).next().is_none() {
         return Ok(Rechecked::default());
     }
     let mut recheck =
@@ -263,7 +263,7 @@ impl Recheck<'_, '_> {
     fn batch(&mut self, state: &[u32], choice: Choice, all: &[Choice]) -> Trial {
         let (mut whole, mut middle, mut end) = (Vec::new(), Vec::new(), Vec::new());
         self.work += 1;
-        let Ok(alarm) = self.system.step_itself(state, choice, &mut whole) else { return Ok(Held::Open) };
+        let Ok(alarm) = self.system.step(state, choice, &mut whole) else { return Ok(Held::Open) };
         if whole == state && !alarm && choice.inbox == 0 {
             return Ok(Held::ToTheEnd);
         }
@@ -277,7 +277,7 @@ impl Recheck<'_, '_> {
                 continue;
             }
             self.work += 1;
-            let Ok(early) = self.system.step_itself(state, first, &mut middle) else { return Ok(Held::Open) };
+            let Ok(early) = self.system.step(state, first, &mut middle) else { return Ok(Held::Open) };
             // After the first delivery, the other messages may have no effect.
             let is_enough = middle == whole
                 && (!alarm || {
@@ -298,7 +298,7 @@ impl Recheck<'_, '_> {
                     return Ok(Held::Open);
                 }
                 self.work += 1;
-                let Ok(later) = self.system.step_itself(&middle, second, &mut end) else { return Ok(Held::Open) };
+                let Ok(later) = self.system.step(&middle, second, &mut end) else { return Ok(Held::Open) };
                 if end != whole {
                     continue;
                 }
@@ -329,14 +329,14 @@ impl Recheck<'_, '_> {
         let (mut after, mut both) = (Vec::new(), Vec::new());
         let mut listed = Vec::new();
         self.work += 2;
-        let Ok(alarm) = self.system.step_itself(state, choice, &mut after) else { return Ok(Held::Open) };
+        let Ok(alarm) = self.system.step(state, choice, &mut after) else { return Ok(Held::Open) };
         if !alarm || self.system.shown(state).is_empty() {
             return Ok(Held::ToTheEnd);
         }
         let Ok(mut violated_invariants) = self.system.violated_invariants(state, choice) else { return Ok(Held::Open) };
         let Ok(early) = self.system.violated_invariants(state, first) else { return Ok(Held::Open) };
         violated_invariants.retain(|alarm| !early.contains(alarm));
-        let stepped = self.system.step_itself(state, first, &mut both).map(|_| ());
+        let stepped = self.system.step(state, first, &mut both).map(|_| ());
         if stepped.and_then(|()| self.system.enabled(&both, &mut listed)).is_err() {
             return Ok(Held::Open);
         }

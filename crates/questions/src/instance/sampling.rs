@@ -33,8 +33,8 @@ pub const WORK: usize = 1 << 16;
 /// The maximum number of messages that arrive first or last.
 const MESSAGES: usize = 1 << 7;
 
-/// Half the maximum number of states in the first directed search for violations.
-const RATED: usize = 1 << 10;
+/// The maximum number of states in the first directed search for violations.
+const RATED: usize = 1 << 11;
 
 /// The maximum number of steps of a run.
 const STEPS: usize = 1 << 12;
@@ -100,14 +100,16 @@ impl<'p> RunSampler<'p> {
     }
 
     /// Looks for a run that violates each `never` property, without exploring all states. Each call may take longer than
-    /// the one before, because the search beside it has grown.
+    /// the one before, because the search beside it has doubled. The calls grow more slowly than that search, because
+    /// they use only one thread.
     fn look_for_violations(&mut self) {
-        self.rated *= 2;
+        let rated = self.rated;
+        self.rated += rated / 2;
         for (property, found) in self.program.properties.iter().zip(&mut self.violations) {
             if found.is_none() && property.kind == PropertyKind::Never {
                 let is_real =
                     |schedule: &Schedule| check_violation(self.program, schedule, property, &self.budget).is_ok();
-                *found = reach(self.program, property.relation, self.rated, &is_real, &self.budget);
+                *found = reach(self.program, property.relation, rated, &is_real, &self.budget);
             }
         }
     }
@@ -120,6 +122,11 @@ impl<'p> RunSampler<'p> {
     /// Whether some run violates each property. This is also true if there are no properties.
     pub fn violates_all(&self) -> bool {
         self.violations.iter().all(Option::is_some)
+    }
+
+    /// Whether further runs can show nothing new.
+    pub fn is_done(&self) -> bool {
+        self.differs() && self.violates_all()
     }
 
     /// The ultimate models of the runs, each with a shortest schedule so far.

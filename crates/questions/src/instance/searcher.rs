@@ -1,23 +1,35 @@
 //! Where a search runs: in this process, or on several machines.
 
+use crate::instance::Options;
+use dedalus::program::Program;
 use engine::budget::Budget;
+use engine::eval::ground::Ground;
 use engine::explore::{Exploration, Progress, explore};
-use engine::reduce::Reductions;
 use engine::system::asynchronous::{Asynchronous, Counting};
-use engine::system::portable::Tally;
+
+/// What a system was created from, and what its search is for.
+#[derive(Debug, Clone, Copy)]
+pub struct Task<'a> {
+    /// The searched program.
+    pub program: &'a Program,
+    /// Its ground rules, if it could be grounded.
+    pub ground: Option<&'a Ground>,
+    /// How copies of messages are counted.
+    pub counting: &'a Counting,
+    /// The reductions of this search, and what is computed from its graph.
+    pub options: Options,
+}
 
 /// Runs searches.
 pub trait Searcher {
-    /// Explores `system`, which was created with these ways of counting and these reductions. Also returns the
-    /// statistics of the other workers.
+    /// Explores `system`, which was created from `task`.
     fn explore(
         &mut self,
         system: &mut Asynchronous<'_>,
-        counting: &Counting,
-        reductions: Reductions,
+        task: Task<'_>,
         budget: &Budget,
         watch: &mut dyn FnMut(Progress),
-    ) -> (Exploration, Tally);
+    ) -> Exploration;
 }
 
 /// Runs searches in this process only.
@@ -28,11 +40,10 @@ impl Searcher for Alone {
     fn explore(
         &mut self,
         system: &mut Asynchronous<'_>,
-        _: &Counting,
-        _: Reductions,
+        _: Task<'_>,
         budget: &Budget,
         watch: &mut dyn FnMut(Progress),
-    ) -> (Exploration, Tally) {
-        (explore(system, budget, watch), Tally::default())
+    ) -> Exploration {
+        explore(system, budget, watch)
     }
 }

@@ -10,7 +10,7 @@
 use crate::instance::figures::Figures;
 use crate::instance::joint::{combinations, groups};
 use crate::instance::part::{Part, Piece};
-use crate::instance::searcher::Alone;
+use crate::instance::searcher::Searcher;
 use crate::instance::{Cut, Findings, Invariant, Options, explore_part};
 use dedalus::program::{LocatedFact, Program, RelationId};
 use engine::budget::Budget;
@@ -33,12 +33,14 @@ pub fn explore_slices(
     slices: &Slices,
     budget: &Budget,
     options: Options,
+    searcher: &mut dyn Searcher,
     watch: &mut dyn FnMut(Progress),
 ) -> Option<Findings> {
     let mut searches = Searches {
         program,
         budget,
         options,
+        searcher,
         known: BTreeMap::new(),
         done: Vec::new(),
         figures: Figures { slices: slices.list.len(), ..Figures::default() },
@@ -133,6 +135,7 @@ impl SliceResult {
 struct Searches<'p> {
     program: &'p Program,
     budget: &'p Budget,
+    searcher: &'p mut dyn Searcher,
     options: Options,
     /// For each shape, the numbers of the searches of pieces with this shape.
     known: BTreeMap<Vec<usize>, Vec<usize>>,
@@ -171,7 +174,7 @@ impl Searches<'_> {
     }
 
     fn explore(
-        &self,
+        &mut self,
         piece: &Piece,
         wants_divergence: bool,
         budget: &Budget,
@@ -188,7 +191,13 @@ impl Searches<'_> {
                 alarm: now.alarm,
             });
         };
-        explore_part(&Part::slice(self.program, piece, wants_divergence), budget, self.options, &mut Alone, &mut watch)
+        explore_part(
+            &Part::slice(self.program, piece, wants_divergence),
+            budget,
+            self.options,
+            self.searcher,
+            &mut watch,
+        )
     }
 
     /// Adds the statistics that include all searches, of single slices and of several together.
@@ -196,9 +205,6 @@ impl Searches<'_> {
         let (sum, more) = (&mut self.figures, &findings.figures);
         sum.duplicates += more.duplicates;
         sum.local_steps += more.local_steps;
-        sum.remembered += more.remembered;
-        sum.local_states += more.local_states;
-        sum.novelty = more.novelty.or(sum.novelty);
         sum.searches += more.searches;
         if let Some(more) = more.rechecked {
             sum.rechecked.get_or_insert_default().add(more);

@@ -5,7 +5,7 @@
 use crate::reclaim::relations::Relations;
 use dedalus::program::{Fact, NodeId, Program, RelationId};
 use engine::budget::Budget;
-use engine::explore::breadth_first::Stopped;
+use engine::explore::Stopped;
 use engine::explore::explore;
 use engine::reduce::Reductions;
 use engine::system::System as _;
@@ -81,14 +81,12 @@ fn explored(program: &Program, stored: &[RelationId], budget: &Budget) -> Option
             None => break (system, found),
         }
     };
-    let mut forever = BTreeSet::new();
     let mut region = Region::new(&found.graph, &mut system, None, budget);
-    let fair = region.strongly_connected(|region, states| {
-        let whole = region.component(states.to_vec())?;
-        forever.extend(region.fair_parts(whole)?.into_iter().flat_map(|part| part.states));
-        Ok(())
-    });
-    fair.ok()?;
+    let mut forever = BTreeSet::from_iter(region.quiescent());
+    for states in region.strongly_connected() {
+        let whole = region.component(states).ok()?;
+        forever.extend(region.fair_parts(whole).ok()?.into_iter().flat_map(|part| part.states));
+    }
     let mut known: BTreeMap<(u32, u32), Counts> = BTreeMap::new();
     let mut most = Stored { is_exact: true, ..Stored::default() };
     for state in 0..found.graph.states.len() as u32 {

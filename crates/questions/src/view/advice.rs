@@ -20,6 +20,7 @@ pub fn meaning(bound: Bound) -> &'static str {
         Bound::Copies => "some messages are sent forever, and counting their copies up to a cap decides nothing",
         Bound::Models => "there are more outcomes than `--max-models` allows, and each has to be examined",
         Bound::Solver => "the solver could not decide a condition on unknown inputs",
+        Bound::Process => "another process of the search was lost",
         Bound::Interrupt => "the command was interrupted",
     }
 }
@@ -52,7 +53,9 @@ fn compares_crashes(program: &Program) -> bool {
 pub fn no_answer(bound: Bound, meaning: &str) -> String {
     match bound {
         Bound::States | Bound::Transitions => format!("{meaning} before it found an answer"),
-        Bound::Memory | Bound::Time | Bound::Interrupt => format!("{meaning} before there was an answer"),
+        Bound::Memory | Bound::Time | Bound::Process | Bound::Interrupt => {
+            format!("{meaning} before there was an answer")
+        }
         _ => format!("no answer, because {meaning}"),
     }
 }
@@ -105,9 +108,10 @@ pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, figures: &Fi
         Bound::Solver => {
             advice.push("`assume` with what is known about the inputs, or values for them (`--valuation`)".to_string());
         }
+        Bound::Process => advice.push("the same command again, in all processes".to_string()),
         Bound::Interrupt => advice.push("the same command again".to_string()),
     }
-    if !matches!(bound, Bound::Interrupt | Bound::Integer | Bound::Value | Bound::Law) {
+    if !matches!(bound, Bound::Interrupt | Bound::Process | Bound::Integer | Bound::Value | Bound::Law) {
         advice.push("a smaller network (`--nodes`), fewer facts, or fewer outputs (`--output`)".to_string());
     }
     advice

@@ -19,6 +19,7 @@ use dedalus::program::rule::{AggregateFunction, Behavior};
 use dedalus::program::{
     Destination, Expr, Fact, Head, HeadTerm, Kind, NodeId, Program, Relation, RelationId, Rule, RuleKind, Value,
 };
+use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,7 +43,7 @@ pub struct Aggregated {
 }
 
 /// An aggregate over one group at a node. It does not depend on the hidden atoms that compute it.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Aggregation {
     /// The node at which the rule is evaluated.
     pub node: NodeId,

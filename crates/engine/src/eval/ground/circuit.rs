@@ -12,9 +12,10 @@
 use super::runs::{Run, runs};
 use dedalus::program::RuleKind;
 use petgraph::graph::{DiGraph, NodeIndex};
+use serde::{Deserialize, Serialize};
 
 /// A ground rule with the atom numbers of its node. The head of an async rule is the number of a message.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Numbered {
     /// The kind of rule: deductive, inductive or async.
     pub kind: RuleKind,
@@ -27,7 +28,7 @@ pub struct Numbered {
 }
 
 /// The rules of one node, ready for evaluation.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Circuit {
     /// The atoms that hold without any input.
     pub certain: Vec<u64>,
@@ -44,7 +45,7 @@ pub struct Circuit {
 }
 
 /// Succeeds if `word & mask == value`: some atoms are true and others are false.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 struct Test {
     word: u32,
     mask: u64,
@@ -53,7 +54,7 @@ struct Test {
 
 /// An atom that advances: the position of its first bit, a mask that inverts the bits, and a mask of bits that do not
 /// matter.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 struct Slide {
     word: u32,
     shift: u32,
@@ -64,14 +65,14 @@ struct Slide {
 const NO_SLIDE: Slide = Slide { word: 0, shift: 0, flip: 0, free: u64::MAX };
 
 /// A part of the condition of a gate. Most rules need only one.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 struct Condition {
     test: Test,
     slide: Slide,
 }
 
 /// A run of rules. It sets those of its heads that the conditions allow.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 struct Gate {
     first: Condition,
     rest: (u32, u32),
@@ -79,6 +80,8 @@ struct Gate {
     head_shift: u32,
     /// A mask with one bit for each rule.
     heads: u64,
+    /// Whether the next gate sets the same word, and reads no head of this one. Then the word is written only once.
+    is_continued: bool,
 }
 
 impl Circuit {
@@ -109,7 +112,9 @@ impl Circuit {
         circuit.sending = circuit.gates(&sending);
         let deductive: Vec<&Numbered> = of_kind(RuleKind::Deductive).collect();
         for level in levels(atoms, &deductive) {
-            let gates = circuit.gates(&level.once);
+            let mut gates = circuit.gates(&level.once);
+            gates.sort_by_key(|gate| gate.head_word);
+            (1..gates.len()).for_each(|at| gates[at - 1].is_continued = gates[at - 1].head_word == gates[at].head_word);
             circuit.deductive.extend(gates);
             for rules in level.recursive {
                 let gates = circuit.gates(&rules);
@@ -157,6 +162,7 @@ impl Circuit {
             head_word: head / 64,
             head_shift: head % 64,
             heads: u64::MAX >> (64 - run.len),
+            is_continued: false,
         }
     }
 
@@ -173,12 +179,14 @@ impl Circuit {
 
     /// Evaluates each gate once. Returns whether that added an atom.
     fn pass(&self, gates: &[Gate], derived: &mut [u64]) -> bool {
-        let mut changed = 0;
+        let (mut changed, mut open) = (0, 0);
         for gate in gates {
-            let open = self.open(gate, derived);
-            let word = &mut derived[gate.head_word as usize];
-            changed |= open & !*word;
-            *word |= open;
+            open |= self.open(gate, derived);
+            if !gate.is_continued {
+                let word = &mut derived[gate.head_word as usize];
+                changed |= open & !*word;
+                *word |= std::mem::take(&mut open);
+            }
         }
         changed != 0
     }
@@ -219,7 +227,7 @@ impl Condition {
     fn allows(&self, derived: &[u64]) -> u64 {
         // A rule without a body does not depend on the first word, which may not exist.
         let word = |at: u32| derived.get(at as usize).copied().unwrap_or(0);
-        let stays = if word(self.test.word) & self.test.mask == self.test.value { u64::MAX } else { 0 };
+        let stays = u64::from(word(self.test.word) & self.test.mask == self.test.value).wrapping_neg();
         stays & (word(self.slide.word) >> self.slide.shift ^ self.slide.flip | self.slide.free)
     }
 }

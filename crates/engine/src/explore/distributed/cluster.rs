@@ -1,40 +1,28 @@
 //! Starts the workers of this process, and passes them the commands of the search in process 0.
 //!
-//! Each worker is a thread with its own copy of the system. Worker 0, in process 0, receives commands over a channel
-//! and forwards them to all workers in a separate dataflow. There are two kinds of command: start a search, or finish
-//! with an exit code. To start a search, all workers build the dataflow of that search. All processes finish with the
-//! same exit code. The search itself runs in the thread that calls [`Cluster::explore`], not in a worker.
+//! Each worker is a thread with its own copy of the system. Worker 0, in process 0, receives commands over a channel,
+//! forwards them to all workers, and returns their replies. The thread that gives the commands never waits for the
+//! network itself, so it can always give up at a limit.
 //!
-//! If a connection breaks, timely reports that by panicking in one thread after another. Their channels then close,
-//! and the search continues alone.
+//! If a connection breaks, timely reports that by panicking in one thread after another. The channel of worker 0 then
+//! closes. The states of the lost process exist nowhere else, so the search ends with [`Bound::Process`].
 
-use super::dataflow::{self, Event, Handles};
-use super::expand::Expander;
-use super::parcel::{Kind, Parcel};
-use super::search::{self, Grant, Others};
-use crate::budget::Budget;
-use crate::explore::breadth_first;
-use crate::explore::{Exploration, Progress};
-use crate::system::portable::{Portable, Tally};
-use std::cell::RefCell;
-use std::collections::VecDeque;
+use super::dataflow::{Letter, Mail};
+use super::worker::{Command, Worker};
+use crate::budget::{Bound, Budget};
+use crate::system::portable::Portable;
+use crate::threads::{Threads, lock};
+use std::io;
 use std::net::TcpStream;
-use std::rc::Rc;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex};
-use std::thread::Thread;
 use std::time::{Duration, Instant};
 use timely::WorkerConfig;
 use timely::communication::allocator::ProcessBuilder;
 use timely::communication::allocator::zero_copy::initialize::initialize_networking_from_sockets;
 use timely::communication::{AllocatorBuilder, Hooks, WorkerGuards};
-use timely::container::CapacityContainerBuilder;
-use timely::dataflow::InputHandle;
-use timely::dataflow::operators::Inspect as _;
-use timely::dataflow::operators::vec::Broadcast as _;
 use timely::execute::execute_from;
-use timely::worker::Worker;
 
 /// The number of workers, and the connections between their processes.
 #[derive(Debug)]
@@ -47,27 +35,28 @@ pub struct Layout {
     pub connections: Vec<Option<TcpStream>>,
 }
 
-/// Creates a worker's copy of the system from the words that describe the task.
-pub type Make<S> = Arc<dyn Fn(&[u32]) -> S + Send + Sync>;
-
-enum Command {
-    Search { task: Vec<u32>, dialect: u64, events: Sender<Event> },
-    Grant(Grant),
-    End,
-    Finish(u32),
-}
+/// Creates a worker's copy of the system from the bytes that describe the task, and calls a function with it.
+pub type WithSystem = fn(&[u8], &Budget, &mut dyn FnMut(&mut dyn Portable));
 
 /// The workers of this process.
 pub struct Cluster {
-    commands: Sender<Command>,
-    /// The thread of worker 0, if it is in this process.
-    first: Option<Thread>,
+    commands: Sender<Letter>,
+    replies: Receiver<Vec<Letter>>,
     /// Each worker of this process sends the exit code when it ends.
-    finished: Receiver<u32>,
+    finished: Receiver<u8>,
     guards: WorkerGuards<()>,
+    /// A second handle to each connection. It keeps the connection open if the threads of timely panic.
+    connections: Vec<(usize, TcpStream)>,
+    budget: Budget,
+    /// The limits on waiting for a round.
+    for_rounds: Budget,
     here: usize,
-    workers: u32,
-    lost: bool,
+    workers: usize,
+    /// When this process first noticed an interrupt.
+    interrupted: Option<Instant>,
+    /// Why the workers take no further commands.
+    failed: Option<Bound>,
+    lost: Vec<usize>,
 }
 
 impl std::fmt::Debug for Cluster {
@@ -86,9 +75,15 @@ pub enum Left {
 }
 
 /// The maximum time to wait for the workers to end.
-const LAST_WAIT: Duration = Duration::from_secs(10);
+const LAST_WAIT: Duration = Duration::from_secs(2);
 
-/// The maximum time between two checks of worker 0 for commands.
+/// The maximum time that a process waits for the end of process 0 after it has lost another process.
+const LINGER: Duration = Duration::from_secs(10);
+
+/// The maximum time to wait for replies after an interrupt.
+const PATIENCE: Duration = Duration::from_millis(300);
+
+/// The maximum time between two checks of the limits while the workers are busy.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Whether a panic with this message, in a thread with this name, is timely's report of a lost connection.
@@ -106,9 +101,12 @@ impl Cluster {
     ///
     /// # Errors
     /// Returns an error if the operating system cannot start the threads or set up the connections.
-    pub fn start<S: Portable + 'static>(layout: Layout, make: Make<S>, budget: &Budget) -> Result<Cluster, String> {
+    pub fn start(layout: Layout, with_system: WithSystem, budget: &Budget) -> Result<Cluster, String> {
         let Layout { workers, process, connections } = layout;
         let all = workers * connections.len().max(1);
+        let open = connections.iter().enumerate().filter_map(|(process, stream)| Some((process, stream.as_ref()?)));
+        let handles: io::Result<Vec<_>> = open.map(|(process, stream)| Ok((process, stream.try_clone()?))).collect();
+        let handles = handles.map_err(|error| error.to_string())?;
         let typed = |workers| {
             let Hooks { refill, .. } = Hooks::default();
             ProcessBuilder::new_typed_vector(workers, refill, None)
@@ -123,70 +121,91 @@ impl Cluster {
         };
         let (commands, heard) = channel();
         let (finish, finished) = channel();
-        let (begun, first) = channel();
-        let commanded = Mutex::new((process == 0).then_some(heard));
-        let budget = budget.clone();
+        let (reply, replies) = channel();
+        let channels = Mutex::new(Some((heard, reply)));
+        // Process 0 decides when the time is over, and what an interrupt means.
+        let own = Budget { deadline: None, interrupted: Arc::default(), threads: Threads::default(), ..budget.clone() };
         let guards = execute_from(builders, others, WorkerConfig::default(), move |worker| {
-            let unpoisoned = "internal error: a worker that fails before it begins";
-            let commands = if worker.index() == 0 { commanded.lock().expect(unpoisoned).take() } else { None };
-            if commands.is_some() {
-                let _ = begun.send(std::thread::current());
-            }
-            let code = serve(worker, &make, &budget, commands);
-            let _ = finish.send(code);
+            let coordinator = if worker.index() == 0 { lock(&channels).take() } else { None };
+            let _ = finish.send(Service { mail: Mail::new(worker), coordinator }.run(with_system, &own));
         })?;
-        let first = if process == 0 { first.recv().ok() } else { None };
-        Ok(Cluster { commands, first, finished, guards, here: workers, workers: all as u32, lost: false })
+        Ok(Cluster {
+            commands,
+            replies,
+            finished,
+            guards,
+            connections: handles,
+            budget: budget.clone(),
+            for_rounds: budget.clone(),
+            here: workers,
+            workers: all,
+            interrupted: None,
+            failed: None,
+            lost: Vec::new(),
+        })
     }
 
     /// The number of workers in all processes.
     pub fn workers(&self) -> usize {
-        self.workers as usize
+        self.workers
     }
 
-    /// Whether the connection to other processes was lost.
-    pub fn is_lost(&self) -> bool {
-        self.lost
+    /// The numbers of the processes whose connections broke. `None` if no worker was lost.
+    pub fn lost(&self) -> Option<&[usize]> {
+        (self.failed == Some(Bound::Process)).then_some(&self.lost)
     }
 
-    /// Explores `system` with all workers. They create their copies of the system from `task`. If the workers are
-    /// lost, or if states of the system cannot be packed, this process explores alone. Also returns the search
-    /// statistics of the workers.
-    pub fn explore<S: Portable>(
-        &mut self,
-        task: Vec<u32>,
-        system: &mut S,
-        budget: &Budget,
-        watch: &mut dyn FnMut(Progress),
-    ) -> (Exploration, Tally) {
-        let Some(dialect) = system.dialect().filter(|_| !self.lost) else {
-            return (breadth_first::explore(system, budget, watch), Tally::default());
+    /// Limits the wait for rounds to halfway between the deadline of a search and that of the answer.
+    pub(super) fn begin_search(&mut self, deadline: Option<Instant>) {
+        let halfway = |(search, answer): (Instant, Instant)| search + answer.saturating_duration_since(search) / 2;
+        self.for_rounds.deadline = deadline.zip(self.budget.deadline).map(halfway);
+    }
+
+    /// Sends a command to all workers, and returns their replies.
+    pub(super) fn ask(&mut self, command: &Command) -> Result<Vec<Letter>, Bound> {
+        self.failed.map_or(Ok(()), Err)?;
+        let _ = self.commands.send(Letter::new(command, []));
+        // Workers end a round when the time for the search is over. If one stays silent, keep time for an answer.
+        let budget = if matches!(command, Command::Expand { .. }) { &self.for_rounds } else { &self.budget };
+        let bound = loop {
+            match budget.check() {
+                Err(Bound::Time) => break Bound::Time,
+                Err(Bound::Interrupt) if self.interrupted.get_or_insert_with(Instant::now).elapsed() > PATIENCE => {
+                    break Bound::Interrupt;
+                }
+                _ => {}
+            }
+            match self.replies.recv_timeout(POLL_INTERVAL) {
+                Ok(replies) => return Ok(replies),
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => {
+                    self.lost = self.closed();
+                    break Bound::Process;
+                }
+            }
         };
-        let (events, heard) = channel();
-        let sent = self.tell(Command::Search { task, dialect, events });
-        let mut link = Link { cluster: self, events: heard };
-        let (found, tally, lost) = search::explore(system, budget, &mut link, watch);
-        self.lost |= lost || !sent;
-        self.lost |= !self.tell(Command::End);
-        (found, tally)
+        Err(*self.failed.insert(bound))
     }
 
-    fn tell(&self, command: Command) -> bool {
-        let sent = self.commands.send(command).is_ok();
-        if let Some(first) = &self.first {
-            first.unpark();
-        }
-        sent
+    /// Checks the memory limit of this process.
+    pub(super) fn check_memory(&self) -> Result<(), Bound> {
+        if self.budget.check() == Err(Bound::Memory) { Err(Bound::Memory) } else { Ok(()) }
     }
 
-    /// Ends all processes with this exit code.
+    /// Returns the processes that have closed their connection. This discards all unread messages.
+    fn closed(&self) -> Vec<usize> {
+        let is_open = |mut stream: &TcpStream| {
+            let read = stream.set_nonblocking(true).and_then(|()| io::copy(&mut stream, &mut io::sink()));
+            read.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
+        };
+        self.connections.iter().filter(|(_, stream)| !is_open(stream)).map(|&(process, _)| process).collect()
+    }
+
+    /// Ends all processes with this exit code. If the workers no longer reply, they end when this process does.
     pub fn finish(self, code: u8) {
-        self.tell(Command::Finish(u32::from(code)));
-        let begun = Instant::now();
-        let ended = (0..self.here).all(|_| {
-            let left = LAST_WAIT.saturating_sub(begun.elapsed());
-            self.finished.recv_timeout(left).is_ok()
-        });
+        let _ = self.commands.send(Letter::new(&Command::Finish(code), []));
+        let wait = if self.failed.is_some() { PATIENCE } else { LAST_WAIT };
+        let ended = (0..self.here).all(|_| self.finished.recv_timeout(wait).is_ok());
         end(self.guards, ended);
     }
 
@@ -209,6 +228,11 @@ impl Cluster {
                     }
                     Err(RecvTimeoutError::Timeout) => {}
                     Err(RecvTimeoutError::Disconnected) => {
+                        // Process 0 names the processes that have ended. This one must not seem to be the cause.
+                        let noticed = Instant::now();
+                        while noticed.elapsed() < LINGER && !self.closed().contains(&0) {
+                            std::thread::sleep(POLL_INTERVAL);
+                        }
                         end(self.guards, false);
                         return Err(Left::Lost);
                     }
@@ -216,7 +240,7 @@ impl Cluster {
             }
         }
         end(self.guards, true);
-        Ok(u8::try_from(code).unwrap_or(u8::MAX))
+        Ok(code)
     }
 }
 
@@ -240,105 +264,50 @@ fn end(guards: WorkerGuards<()>, ended: bool) {
     }
 }
 
-struct Link<'c> {
-    cluster: &'c Cluster,
-    events: Receiver<Event>,
+/// The thread of a worker.
+struct Service<'w> {
+    mail: Mail<'w>,
+    /// The channels for commands and replies. Only worker 0 has them.
+    coordinator: Option<(Receiver<Letter>, Sender<Vec<Letter>>)>,
 }
 
-impl Others for Link<'_> {
-    fn workers(&self) -> u32 {
-        self.cluster.workers
-    }
-
-    fn grant(&mut self, grant: Grant) -> bool {
-        self.cluster.tell(Command::Grant(grant))
-    }
-
-    fn events(&self) -> &Receiver<Event> {
-        &self.events
-    }
-}
-
-type Commands = InputHandle<u64, CapacityContainerBuilder<Vec<Vec<u32>>>>;
-
-/// Runs a worker: one search after another, until a command to finish arrives. Returns the exit code.
-fn serve<S: Portable + 'static>(
-    worker: &mut Worker,
-    make: &Make<S>,
-    budget: &Budget,
-    commands: Option<Receiver<Command>>,
-) -> u32 {
-    let said: Rc<RefCell<VecDeque<Vec<u32>>>> = Rc::default();
-    let mut input: Commands = InputHandle::new();
-    let hear = Rc::clone(&said);
-    worker.dataflow(|scope| {
-        let all = input.to_stream(scope).broadcast();
-        all.inspect(move |words| hear.borrow_mut().push_back(words.clone()));
-    });
-    let mut input = commands.is_some().then_some(input);
-    loop {
-        let mut events = None;
-        if let (Some(commands), Some(input)) = (&commands, &mut input) {
-            let words = match commands.recv() {
-                Ok(Command::Search { task, dialect, events: to }) => {
-                    events = Some(to);
-                    let dialect = [dialect as u32, (dialect >> 32) as u32];
-                    [&[SEARCH][..], &dialect, &task].concat()
-                }
-                Ok(Command::Grant(_) | Command::End) => continue,
-                Ok(Command::Finish(code)) => vec![FINISH, code],
-                Err(_) => vec![FINISH, u32::from(u8::MAX)],
-            };
-            input.send(words);
-            input.flush();
-        }
-        let words = loop {
-            if let Some(words) = said.borrow_mut().pop_front() {
-                break words;
-            }
-            worker.step_or_park(None);
-        };
-        match &words[..] {
-            [SEARCH, low, high, task @ ..] => {
-                let dialect = u64::from(*low) | u64::from(*high) << 32;
-                let (me, workers) = (worker.index() as u32, worker.peers() as u32);
-                let expander = Expander::new(make(task), dialect, budget.clone(), me, workers);
-                let handles = dataflow::build(worker, expander, events);
-                run(worker, handles, commands.as_ref());
-            }
-            [FINISH, code] => return *code,
-            _ => unreachable!("internal error: a command that worker 0 does not give"),
-        }
-    }
-}
-
-const SEARCH: u32 = 0;
-const FINISH: u32 = 1;
-
-/// Runs the dataflow of a search until it is complete.
-fn run(worker: &mut Worker, handles: Handles, commands: Option<&Receiver<Command>>) {
-    let Handles { grants, done } = handles;
-    let Some(commands) = commands else {
-        drop(grants);
-        worker.step_or_park_while(None, || !done.done());
-        return;
-    };
-    let mut grants = Some(grants);
-    while !done.done() {
-        while let Some(input) = &mut grants {
-            match commands.try_recv() {
-                Ok(Command::Grant(Grant::Until(time, parcels))) => {
-                    parcels.into_iter().for_each(|parcel| input.send(parcel));
-                    input.advance_to(time);
-                }
-                Ok(_) | Err(std::sync::mpsc::TryRecvError::Disconnected) => {
-                    let stop = |to| Parcel { to, from: 0, kind: Kind::Stop, words: Vec::new() };
-                    (0..worker.peers() as u32).for_each(|to| input.send(stop(to)));
-                    grants = None;
-                }
-                Err(std::sync::mpsc::TryRecvError::Empty) => break,
+impl Service<'_> {
+    /// Works on one search after another, until a command to finish arrives. Returns the exit code.
+    fn run(mut self, with_system: WithSystem, budget: &Budget) -> u8 {
+        let mut command = self.next();
+        loop {
+            match std::mem::replace(&mut command, Command::End) {
+                Command::Start { task, time } => with_system(&task, budget, &mut |system| {
+                    let mut worker = Worker::new(system, budget, time, &self.mail);
+                    let mut reply = Letter::default();
+                    command = loop {
+                        match worker.obey(self.reply(reply), &mut self.mail) {
+                            Ok(next) => reply = next,
+                            Err(last) => break last,
+                        }
+                    };
+                }),
+                Command::End => command = self.reply(Letter::default()),
+                Command::Finish(code) => return code,
+                _ => unreachable!("internal error: a command without a search"),
             }
         }
-        worker.step_or_park(Some(POLL_INTERVAL));
+    }
+
+    /// Replies to a command, and waits for the next one.
+    fn reply(&mut self, letter: Letter) -> Command {
+        self.mail.send([letter]);
+        if let Some((_, replies)) = &self.coordinator {
+            let _ = replies.send(self.mail.receive_all());
+        }
+        self.next()
+    }
+
+    fn next(&mut self) -> Command {
+        if let Some((commands, _)) = &self.coordinator {
+            let command = commands.recv().unwrap_or_else(|_| Letter::new(&Command::Finish(u8::MAX), []));
+            self.mail.send(vec![command; self.mail.workers()]);
+        }
+        self.mail.receive(0).value()
     }
 }

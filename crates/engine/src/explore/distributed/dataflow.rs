@@ -1,212 +1,164 @@
-//! The search as a timely dataflow: states travel in a loop, and results travel to worker 0.
+//! The timely dataflow that carries letters between workers.
 //!
-//! ```text
-//!            ┌─── feedback, one round later ────┐
-//!            ▼  (exchanged by owner)            │
-//!          visits ──────► explore ── visits ────┘
-//!          grants ──────►         ── reports ──► gather (at worker 0)
-//! ```
-//!
-//! Round l has two times. At time 2l, a worker receives states. When progress tracking says that no more states with
-//! this time can arrive, the worker stores and announces the received ones. At time 2l + 1, it expands the new ones.
-//!
-//! Only worker 0 sends grants, on behalf of the search in process 0. Their time holds back all workers, so no worker
-//! expands round l before it is granted. No worker runs ahead of the search by more than the granted rounds. No
-//! worker continues after the search has ended, because a stop message empties all queues. The dataflow is complete
-//! when the last capability is dropped.
+//! All workers run the same sequence of exchanges, and letters from one worker to another keep their order. So a worker
+//! knows what the next letter of each other worker contains.
 
-use super::expand::{Expander, Outgoing};
-use super::parcel::{Kind, Parcel};
-use crate::system::portable::Portable;
-use std::collections::BTreeMap;
-use std::sync::mpsc::Sender;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
+use std::cell::RefCell;
+use std::collections::VecDeque;
+use std::rc::Rc;
+use std::time::Duration;
 use timely::container::CapacityContainerBuilder;
+use timely::dataflow::InputHandle;
 use timely::dataflow::channels::pact::Exchange;
-use timely::dataflow::operators::generic::builder_rc::OperatorBuilder;
-use timely::dataflow::operators::generic::{Operator as _, OutputBuilder};
-use timely::dataflow::operators::{Capability, ConnectLoop as _, Feedback as _, Input as _, Probe as _};
-use timely::dataflow::{InputHandle, ProbeHandle};
-use timely::worker::Worker;
+use timely::dataflow::operators::generic::Operator as _;
 
-/// A time of the dataflow. Round l has the times 2l and 2l + 1.
-pub type Time = u64;
-
-/// A message from worker 0 to the search in process 0.
-#[derive(Debug)]
-pub enum Event {
-    /// The reports of a worker.
-    Reports(Parcel),
-    /// No more reports with an earlier time will arrive.
-    Reached(Time),
+/// A long list of words.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+enum Words {
+    /// A list that stays with its worker.
+    Plain(Vec<u32>),
+    /// 2 bytes for each word.
+    Narrow(ByteBuf),
+    /// 4 bytes for each word.
+    Wide(ByteBuf),
 }
 
-/// The handles with which a worker controls its dataflow.
-pub struct Handles {
-    /// The input in which worker 0 grants rounds.
-    pub grants: InputHandle<Time, CapacityContainerBuilder<Vec<Parcel>>>,
-    /// Tells when the dataflow is complete.
-    pub done: ProbeHandle<Time>,
-}
-
-/// The number of states to expand before checking for new input.
-const SLICE: usize = 256;
-
-/// Reports are sent early if they have at least this many words.
-const FULL: usize = 1 << 16;
-
-/// The input for one round, and the capabilities to send output at its time.
-struct Round {
-    parcels: Vec<Parcel>,
-    rights: [Capability<Time>; 2],
-}
-
-/// A round whose states are being expanded.
-struct Running {
-    states: Vec<u32>,
-    at: usize,
-    rights: [Capability<Time>; 2],
-}
-
-/// Builds the dataflow of one worker. All workers must build the same dataflows in the same order. Worker 0 forwards
-/// the reports to `events`.
-pub fn build<S: Portable + 'static>(
-    worker: &mut Worker,
-    mut expander: Expander<S>,
-    events: Option<Sender<Event>>,
-) -> Handles {
-    let (me, workers) = (worker.index() as u32, worker.peers() as u32);
-    worker.dataflow::<Time, _, _>(|scope| {
-        let (grants_handle, grants) = scope.new_input::<Vec<Parcel>>();
-        let (feedback, visits) = scope.feedback::<Vec<Parcel>>(1);
-        let mut builder = OperatorBuilder::new("explore".to_string(), scope);
-        let to = |parcel: &Parcel| u64::from(parcel.to);
-        let mut visits = builder.new_input(visits, Exchange::new(to));
-        let mut grants = builder.new_input(grants, Exchange::new(to));
-        let (visits_out, visits_stream) = builder.new_output::<Vec<Parcel>>();
-        let (reports_out, reports_stream) = builder.new_output::<Vec<Parcel>>();
-        let (mut visits_out, mut reports_out) = (
-            OutputBuilder::<_, CapacityContainerBuilder<Vec<Parcel>>>::from(visits_out),
-            OutputBuilder::<_, CapacityContainerBuilder<Vec<Parcel>>>::from(reports_out),
-        );
-        let activator = scope.activator_for(builder.operator_info().address);
-        builder.build(move |initial| {
-            let mut rounds: BTreeMap<Time, Round> = BTreeMap::new();
-            if let [visits, reports] = &initial[..]
-                && expander.begins()
-            {
-                rounds.insert(0, Round { parcels: Vec::new(), rights: [visits.clone(), reports.clone()] });
-            }
-            drop(initial);
-            let mut running: Option<Running> = None;
-            let mut stopped = false;
-            let mut out = Outgoing { visits: (0..workers).map(|_| Vec::new()).collect(), reports: Vec::new() };
-            move |frontiers| {
-                let mut keep = |time: Time, right: &dyn Fn(usize) -> Option<Capability<Time>>, parcel: Parcel| {
-                    if let (false, Some(visits), Some(reports)) = (stopped, right(0), right(1)) {
-                        let round = Round { parcels: Vec::new(), rights: [visits, reports] };
-                        rounds.entry(time).or_insert(round).parcels.push(parcel);
-                    }
-                };
-                let mut stop = false;
-                visits.for_each(|right, parcels| {
-                    let time = right.least().copied().unwrap_or_default();
-                    for parcel in parcels.drain(..) {
-                        keep(time, &|port| right.retain_least(port), parcel);
-                    }
-                });
-                grants.for_each(|right, parcels| {
-                    let time = right.least().copied().unwrap_or_default();
-                    for parcel in parcels.drain(..) {
-                        stop |= parcel.kind == Kind::Stop;
-                        keep(time, &|port| right.retain_least(port), parcel);
-                    }
-                });
-                if stop || stopped {
-                    stopped = true;
-                    rounds.clear();
-                    running = None;
-                    return;
-                }
-                loop {
-                    if let Some(Running { states, at, rights }) = &mut running {
-                        let end = (*at + SLICE).min(states.len());
-                        let mut cut = expander.look(&mut out).is_err();
-                        while !cut && *at < end && out.reports.len() < FULL {
-                            cut = expander.expand(states[*at], &mut out).is_err();
-                            *at += 1;
-                        }
-                        send(me, &mut out, rights, &mut visits_out, &mut reports_out);
-                        if cut {
-                            stopped = true;
-                            rounds.clear();
-                            running = None;
-                            return;
-                        }
-                        if *at < states.len() {
-                            activator.activate();
-                            return;
-                        }
-                        if expander.is_waiting() {
-                            let time = *rights[0].time() + 1;
-                            let later = || [rights[0].delayed(&time), rights[1].delayed(&time)];
-                            rounds.entry(time).or_insert_with(|| Round { parcels: Vec::new(), rights: later() });
-                        }
-                        running = None;
-                    }
-                    let Some(&time) = rounds.keys().next() else { return };
-                    if frontiers.iter().any(|frontier| frontier.frontier().less_equal(&time)) {
-                        return;
-                    }
-                    let Some(mut round) = rounds.remove(&time) else { return };
-                    round.parcels.retain(|parcel| {
-                        expander.in_part &= parcel.kind != Kind::InFull;
-                        parcel.kind == Kind::Visits
-                    });
-                    let states = expander.receive(&mut round.parcels, &mut out);
-                    send(me, &mut out, &round.rights, &mut visits_out, &mut reports_out);
-                    let rights = [round.rights[0].delayed(&(time + 1)), round.rights[1].delayed(&(time + 1))];
-                    running = Some(Running { states, at: 0, rights });
-                }
-            }
-        });
-        visits_stream.connect_loop(feedback);
-        let mut reached = 0;
-        let done = reports_stream
-            .unary_frontier::<CapacityContainerBuilder<Vec<Parcel>>, _, _, _>(
-                Exchange::new(to),
-                "gather",
-                move |_, _| {
-                    move |(input, frontier), _| {
-                        let Some(events) = &events else { return };
-                        // Sending fails if the search has ended. The reports are then no longer needed.
-                        input.for_each(|_, parcels| {
-                            parcels.drain(..).for_each(|parcel| drop(events.send(Event::Reports(parcel))));
-                        });
-                        let now = frontier.frontier().first().copied().unwrap_or(Time::MAX);
-                        if now > reached {
-                            reached = now;
-                            let _ = events.send(Event::Reached(now));
-                        }
-                    }
-                },
-            )
-            .probe()
-            .0;
-        Handles { grants: grants_handle, done }
-    })
-}
-
-type Port = OutputBuilder<Time, CapacityContainerBuilder<Vec<Parcel>>>;
-
-fn send(me: u32, out: &mut Outgoing, rights: &[Capability<Time>; 2], visits: &mut Port, reports: &mut Port) {
-    let parcel = |to, kind, words: &mut Vec<u32>| Parcel { to, from: me, kind, words: std::mem::take(words) };
-    if !out.reports.is_empty() {
-        let mut reports = reports.activate();
-        reports.session(&rights[1]).give(parcel(0, Kind::Reports, &mut out.reports));
+impl Words {
+    /// Converts the list to one block of bytes, which timely copies much faster than single numbers.
+    fn pack(&mut self) {
+        let Words::Plain(words) = self else { return };
+        let mut all = 0;
+        let narrow = |&word: &u32| {
+            all |= word;
+            (word as u16).to_le_bytes()
+        };
+        let bytes = words.iter().map(narrow).collect::<Vec<_>>().into_flattened();
+        *self = if all <= u32::from(u16::MAX) {
+            Words::Narrow(bytes.into())
+        } else {
+            Words::Wide(words.iter().map(|word| word.to_le_bytes()).collect::<Vec<_>>().into_flattened().into())
+        };
     }
-    let mut visits = visits.activate();
-    let mut session = visits.session(&rights[0]);
-    for (to, words) in (0..).zip(&mut out.visits).filter(|(_, words)| !words.is_empty()) {
-        session.give(parcel(to, Kind::Visits, words));
+
+    fn unpack(self) -> Vec<u32> {
+        match self {
+            Words::Plain(words) => words,
+            Words::Narrow(bytes) => bytes.as_chunks().0.iter().map(|&word| u16::from_le_bytes(word).into()).collect(),
+            Words::Wide(bytes) => bytes.as_chunks().0.iter().map(|&word| u32::from_le_bytes(word)).collect(),
+        }
+    }
+}
+
+/// A value of any type, and lists of words.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Letter {
+    value: ByteBuf,
+    lists: Vec<Words>,
+}
+
+impl Letter {
+    pub fn new<const N: usize>(value: &impl Serialize, lists: [Vec<u32>; N]) -> Self {
+        let value = postcard::to_stdvec(value).expect("internal error: a value that cannot be sent");
+        Letter { value: value.into(), lists: lists.map(Words::Plain).into() }
+    }
+
+    pub fn value<T: DeserializeOwned>(&self) -> T {
+        postcard::from_bytes(&self.value).expect("internal error: workers are out of step")
+    }
+
+    pub fn lists<const N: usize>(self) -> [Vec<u32>; N] {
+        <[Words; N]>::try_from(self.lists).expect("internal error: workers are out of step").map(Words::unpack)
+    }
+}
+
+/// A sender, an addressee and a letter.
+type Envelope = (usize, usize, Letter);
+
+/// The maximum time that a waiting worker sleeps before it checks its connections.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The access of one worker to the dataflow.
+pub struct Mail<'w> {
+    worker: &'w mut timely::worker::Worker,
+    input: InputHandle<u64, CapacityContainerBuilder<Vec<Envelope>>>,
+    /// The unread letters of each worker.
+    unread: Rc<RefCell<Vec<VecDeque<Letter>>>>,
+}
+
+impl<'w> Mail<'w> {
+    /// Builds the dataflow. All workers must do this.
+    pub fn new(worker: &'w mut timely::worker::Worker) -> Self {
+        let unread = Rc::new(RefCell::new(vec![VecDeque::new(); worker.peers()]));
+        let (mut input, arrived) = (InputHandle::new(), Rc::clone(&unread));
+        worker.dataflow(|scope| {
+            let by_addressee = Exchange::new(|&(_, to, _): &Envelope| to as u64);
+            input.to_stream(scope).sink(by_addressee, "receive", move |(input, _)| {
+                input.for_each(|_, envelopes: &mut Vec<Envelope>| {
+                    envelopes.drain(..).for_each(|(from, _, letter)| arrived.borrow_mut()[from].push_back(letter));
+                });
+            });
+        });
+        Mail { worker, input, unread }
+    }
+
+    /// The number of this worker.
+    pub fn me(&self) -> usize {
+        self.worker.index()
+    }
+
+    /// The number of workers in all processes.
+    pub fn workers(&self) -> usize {
+        self.worker.peers()
+    }
+
+    /// Sends the first letter to worker 0, the second to worker 1, and so on.
+    pub fn send(&mut self, letters: impl IntoIterator<Item = Letter>) {
+        let me = self.me();
+        for (to, mut letter) in letters.into_iter().enumerate() {
+            if to == me {
+                self.unread.borrow_mut()[me].push_back(letter);
+            } else {
+                letter.lists.iter_mut().for_each(Words::pack);
+                self.input.send((me, to, letter));
+            }
+        }
+        // Timely holds back a few records until their epoch ends.
+        self.input.advance_to(self.input.time() + 1);
+        self.worker.step();
+    }
+
+    /// Waits for the next letter of a worker.
+    pub fn receive(&mut self, from: usize) -> Letter {
+        loop {
+            if let Some(letter) = self.unread.borrow_mut()[from].pop_front() {
+                return letter;
+            }
+            self.worker.step_or_park(Some(POLL_INTERVAL));
+        }
+    }
+
+    /// Waits for the next letter of each worker.
+    pub fn receive_all(&mut self) -> Vec<Letter> {
+        (0..self.workers()).map(|from| self.receive(from)).collect()
+    }
+
+    /// Sends a letter to each worker, and returns the letter of each worker.
+    pub fn exchange(&mut self, letters: impl IntoIterator<Item = Letter>) -> Vec<Letter> {
+        self.send(letters);
+        self.receive_all()
+    }
+
+    /// Sends a value to all workers, and returns the value of each worker.
+    pub fn share<T: Serialize + DeserializeOwned>(&mut self, value: &T) -> Vec<T> {
+        self.exchange(vec![Letter::new(value, []); self.workers()]).iter().map(Letter::value).collect()
+    }
+
+    /// Sends words to all workers, and returns the words of all workers, one list after another.
+    pub fn share_words(&mut self, words: Vec<u32>) -> Vec<u32> {
+        let letters = self.exchange(vec![Letter::new(&(), [words]); self.workers()]);
+        letters.into_iter().flat_map(Letter::lists::<1>).collect::<Vec<_>>().concat()
     }
 }

@@ -99,11 +99,11 @@ fn turns_of_pumped_messages_overflow_and_others_do_not() {
     let turns: Vec<&[u32]> = std::iter::repeat_n([&[1u32][..], &[2]], 4).flatten().collect();
     let mut buffers = exact();
     let long = sent(&mut buffers, &turns);
-    assert!(long != OVERFLOW && !buffers.overflowed() && buffers.most(long) == 4);
+    assert!(long != OVERFLOW && buffers.most(long) == 4);
     let pumped = [(0, 1, 1), (0, 1, 2)].into_iter().collect();
     let mut buffers = FifoBuffers::new(1, pumped, &Budget::default());
     assert_eq!(sent(&mut buffers, &turns), OVERFLOW);
-    assert!(buffers.overflowed() && buffers.saturated(OVERFLOW));
+    assert!(buffers.saturated(OVERFLOW));
     assert_eq!(buffers.deliveries(OVERFLOW, 1), Ok(&[][..]));
 }
 

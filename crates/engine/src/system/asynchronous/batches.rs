@@ -63,7 +63,8 @@ impl Asynchronous<'_> {
     /// Removes the batches that have the same effect as a sequence of smaller deliveries. Returns whether any were
     /// removed.
     pub(super) fn without_batches(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<bool, Stop> {
-        let mut kept = Vec::with_capacity(choices.len());
+        let mut kept = std::mem::take(&mut self.kept);
+        kept.clear();
         for of_node in choices.chunk_by(|a, b| a.node == b.node) {
             let node = of_node[0].node;
             let (of_node, with_faults) = of_node.split_at(of_node.partition_point(|choice| choice.faults == 0));
@@ -96,7 +97,8 @@ impl Asynchronous<'_> {
             kept.extend_from_slice(with_faults);
         }
         let fewer = kept.len() < choices.len();
-        *choices = kept;
+        choices.clone_from(&kept);
+        self.kept = kept;
         Ok(fewer)
     }
 

@@ -4,19 +4,21 @@
 //! If a program has neither faults nor `drift`, there is no ledger. Otherwise, the last word of a state is the number
 //! of an entry. Crashed nodes do not count for `drift`.
 
-use crate::checkpoint::{Reader, Writer};
-use crate::system::words::Slices;
+use crate::system::cache::Cache;
+use crate::system::words::{SharedSlices, Slices};
+use crate::threads::Threads;
 use dedalus::program::{Fault, FaultLimits, NodeId, Program};
-use std::io;
 
-/// The entries, and the sets of faults that a step can have.
-#[derive(Debug)]
+/// The entries, and the sets of faults that a step can have. Clones share the numbers of entries.
+#[derive(Debug, Clone)]
 pub struct Ledger {
     /// Each entry has the numbers of omissions, duplications, restarts and crashes that are left. Then follow, for each
     /// node, 1 if it has crashed, and its lead.
-    entries: Slices,
+    entries: SharedSlices,
     /// Sets of faults, as words. Number 0 is the empty set.
     sets: Slices,
+    /// The results of [`Self::after`].
+    later: Cache<3, u32>,
     drift: Option<u32>,
     /// The nodes and channels that can fail.
     limits: FaultLimits,
@@ -44,16 +46,17 @@ fn fault(word: u32) -> Fault {
 
 impl Ledger {
     /// Creates the ledger of a program, if it needs one.
-    pub fn new(program: &Program) -> Option<Ledger> {
+    pub fn new(program: &Program, threads: &Threads) -> Option<Ledger> {
         let limits = &program.faults;
         let drift = program.delivery.drift.filter(|_| program.nodes.len() > 1);
         if !limits.allow_any() && drift.is_none() {
             return None;
         }
-        let mut ledger = Ledger { entries: Slices::default(), sets: Slices::default(), drift, limits: limits.clone() };
         let mut entry = vec![limits.omissions, limits.duplications, limits.restarts, limits.crashes];
         entry.resize(LEFT + 2 * program.nodes.len(), 0);
-        ledger.entries.intern(&entry);
+        let entries = SharedSlices::new(&entry, threads);
+        let mut ledger =
+            Ledger { entries, sets: Slices::default(), later: Cache::default(), drift, limits: limits.clone() };
         ledger.sets.intern(&[]);
         Some(ledger)
     }
@@ -81,6 +84,11 @@ impl Ledger {
     /// The faults with this number.
     pub fn faults(&self, set: u32) -> Vec<Fault> {
         self.sets.get(set).iter().map(|&word| fault(word)).collect()
+    }
+
+    /// Whether a set of faults contains a fault.
+    pub fn has(&self, set: u32, fault: Fault) -> bool {
+        set != 0 && self.sets.get(set).contains(&word(fault))
     }
 
     /// Returns the numbers of all sets of faults, except the empty one, that a step of `node` can have. The step sends
@@ -120,10 +128,14 @@ impl Ledger {
         all.into_iter().filter(|faults| !faults.is_empty()).map(&mut number).collect()
     }
 
-    /// Returns the entry after a step of `node` with these faults.
-    pub fn after(&mut self, entry: u32, node: u32, faults: &[Fault]) -> u32 {
+    /// Returns the entry after a step of `node` with this set of faults.
+    pub fn after(&mut self, entry: u32, node: u32, set: u32) -> u32 {
+        if let Some(after) = self.later.get([entry, node, set]) {
+            return after;
+        }
+        let faults = self.faults(set);
         let mut words = self.entries.get(entry).to_vec();
-        for fault in faults {
+        for fault in &faults {
             let kind = match fault {
                 Fault::Omission(_) => 0,
                 Fault::Duplication(_) => 1,
@@ -144,17 +156,11 @@ impl Ledger {
                 node[1] = if node[0] == 0 { node[1] - least } else { 0 };
             }
         }
-        self.entries.intern(&words)
+        self.later.put([entry, node, set], self.entries.intern(&words))
     }
 
-    /// Saves all entries.
-    pub fn save(&self, to: &mut Writer) -> io::Result<()> {
-        to.put(&(&self.entries, &self.sets))
-    }
-
-    /// Restores what [`Self::save`] wrote.
-    pub fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
-        (self.entries, self.sets) = from.get()?;
-        Ok(())
+    /// The table of entries.
+    pub fn entries(&self) -> &SharedSlices {
+        &self.entries
     }
 }

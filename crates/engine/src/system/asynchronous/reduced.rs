@@ -19,10 +19,10 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeSet;
 
 /// The reductions of one program.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Reduced {
     eager: Option<EagerFacts>,
-    future: Option<Futures>,
+    future: Option<Box<Futures>>,
     /// For each node, the messages that can become stale, by fact, with the carried atoms that make them stale.
     stale: Vec<FxHashMap<u32, Vec<u32>>>,
     /// For each node, the messages that are delivered at most once, by fact.
@@ -34,10 +34,12 @@ pub struct Reduced {
     /// The selections that are switched on ([`crate::reduce::Selection`]).
     pub selections: Vec<(&'static str, Selection)>,
     batches: bool,
+    /// Buffers for reuse: the carried atoms before and after a step.
+    carried: [Vec<u64>; 2],
     mutation: Option<Mutation>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct EagerFacts {
     eager: Eager,
     /// For each node, the eager messages by fact.
@@ -47,7 +49,7 @@ struct EagerFacts {
 }
 
 /// What nodes may send, with results stored for reuse.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Futures {
     future: Future,
     /// Sets of facts.
@@ -125,7 +127,7 @@ impl Reduced {
         }
         let apart = wanted.persistent && program.nodes.len() > 1;
         let observed = !is_order_unobserved(program, ground, &atoms) && wanted.mutation != Some(Mutation::Seen);
-        let future = apart.then(|| Futures::new(program, ground, &atoms));
+        let future = apart.then(|| Box::new(Futures::new(program, ground, &atoms)));
         Reduced { eager, future, stale, once, observed: observed.then(|| readings(program)), ..others }
     }
 
@@ -253,16 +255,16 @@ impl Reduced {
     /// Whether a step of `node` that delivers only eager messages can be inserted anywhere in a run. The step leads
     /// from local state `from` to local state `to`. `sent` contains what it sends, as alternating addressees and
     /// facts.
-    pub fn is_extra(&self, steps: Option<&GroundSteps>, node: u32, from: u32, to: u32, sent: &[u32]) -> bool {
+    pub fn is_extra(&mut self, steps: Option<&GroundSteps>, node: u32, from: u32, to: u32, sent: &[u32]) -> bool {
         let (Some(eager), Some(steps)) = (&self.eager, steps) else { return false };
-        let (mut before, mut after) = (Vec::new(), Vec::new());
-        let clock = steps.carried(node, from, &mut before);
+        let [before, after] = &mut self.carried;
+        let clock = steps.carried(node, from, before);
         let numbers = &eager.sent[node as usize];
-        clock == steps.carried(node, to, &mut after)
+        clock == steps.carried(node, to, after)
             && eager.eager.is_extra(
                 node,
-                &before,
-                &after,
+                before,
+                after,
                 sent.chunks_exact(2).map(|message| numbers[&(message[0], message[1])]),
             )
     }

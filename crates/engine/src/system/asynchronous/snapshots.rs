@@ -4,14 +4,16 @@
 
 use super::Asynchronous;
 use crate::eval::naive;
+use crate::eval::store::FactId;
 use crate::reduce::observed;
-use crate::system::{Choice, Stop, System as _};
+use crate::system::Stop;
+use crate::system::words::equal;
 use dedalus::program::{Fact, Program, Property, PropertyKind, RelationId};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeSet;
 
 /// The properties that snapshots contradict.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Contradictions {
     numbers: FxHashMap<Box<[u32]>, usize>,
     /// For each numbered snapshot, the properties as sorted indices.
@@ -39,27 +41,9 @@ impl Asynchronous<'_> {
     /// nodes.
     pub(super) fn is_seen_early(&self, state: &[u32], next: &[u32], node: u32) -> bool {
         let Some(readings) = self.reduced.observed().filter(|_| self.observers) else { return false };
-        let shown = |state: &[u32]| -> Vec<(u32, RelationId)> {
-            let snapshot = self.snapshots(state)[node as usize].checked_sub(1);
-            let facts = snapshot.map_or_else(Vec::new, |snapshot| self.steps.snapshot(snapshot));
-            facts.into_iter().map(|id| (id.0, self.steps.fact(id).relation)).collect()
-        };
-        observed::is_seen_early(readings, &shown(state), &shown(next))
-    }
-
-    /// For each node, whether all its steps can be taken before those of other nodes without observers noticing.
-    pub(super) fn unseen(&mut self, state: &[u32], choices: &[Choice]) -> Result<Vec<bool>, Stop> {
-        let mut unseen = vec![true; self.nodes()];
-        if self.observers && self.reduced.observed().is_some() {
-            let mut next = Vec::new();
-            for &choice in choices {
-                if unseen[choice.node as usize] {
-                    self.step_itself(state, choice, &mut next)?;
-                    unseen[choice.node as usize] = !self.is_seen_early(state, &next, choice.node);
-                }
-            }
-        }
-        Ok(unseen)
+        // Snapshot 0 has no facts, like a node before its first step.
+        let shown = |state| self.steps.snapshot(self.snapshots(state)[node as usize].saturating_sub(1));
+        observed::is_seen_early(readings, shown(state), shown(next), |fact| self.steps.fact(FactId(fact)).relation)
     }
 
     /// For each node, the number of its part of the snapshot plus 1, or 0 if it has not taken a step.
@@ -69,10 +53,16 @@ impl Asynchronous<'_> {
     }
 
     /// Returns the properties that a snapshot contradicts, as sorted indices. Results are stored for reuse.
+    #[inline]
     pub(super) fn contradictions(&mut self, snapshots: &[u32]) -> Result<&[u32], Stop> {
-        if self.contradictions.latest.0 == snapshots && !snapshots.is_empty() {
+        if equal(&self.contradictions.latest.0, snapshots) && !snapshots.is_empty() {
             return Ok(&self.contradictions.properties[self.contradictions.latest.1]);
         }
+        self.look_up_contradictions(snapshots)
+    }
+
+    #[inline(never)]
+    fn look_up_contradictions(&mut self, snapshots: &[u32]) -> Result<&[u32], Stop> {
         let number = match self.contradictions.numbers.get(snapshots) {
             Some(&number) => number,
             None => {
@@ -102,7 +92,7 @@ impl Asynchronous<'_> {
             return Ok(Vec::new());
         }
         let facts = |&shown: &u32| -> BTreeSet<Fact> {
-            self.steps.snapshot(shown - 1).into_iter().map(|id| self.steps.fact(id).clone()).collect()
+            self.steps.snapshot(shown - 1).iter().map(|&id| self.steps.fact(FactId(id)).clone()).collect()
         };
         let latest: Vec<BTreeSet<Fact>> = snapshots.iter().map(facts).collect();
         let seen: Vec<Option<&BTreeSet<Fact>>> = latest.iter().map(Some).collect();

@@ -13,20 +13,19 @@
 //! each fact mentions at most one value of a class, all renamings of a state become the same state, unless two hashes
 //! collide. If a fact mentions more, some renamings remain separate states.
 
+use super::Asynchronous;
 use super::reduced::Reduced;
-use super::{Asynchronous, local};
-use crate::network::Pairs;
 use crate::network::traffic::Traffic;
 use crate::reduce::Mutation;
 use crate::reduce::symmetry::{NO_IMAGE, Swap, classes, exchange};
 use crate::system::local::LocalSteps;
-use crate::system::{Choice, Stop};
+use crate::system::{Choice, Stop, System as _};
 use dedalus::program::{Fact, LocatedFact, Program, Value};
 use rustc_hash::{FxHashMap, FxHasher};
 use std::hash::{Hash, Hasher};
 
 /// The swaps of a program, and their effects on parts of states, stored for reuse.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Symmetric {
     swaps: Vec<Remembered>,
     /// For each value of a class, the number of the class, and the value's number among all values of classes.
@@ -38,17 +37,13 @@ pub struct Symmetric {
     said: [Vec<Vec<Option<Said>>>; 3],
     columns: Vec<u64>,
     next: Vec<u32>,
-    /// How many steps led to a state that was replaced by a renaming.
-    pub mapped: u64,
-    /// How many steps changed the state, but led to a renaming of it.
-    pub folded: u64,
 }
 
 /// The numbers of values, and a hash of what is said about each.
 type Said = Box<[(u32, u64)]>;
 
 /// A swap of two neighbors in a class.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Remembered {
     swap: Swap,
     /// The numbers of the two values.
@@ -101,8 +96,6 @@ impl Symmetric {
             said: [said(), said(), said()],
             columns: Vec::new(),
             next: Vec::new(),
-            mapped: 0,
-            folded: 0,
         })
     }
 
@@ -111,15 +104,13 @@ impl Symmetric {
         self.swaps.iter().map(|remembered| &remembered.swap)
     }
 
-    /// Replaces a state by the representative of its renamings. Appends the swaps that were applied to `by`, in
-    /// order.
+    /// Replaces a state by the representative of its renamings. Calls `applied` with each swap, in order.
     pub fn represent(
         &mut self,
         steps: &mut LocalSteps,
         traffic: &mut Traffic,
-        messages: &mut Pairs,
         state: &mut Vec<u32>,
-        by: &mut Vec<usize>,
+        mut applied: impl FnMut(usize),
     ) {
         let nodes = self.nodes.len();
         let mut columns = std::mem::take(&mut self.columns);
@@ -138,8 +129,8 @@ impl Symmetric {
                 let (one, other) = self.swaps[at].things;
                 if columns[one as usize] > columns[other as usize] {
                     columns.swap(one as usize, other as usize);
-                    self.swap(at, steps, traffic, messages, state);
-                    by.push(at);
+                    self.swap(at, steps, traffic, state);
+                    applied(at);
                     moved = true;
                 }
             }
@@ -188,8 +179,8 @@ impl Symmetric {
             BUFFER => traffic.messages(number, node as u32, |_, fact, copies| {
                 self.say(kind, place, steps.fact(crate::eval::store::FactId(fact)), copies, &mut said);
             }),
-            _ => steps.snapshot(number).into_iter().for_each(|fact| {
-                self.say(kind, place, steps.fact(fact), 1, &mut said);
+            _ => steps.snapshot(number).iter().for_each(|&fact| {
+                self.say(kind, place, steps.fact(crate::eval::store::FactId(fact)), 1, &mut said);
             }),
         }
         said.into()
@@ -213,14 +204,7 @@ impl Symmetric {
         }
     }
 
-    fn swap(
-        &mut self,
-        at: usize,
-        steps: &mut LocalSteps,
-        traffic: &mut Traffic,
-        messages: &mut Pairs,
-        state: &mut Vec<u32>,
-    ) {
+    fn swap(&mut self, at: usize, steps: &mut LocalSteps, traffic: &mut Traffic, state: &mut Vec<u32>) {
         let nodes = self.nodes.len();
         let mut next = std::mem::take(&mut self.next);
         next.clone_from(state);
@@ -228,7 +212,7 @@ impl Symmetric {
         for node in 0..nodes {
             let to = remembered.swap.nodes[node].0 as usize;
             next[2 * to] = remembered.local(steps, node, state[2 * node]);
-            next[2 * to + 1] = remembered.buffer(traffic, messages, node, state[2 * node + 1]);
+            next[2 * to + 1] = remembered.buffer(traffic, node, state[2 * node + 1]);
             if let Some(&seen) = state.get(2 * nodes + node) {
                 next[2 * nodes + to] =
                     seen.checked_sub(1).map_or(0, |snapshot| remembered.snapshot(steps, node, snapshot) + 1);
@@ -269,28 +253,6 @@ impl Symmetric {
 }
 
 impl Asynchronous<'_> {
-    /// Like [`System::step`](crate::system::System::step), but without replacing the next state by its representative.
-    ///
-    /// # Errors
-    /// Returns an error if the local step fails.
-    pub fn step_itself(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<bool, Stop> {
-        let Choice { node, inbox, .. } = choice;
-        let moved = self.steps.moved(node, local(state, node), inbox, self.traffic.inbox(inbox))?;
-        self.lead(state, choice, moved, next)
-    }
-
-    /// Replaces `next`, the state after a step from `state`, by its representative. Returns the swaps that were
-    /// applied.
-    pub(super) fn represent(&mut self, state: &[u32], next: &mut Vec<u32>) -> Vec<usize> {
-        let mut by = Vec::new();
-        if let Some(symmetric) = self.symmetric.as_mut().filter(|_| next != state) {
-            symmetric.represent(&mut self.steps, &mut self.traffic, &mut self.messages, next, &mut by);
-            symmetric.mapped += u64::from(!by.is_empty());
-            symmetric.folded += u64::from(next == state);
-        }
-        by
-    }
-
     /// The symmetries of the program, or `None` if there are none.
     pub fn symmetric(&self) -> Option<&Symmetric> {
         self.symmetric.as_ref()
@@ -311,9 +273,12 @@ impl Asynchronous<'_> {
         let mut renamings = vec![last];
         let mut next = Vec::new();
         for &(at, choice) in path.iter().rev() {
-            self.step_itself(state(at), choice, &mut next)?;
-            let by = self.represent(state(at), &mut next);
-            if let (Some(symmetric), Some(after)) = (&self.symmetric, renamings.last()) {
+            self.step(state(at), choice, &mut next)?;
+            if let (Some(symmetric), Some(after)) = (&mut self.symmetric, renamings.last()) {
+                let mut by = Vec::new();
+                if next != state(at) {
+                    symmetric.represent(&mut self.steps, &mut self.traffic, &mut next, |swap| by.push(swap));
+                }
                 renamings.push(symmetric.after(after, &by));
             }
         }
@@ -350,7 +315,7 @@ impl Remembered {
             let carried =
                 steps.ground().map_or(0, |ground| ground.engine().carried_atoms(dedalus::program::NodeId(node as u32)));
             let mut packed = Vec::new();
-            steps.pack(node as u32, local, &mut packed);
+            steps.grounded().pack(node as u32, local, &mut packed);
             let bits = packed.split_off(packed.len() - carried.div_ceil(32));
             let from = packed.len();
             packed.resize(from + bits.len(), 0);
@@ -359,23 +324,19 @@ impl Remembered {
                     packed[from + image as usize / 32] |= 1 << (image % 32);
                 }
             }
-            *image = steps.unpack(self.swap.nodes[node].0, &mut &packed[..]);
+            *image = steps.grounded().unpack(self.swap.nodes[node].0, &packed);
         }
         *image
     }
 
-    fn buffer(&mut self, traffic: &mut Traffic, messages: &mut Pairs, node: usize, buffer: u32) -> u32 {
+    fn buffer(&mut self, traffic: &mut Traffic, node: usize, buffer: u32) -> u32 {
         let image = slot(&mut self.images[BUFFER][node], buffer);
         if *image == UNKNOWN {
-            let to = self.swap.nodes[node].0;
             *image = match traffic {
                 Traffic::Any(buffers) => {
                     let mut pairs: Vec<(u32, u32)> =
                         buffers.marked_contents(buffer).map(|(fact, copies)| (self.facts[&fact], copies)).collect();
                     pairs.sort_unstable();
-                    for &(fact, _) in &pairs {
-                        messages.intern((to, fact));
-                    }
                     let words: Vec<u32> = pairs.into_iter().flat_map(|(fact, copies)| [fact, copies]).collect();
                     buffers.number_of(&words)
                 }
@@ -388,7 +349,7 @@ impl Remembered {
     fn snapshot(&mut self, steps: &mut LocalSteps, node: usize, snapshot: u32) -> u32 {
         let image = slot(&mut self.images[SNAPSHOT][node], snapshot);
         if *image == UNKNOWN {
-            let mut facts: Vec<u32> = steps.snapshot(snapshot).iter().map(|fact| self.facts[&fact.0]).collect();
+            let mut facts: Vec<u32> = steps.snapshot(snapshot).iter().map(|fact| self.facts[fact]).collect();
             facts.sort_unstable();
             *image = steps.snapshot_of(&facts);
         }

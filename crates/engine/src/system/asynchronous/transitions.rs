@@ -9,11 +9,26 @@ use super::{Asynchronous, Choice, LocalSteps, Moved, Stop, local};
 use crate::eval::store::FactId;
 use crate::network::traffic::Traffic;
 use crate::network::{Count, EMPTY};
-use dedalus::program::{Fault, NodeId, Program};
+use crate::system::cache::Cache;
+use crate::system::words::Slices;
+use dedalus::program::{Fault, NodeId, Program, PropertyKind};
+
+/// Results that many transitions have in common. With them, a transition allocates nothing and takes no lock.
+#[derive(Debug, Default)]
+pub struct Caches {
+    /// The results of [`Asynchronous::receive`].
+    received: Cache<5, u32>,
+    /// The results of [`Asynchronous::without_stale`].
+    fresh: Cache<3, u32>,
+    /// The number in `lists` of the sets of faults that a step can have, by ledger entry, node and sent facts.
+    possible: Cache<3, u32>,
+    lists: Slices,
+}
 
 impl Asynchronous<'_> {
     /// Writes the state after `choice` into `next`, which is cleared first. `moved` is the result of its local step.
     /// See [`System::step`](super::System::step).
+    #[inline]
     pub(super) fn lead(
         &mut self,
         state: &[u32],
@@ -25,18 +40,21 @@ impl Asynchronous<'_> {
         next.clear();
         next.extend_from_slice(state);
         next[2 * node as usize] = moved.next;
-        next[2 * node as usize + 1] = self.without_stale(node, moved.next, rest);
-        if self.ledger.is_none() {
-            self.send(node, moved.sent, |_| 1, next);
-        } else {
+        let drops = rest != EMPTY && (self.reduced.has_stale_messages() || self.reduced.absorbs());
+        next[2 * node as usize + 1] = if drops { self.without_stale(node, moved.next, rest) } else { rest };
+        if self.ledger.is_some() {
             self.lead_with_faults(node, moved, faults, next);
+        } else if moved.sent != 0 {
+            self.send(node, moved.sent, |_, _| 1, next);
         }
         let mut alarm = moved.alarm;
         if self.observers {
             let nodes = self.program.nodes.len();
             next[2 * nodes + node as usize] = moved.snapshot + 1;
             if !self.program.observers.is_empty() {
-                alarm |= !self.observed_violations(&next[2 * nodes..3 * nodes])?.is_empty();
+                let properties = &self.program.properties;
+                let is_never = |&index: &u32| properties[index as usize].kind == PropertyKind::Never;
+                alarm |= self.contradictions(&next[2 * nodes..3 * nodes])?.iter().any(is_never);
             }
         }
         Ok(alarm)
@@ -45,8 +63,8 @@ impl Asynchronous<'_> {
     /// Returns a buffer without the messages that can no longer have an effect in a local state.
     fn without_stale(&mut self, node: u32, local: u32, buffer: u32) -> u32 {
         let Traffic::Any(buffers) = &mut self.traffic else { return buffer };
-        if buffer == EMPTY || !(self.reduced.has_stale_messages() || self.reduced.absorbs()) {
-            return buffer;
+        if let Some(fresh) = self.caches.fresh.get([node, local, buffer]) {
+            return fresh;
         }
         let (reduced, steps) = (&self.reduced, &self.steps);
         let mut contents: Vec<u32> = Vec::new();
@@ -59,70 +77,66 @@ impl Asynchronous<'_> {
                 contents.extend([fact, copies]);
             }
         }
-        if is_changed { buffers.number_of(&contents) } else { buffer }
+        self.caches.fresh.put([node, local, buffer], if is_changed { buffers.number_of(&contents) } else { buffer })
     }
 
     /// Adds what a step of `node` sends to the buffers in `next`. `copies` returns the number of copies for an
     /// addressee.
-    fn send(&mut self, node: u32, sent: u32, copies: impl Fn(u32) -> usize, next: &mut [u32]) {
-        let mut facts = Vec::new();
-        let mut sends = self.steps.sent(sent).chunks_exact(2).peekable();
-        while let Some(&[to, fact]) = sends.next() {
-            facts.clear();
-            facts.push(fact);
-            while let Some(&&[_, fact]) = sends.peek().filter(|pair| pair[0] == to) {
-                facts.push(fact);
-                sends.next();
-            }
-            for &fact in &facts {
-                let relation = || self.steps.fact(FactId(fact)).relation;
-                let is_eager = || self.reduced.is_eager(to, fact);
-                let link = self.traffic.link(to, |lanes| (!is_eager()).then(|| lanes.of(node, relation(), fact)));
-                self.messages.intern((link, fact));
-            }
-            let addressee = local(next, to);
-            let (reduced, steps, ground) = (&self.reduced, &self.steps, self.steps.ground());
-            facts.retain(|&fact| {
-                !reduced.is_absorbed(ground, to, addressee, fact)
-                    && !reduced.is_stale(ground, to, addressee, fact)
-                    && !is_absorbed(self.program, reduced, steps, to, addressee, fact)
-            });
-            if facts.is_empty() {
+    fn send(&mut self, node: u32, sent: u32, copies: impl Fn(&Self, u32) -> usize, next: &mut [u32]) {
+        let drops = self.reduced.has_eager_messages() || self.reduced.has_stale_messages() || self.reduced.absorbs();
+        let mut previous = None;
+        for at in 0..self.steps.sent(sent).len() / 2 {
+            let to = self.steps.sent(sent)[2 * at];
+            if previous.replace(to) == Some(to) {
                 continue;
             }
-            for &fact in &facts {
-                self.messages.intern((to, fact));
-            }
-            let (pumped, reduced, steps) = (&self.pumped, &self.reduced, &self.steps);
-            let exact = |fact| if pumped.contains(&(to, fact)) { Count::UpToCap } else { Count::Exact };
-            let slot = &mut next[2 * to as usize + 1];
-            let is_kept = |fact| reduced.is_kept(self.program, to, steps.fact(FactId(fact)).relation);
-            let presence = |fact| (reduced.absorbs() && is_kept(fact)).then_some(Count::Presence);
-            let count = |fact| reduced.count(to, fact).or_else(|| presence(fact)).unwrap_or_else(|| exact(fact));
-            for _ in 0..copies(to) {
-                let relation = |fact| steps.fact(FactId(fact)).relation;
-                *slot = self.traffic.send(*slot, to, &facts, count, |lanes, fact| lanes.of(node, relation(fact), fact));
+            // The local state of the addressee matters only if a reduction drops messages.
+            let addressee = if drops { local(next, to) } else { 0 };
+            let buffer = &mut next[2 * to as usize + 1];
+            for _ in 0..copies(self, to) {
+                let key = [node, sent, to, addressee, *buffer];
+                *buffer = self.caches.received.get(key).unwrap_or_else(|| self.receive(key));
             }
         }
     }
 
+    /// Returns the buffer of node `to`, in local state `local`, with one more copy of what `node` has sent to it.
+    #[cold]
+    fn receive(&mut self, key @ [node, sent, to, local, buffer]: [u32; 5]) -> u32 {
+        let (reduced, steps, ground) = (&self.reduced, &self.steps, self.steps.ground());
+        let matters = |&fact: &u32| {
+            !reduced.is_absorbed(ground, to, local, fact)
+                && !reduced.is_stale(ground, to, local, fact)
+                && !is_absorbed(self.program, reduced, steps, to, local, fact)
+        };
+        let addressed = steps.sent(sent).chunks_exact(2).filter(|pair| pair[0] == to);
+        let facts: Vec<u32> = addressed.map(|pair| pair[1]).filter(matters).collect();
+        let relation = |fact| steps.fact(FactId(fact)).relation;
+        let exact = |fact| if self.pumped.contains(&(to, fact)) { Count::UpToCap } else { Count::Exact };
+        let presence = |fact| reduced.is_kept(self.program, to, relation(fact)).then_some(Count::Presence);
+        let count = |fact| reduced.count(to, fact).or_else(|| presence(fact)).unwrap_or_else(|| exact(fact));
+        let after = if facts.is_empty() {
+            buffer
+        } else {
+            self.traffic.send(buffer, to, &facts, count, |lanes, fact| lanes.of(node, relation(fact), fact))
+        };
+        self.caches.received.put(key, after)
+    }
+
     fn lead_with_faults(&mut self, node: u32, moved: Moved, faults: u32, next: &mut [u32]) {
         let Some(ledger) = &mut self.ledger else { return };
-        let faults = ledger.faults(faults);
-        let entry = next[next.len() - 1];
-        let after = ledger.after(entry, node, &faults);
-        let crashed: Vec<bool> = (0..self.program.nodes.len() as u32).map(|to| ledger.has_crashed(after, to)).collect();
-        let copies = |to: u32| {
-            let lost = crashed[to as usize]
-                || (to != node && faults.contains(&Fault::Crash))
-                || faults.contains(&Fault::Omission(NodeId(to)));
-            if lost { 0 } else { 1 + usize::from(faults.contains(&Fault::Duplication(NodeId(to)))) }
+        let after = ledger.after(next[next.len() - 1], node, faults);
+        let [restarts, crashes] = [Fault::Restart, Fault::Crash].map(|fault| ledger.has(faults, fault));
+        let copies = |system: &Self, to: u32| {
+            let Some(ledger) = &system.ledger else { return 1 };
+            let lost = ledger.has_crashed(after, to) || crashes || ledger.has(faults, Fault::Omission(NodeId(to)));
+            if lost { 0 } else { 1 + usize::from(ledger.has(faults, Fault::Duplication(NodeId(to)))) }
         };
         self.send(node, moved.sent, copies, next);
-        if faults.contains(&Fault::Restart) {
+        if restarts {
             next[2 * node as usize] = self.steps.restarted(node, moved.next);
         }
-        if faults.contains(&Fault::Crash) {
+        if crashes {
             // What a crashed node carries no longer matters.
             next[2 * node as usize] = self.steps.initial(node);
             next[2 * node as usize + 1] = EMPTY;
@@ -132,7 +146,10 @@ impl Asynchronous<'_> {
 
     /// Adds the choices with faults to the choices of a node. `first` is the index of its first choice.
     pub(super) fn add_faults(&mut self, state: &[u32], first: usize, choices: &mut Vec<Choice>) {
-        let (Some(mut ledger), Some(&entry)) = (self.ledger.take(), state.last()) else { return };
+        let (Some(ledger), Some(&entry)) = (&mut self.ledger, state.last()) else { return };
+        if ledger.is_exhausted(entry) {
+            return;
+        }
         for at in first..choices.len() {
             let choice = choices[at];
             let inbox = self.traffic.inbox(choice.inbox);
@@ -140,18 +157,20 @@ impl Asynchronous<'_> {
             let Ok(moved) = self.steps.moved(choice.node, local(state, choice.node), choice.inbox, inbox) else {
                 continue;
             };
-            let sent = self.steps.sent(moved.sent).chunks_exact(2).map(|pair| pair[0]);
-            let mut to: Vec<u32> = sent.filter(|&to| to != choice.node && !ledger.has_crashed(entry, to)).collect();
-            to.dedup();
-            for faults in ledger.possible(entry, choice.node, &to) {
+            let (Caches { possible, lists, .. }, key) = (&mut self.caches, [entry, choice.node, moved.sent]);
+            let list = possible.get(key).unwrap_or_else(|| {
+                let sent = self.steps.sent(moved.sent).chunks_exact(2).map(|pair| pair[0]);
+                let mut to: Vec<u32> = sent.filter(|&to| to != choice.node && !ledger.has_crashed(entry, to)).collect();
+                to.dedup();
+                possible.put(key, lists.intern(&ledger.possible(entry, choice.node, &to)))
+            });
+            for &faults in lists.get(list) {
                 // Without observers, all ways to crash lead to the same state.
-                let is_crash = ledger.faults(faults) == [Fault::Crash];
-                if !is_crash || at == first || self.observers {
+                if !ledger.has(faults, Fault::Crash) || at == first || self.observers {
                     choices.push(Choice { faults, ..choice });
                 }
             }
         }
-        self.ledger = Some(ledger);
     }
 }
 

@@ -5,41 +5,41 @@
 //! Let L be the last step with an event. Clocks go from 1 to L + 1. After a restart, L + 1 is added to the clock. Then
 //! the next step also has the facts with which the node boots.
 
-use super::block::Evaluated;
 use super::{NodeSteps, Taken, Watched, boot_facts};
 use crate::budget::Bound;
 use crate::checkpoint::{Reader, Writer};
 use crate::eval::ground::{Ground, GroundStep};
 use crate::eval::store::{FactId, FactTable};
-use crate::system::words::{Batch, Rows};
+use crate::system::words::{Row, SharedRows};
 use crate::system::{OutputBounds, OutputSet, Stop};
 use crate::threads::Threads;
 use dedalus::program::{Fact, NodeId, Program};
 use rustc_hash::FxHashMap;
 use std::io;
+use std::sync::Arc;
 
-/// The grounded program, and the tables of each node.
-#[derive(Debug)]
+/// The grounded program, and the tables of each node. Clones share the tables.
+#[derive(Debug, Clone)]
 pub struct GroundSteps {
-    engine: Ground,
-    facts: FactTable,
+    engine: Arc<Ground>,
+    facts: Arc<FactTable>,
     nodes: Vec<Node>,
     row: Vec<u32>,
     scratch: Scratch,
 }
 
 /// Buffers for reuse during a step.
-#[derive(Debug, Default)]
-pub(super) struct Scratch {
+#[derive(Debug, Clone, Default)]
+struct Scratch {
     carried: Vec<u64>,
     delivered: Vec<u32>,
     due: Vec<u32>,
     outcome: GroundStep,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Node {
-    states: Rows,
+    states: SharedRows,
     last_event: u64,
     /// The number of words in a row for the carried atoms. The clock, if there is one, comes before them.
     carried_words: usize,
@@ -51,7 +51,9 @@ struct Node {
     /// The words of D that contain output facts, each with the mask of these facts.
     outputs: Vec<(usize, u64)>,
     /// The sets of output facts that occurred so far. They contain these words.
-    output_sets: Rows,
+    output_sets: SharedRows,
+    /// The latest local state whose idle step was examined, and the set of output facts in that step.
+    idle_outputs: Option<(u32, OutputSet)>,
     nevers: Vec<u64>,
     observed: Vec<u64>,
     /// The carried atoms that survive a restart, as words of a row.
@@ -76,11 +78,6 @@ fn halves(word: u64) -> [u32; 2] {
     [word as u32, (word >> 32) as u32]
 }
 
-/// Joins two words of a row. At the end of a row, there may be only one.
-fn whole(halves: &[u32]) -> u64 {
-    u64::from(halves[0]) | u64::from(halves.get(1).copied().unwrap_or(0)) << 32
-}
-
 /// Calls `each` for every bit that is set in both masks.
 fn for_each_common(a: &[u64], b: &[u64], mut each: impl FnMut(usize)) {
     for (at, (a, b)) in a.iter().zip(b).enumerate() {
@@ -93,19 +90,14 @@ fn for_each_common(a: &[u64], b: &[u64], mut each: impl FnMut(usize)) {
 }
 
 /// Returns the clock of a local state, or 0 if there is none, and the carried atoms as bits.
-fn split(table: &Node, local: u32) -> (u64, &[u32]) {
-    match table.states.get(local) {
-        [clock, bits @ ..] if table.last_event > 0 => (u64::from(*clock), bits),
-        bits => (0, bits),
-    }
-}
-
-fn words(bits: &[u32]) -> impl Iterator<Item = u64> + '_ {
-    bits.chunks(2).map(whole)
+#[inline]
+fn split(table: &Node, local: u32) -> (u64, Row<'_>) {
+    let row = table.states.get(local);
+    if table.last_event > 0 { (u64::from(row.word(0)), row.tail()) } else { (0, row) }
 }
 
 impl GroundSteps {
-    pub(super) fn new(program: &Program, engine: Ground, watched: &Watched) -> Self {
+    pub(super) fn new(program: &Program, engine: Ground, watched: &Watched, threads: &Threads) -> Self {
         let mut facts = FactTable::new();
         let mut tables: Vec<Vec<FactId>> = Vec::new();
         for node in program.node_ids() {
@@ -121,7 +113,7 @@ impl GroundSteps {
                 let outputs: Vec<(usize, u64)> =
                     mask(atoms, &watched.outputs).into_iter().enumerate().filter(|&(_, word)| word != 0).collect();
                 Node {
-                    states: Rows::new(carried_words + usize::from(last_event > 0)),
+                    states: SharedRows::new(carried_words + usize::from(last_event > 0), threads),
                     last_event,
                     carried_words,
                     atoms: tables[at].iter().zip(0..).map(|(fact, atom)| (fact.0, atom)).collect(),
@@ -129,7 +121,8 @@ impl GroundSteps {
                     messages: (engine.messages(node).iter())
                         .map(|&(to, atom)| (to.0, tables[to.0 as usize][atom as usize].0))
                         .collect(),
-                    output_sets: Rows::new(2 * outputs.len()),
+                    output_sets: SharedRows::new(2 * outputs.len(), threads),
+                    idle_outputs: None,
                     outputs,
                     nevers: mask(atoms, &watched.nevers),
                     observed: mask(atoms, &watched.observed),
@@ -145,7 +138,13 @@ impl GroundSteps {
                 }
             })
             .collect();
-        GroundSteps { engine, facts, nodes, row: Vec::new(), scratch: Scratch::default() }
+        GroundSteps {
+            engine: Arc::new(engine),
+            facts: Arc::new(facts),
+            nodes,
+            row: Vec::new(),
+            scratch: Scratch::default(),
+        }
     }
 
     /// The grounded program.
@@ -180,14 +179,14 @@ impl GroundSteps {
         let table = &self.nodes[node as usize];
         let (clock, bits) = split(table, local);
         carried.clear();
-        carried.extend(words(bits));
+        carried.extend(bits.pairs());
         clock
     }
 
     /// Whether a local state carries an atom.
     pub fn carries(&self, node: u32, local: u32, atom: u32) -> bool {
         let (_, bits) = split(&self.nodes[node as usize], local);
-        bits.get(atom as usize / 32).is_some_and(|word| word >> (atom % 32) & 1 > 0)
+        bits.word(atom as usize / 32) >> (atom % 32) & 1 > 0
     }
 
     /// Returns the atoms that are events of a node at step `clock` or later. After a restart, returns all events.
@@ -197,20 +196,31 @@ impl GroundSteps {
         events[events.partition_point(|&(step, _)| step < clock)..].iter().map(|&(_, atom)| atom)
     }
 
-    /// Takes a step. Writes the result into `self.scratch`.
-    fn step(&mut self, node: u32, local: u32, delivered: &[u32]) {
-        let mut scratch = std::mem::take(&mut self.scratch);
-        self.step_in(&mut scratch, node, local, delivered);
-        self.scratch = scratch;
+    /// Appends the words of a local state to `packed`.
+    pub fn pack(&self, node: u32, local: u32, packed: &mut Vec<u32>) {
+        packed.extend(self.nodes[node as usize].states.get(local).words());
     }
 
-    /// Takes a step. Writes the result into `scratch`, and returns the clock.
-    fn step_in(&self, scratch: &mut Scratch, node: u32, local: u32, delivered: &[u32]) -> u64 {
-        let table = &self.nodes[node as usize];
+    /// Returns the number of the local state with these words.
+    pub fn unpack(&mut self, node: u32, packed: &[u32]) -> u32 {
+        self.nodes[node as usize].states.intern(packed)
+    }
+
+    /// Appends the output facts that hold in a step to `bits`. Each fact of a node always has the same bit.
+    pub fn output_bits(&mut self, node: u32, local: u32, delivered: &[u32], bits: &mut Vec<u32>) {
+        self.step(node, local, delivered);
+        for &(at, mask) in &self.nodes[node as usize].outputs {
+            bits.extend(halves(self.scratch.outcome.derived[at] & mask));
+        }
+    }
+
+    /// Takes a step. Writes the result into `self.scratch`, and returns the clock.
+    fn step(&mut self, node: u32, local: u32, delivered: &[u32]) -> u64 {
+        let (table, scratch) = (&self.nodes[node as usize], &mut self.scratch);
         let (mut clock, bits) = split(table, local);
         let boots = clock > table.last_event + 1;
         scratch.carried.clear();
-        scratch.carried.extend(words(bits));
+        scratch.carried.extend(bits.pairs());
         scratch.delivered.clear();
         scratch.delivered.extend(delivered.iter().map(|fact| table.atoms[fact]));
         scratch.due.clear();
@@ -227,45 +237,6 @@ impl GroundSteps {
         self.engine.step(NodeId(node), carried, delivered, due, outcome);
         clock
     }
-
-    /// Takes a step. Appends the next local state to `row`, and writes the other results into `taken`, except the
-    /// number of that state. Returns whether it differs from `local`.
-    fn outcome(
-        &self,
-        scratch: &mut Scratch,
-        [node, local]: [u32; 2],
-        delivered: &[u32],
-        row: &mut Vec<u32>,
-        taken: &mut Taken,
-    ) -> Result<bool, Stop> {
-        let clock = self.step_in(scratch, node, local, delivered);
-        let outcome = &scratch.outcome;
-        let table = &self.nodes[node as usize];
-        let start = row.len();
-        let clocks = usize::from(table.last_event > 0);
-        if clocks > 0 {
-            let next = if clock <= table.last_event { clock + 1 } else { clock };
-            row.push(u32::try_from(next).map_err(|_| Stop::Bound(Bound::States))?);
-        }
-        outcome.next.iter().for_each(|&word| row.extend(halves(word)));
-        row.resize(start + clocks + table.carried_words, 0);
-        taken.sent.clear();
-        if let [only] = outcome.sent[..] {
-            let (to, fact) = table.messages[only as usize];
-            taken.sent.extend([to, fact]);
-        } else if !outcome.sent.is_empty() {
-            let mut pairs: Vec<(u32, u32)> =
-                outcome.sent.iter().map(|&message| table.messages[message as usize]).collect();
-            pairs.sort_unstable();
-            taken.sent.extend(pairs.into_iter().flat_map(|(to, fact)| [to, fact]));
-        }
-        taken.alarm = outcome.derived.iter().zip(&table.nevers).any(|(d, never)| d & never != 0);
-        taken.observed.clear();
-        let (observed, facts) = (&mut taken.observed, &table.facts);
-        for_each_common(&outcome.derived, &table.observed, |atom| observed.push(facts[atom].0));
-        observed.sort_unstable();
-        Ok(table.states.get(local) != &row[start..])
-    }
 }
 
 impl NodeSteps for GroundSteps {
@@ -276,46 +247,43 @@ impl NodeSteps for GroundSteps {
             self.row.push(1);
         }
         self.row.resize(self.row.len() + table.carried_words, 0);
-        table.states.number_of(&self.row)
+        table.states.intern(&self.row)
     }
 
     fn restarted(&mut self, node: u32, local: u32) -> u32 {
         let table = &mut self.nodes[node as usize];
         self.row.clear();
-        self.row.extend_from_slice(table.states.get(local));
+        self.row.extend(table.states.get(local).words());
         let bits = usize::from(table.last_event > 0);
         self.row[bits..].iter_mut().zip(&table.durable).for_each(|(word, mask)| *word &= mask);
         let last = table.last_event as u32 + 1;
         if !table.boot.is_empty() && self.row[0] <= last {
             self.row[0] += last;
         }
-        table.states.number_of(&self.row)
+        table.states.intern(&self.row)
     }
 
     fn take(&mut self, node: u32, local: u32, delivered: &[u32], taken: &mut Taken) -> Result<(), Stop> {
-        let mut row = std::mem::take(&mut self.row);
-        let mut scratch = std::mem::take(&mut self.scratch);
+        let clock = self.step(node, local, delivered);
+        let (table, outcome, row) = (&mut self.nodes[node as usize], &self.scratch.outcome, &mut self.row);
         row.clear();
-        let moves = self.outcome(&mut scratch, [node, local], delivered, &mut row, taken);
-        self.scratch = scratch;
-        taken.next = if moves? { self.nodes[node as usize].states.number_of(&row) } else { local };
-        self.row = row;
-        Ok(())
-    }
-
-    fn evaluate(&self, [node, local, _]: [u32; 3], delivered: &[u32], evaluated: &mut Evaluated) -> Result<(), Stop> {
-        let start = evaluated.rows.len();
-        let Evaluated { scratch, rows, taken, .. } = evaluated;
-        let moves = self.outcome(scratch, [node, local], delivered, rows, taken)?;
-        if !moves {
-            rows.truncate(start);
+        let clocks = usize::from(table.last_event > 0);
+        if clocks > 0 {
+            let next = if clock <= table.last_event { clock + 1 } else { clock };
+            row.push(u32::try_from(next).map_err(|_| Stop::Bound(Bound::States))?);
         }
-        evaluated.keep(moves.then(|| evaluated.rows.len() - start));
+        outcome.next.iter().for_each(|&word| row.extend(halves(word)));
+        row.resize(clocks + table.carried_words, 0);
+        taken.sent.clear();
+        taken.sent.extend(outcome.sent.iter().flat_map(|&message| <[u32; 2]>::from(table.messages[message as usize])));
+        taken.sent.as_chunks_mut::<2>().0.sort_unstable();
+        taken.alarm = outcome.derived.iter().zip(&table.nevers).any(|(d, never)| d & never != 0);
+        taken.observed.clear();
+        let (observed, facts) = (&mut taken.observed, &table.facts);
+        for_each_common(&outcome.derived, &table.observed, |atom| observed.push(facts[atom].0));
+        observed.sort_unstable();
+        taken.next = if table.states.get(local).is(row) { local } else { table.states.intern(row) };
         Ok(())
-    }
-
-    fn number_all(&mut self, node: u32, rows: &mut Batch, count: usize, threads: &Threads) {
-        self.nodes[node as usize].states.number_all(rows, count, threads);
     }
 
     fn derived(&mut self, node: u32, local: u32, delivered: &[u32], facts: &mut Vec<FactId>) -> Result<(), Stop> {
@@ -335,20 +303,26 @@ impl NodeSteps for GroundSteps {
     }
 
     fn outputs(&mut self, node: u32, local: u32, delivered: &[u32]) -> Result<OutputSet, Stop> {
-        self.step(node, local, delivered);
-        let table = &mut self.nodes[node as usize];
-        self.row.clear();
-        for &(at, mask) in &table.outputs {
-            self.row.extend(halves(self.scratch.outcome.derived[at] & mask));
+        if let (Some((latest, set)), []) = (self.nodes[node as usize].idle_outputs, delivered)
+            && latest == local
+        {
+            return Ok(set);
         }
-        Ok(table.output_sets.number_of(&self.row))
+        let mut row = std::mem::take(&mut self.row);
+        row.clear();
+        self.output_bits(node, local, delivered, &mut row);
+        let table = &mut self.nodes[node as usize];
+        let set = table.output_sets.intern(&row);
+        table.idle_outputs = delivered.is_empty().then_some((local, set));
+        self.row = row;
+        Ok(set)
     }
 
     fn members(&self, node: u32, set: OutputSet, facts: &mut Vec<FactId>) {
         let table = &self.nodes[node as usize];
         facts.clear();
-        for (&(at, _), pair) in table.outputs.iter().zip(table.output_sets.get(set).chunks_exact(2)) {
-            let word = [whole(pair)];
+        for (&(at, _), pair) in table.outputs.iter().zip(table.output_sets.get(set).pairs()) {
+            let word = [pair];
             for_each_common(&word, &word, |bit| facts.push(table.facts[at * 64 + bit]));
         }
         facts.sort_unstable();
@@ -359,16 +333,16 @@ impl NodeSteps for GroundSteps {
         let mut all = vec![u32::MAX; 2 * table.outputs.len()];
         let mut some = vec![0; 2 * table.outputs.len()];
         for &set in sets {
-            for ((all, some), &word) in all.iter_mut().zip(&mut some).zip(table.output_sets.get(set)) {
+            for ((all, some), word) in all.iter_mut().zip(&mut some).zip(table.output_sets.get(set).words()) {
                 *all &= word;
                 *some |= word;
             }
         }
-        OutputBounds { intersection: table.output_sets.number_of(&all), union: table.output_sets.number_of(&some) }
+        OutputBounds { intersection: table.output_sets.intern(&all), union: table.output_sets.intern(&some) }
     }
 
     fn fact_id(&mut self, fact: &Fact) -> FactId {
-        self.facts.intern(fact)
+        self.facts.find(fact).unwrap_or_else(|| Arc::make_mut(&mut self.facts).intern(fact))
     }
 
     fn fact(&self, id: FactId) -> &Fact {
@@ -379,27 +353,16 @@ impl NodeSteps for GroundSteps {
         Some(self)
     }
 
-    fn pack(&self, node: u32, local: u32, packed: &mut Vec<u32>) {
-        packed.extend_from_slice(self.nodes[node as usize].states.get(local));
-    }
-
-    fn unpack(&mut self, node: u32, packed: &mut &[u32]) -> u32 {
-        let table = &mut self.nodes[node as usize];
-        let (row, rest) = packed.split_at(table.carried_words + usize::from(table.last_event > 0));
-        *packed = rest;
-        table.states.number_of(row)
+    fn ground_mut(&mut self) -> Option<&mut GroundSteps> {
+        Some(self)
     }
 
     fn save(&self, to: &mut Writer) -> io::Result<()> {
-        self.nodes.iter().try_for_each(|node| to.put(&node.states))
+        self.nodes.iter().try_for_each(|node| node.states.save(to))
     }
 
     fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
-        self.nodes.iter_mut().try_for_each(|node| from.get().map(|states| node.states = states))
-    }
-
-    fn states(&self) -> usize {
-        self.nodes.iter().map(|node| node.states.len()).sum()
+        self.nodes.iter_mut().try_for_each(|node| node.states.restore(from))
     }
 
     fn growth(&self) -> usize {

@@ -1,5 +1,4 @@
-//! Remembers the results of local steps, and forgets some of them. The table is direct-mapped, so a new step may
-//! replace an old one.
+//! Remembers the results of local steps in a [`Cache`].
 //!
 //! Evaluating a step again gives the same numbers, so forgetting only costs time. Without forgetting, this table
 //! would need most of the memory of a search in which every local step is new.
@@ -9,23 +8,10 @@
 //! ignores that node for a while. Then it tries again.
 
 use super::Moved;
-use serde::{Deserialize, Serialize};
-
-/// The maximum number of entries. An entry has 28 bytes.
-const MOST: usize = 1 << 18;
-
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-struct Entry {
-    key: [u32; 3],
-    moved: Moved,
-}
-
-/// Marks an empty entry. No local state has this number.
-const NO_KEY: [u32; 3] = [u32::MAX; 3];
-const VACANT: Entry = Entry { key: NO_KEY, moved: Moved { next: 0, sent: 0, snapshot: 0, alarm: false } };
+use crate::system::cache::{Cache, MAX_ENTRIES};
 
 /// How useful it was to remember the steps of one node.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy)]
 struct Trial {
     asked: usize,
     hits: usize,
@@ -36,7 +22,7 @@ struct Trial {
 const NEW_TRIAL: Trial = Trial { asked: 0, hits: 0, pays: true };
 
 /// The number of steps requested during a trial. This is also the maximum number of entries.
-const TRIAL: usize = MOST;
+const TRIAL: usize = MAX_ENTRIES;
 
 /// The number of steps requested from the start of one trial to the next.
 const ROUND: usize = 8 * TRIAL;
@@ -45,27 +31,20 @@ const ROUND: usize = 8 * TRIAL;
 const WORTH: usize = 16;
 
 /// The table of remembered steps.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone)]
 pub struct Memo {
-    entries: Vec<Entry>,
-    evicted: usize,
+    cache: Cache<3, Moved>,
     trials: Vec<Trial>,
 }
 
 impl Memo {
     /// Creates an empty table for `nodes` nodes.
     pub fn new(nodes: usize) -> Self {
-        Memo { entries: vec![VACANT; 1 << 10], evicted: 0, trials: vec![NEW_TRIAL; nodes] }
-    }
-
-    fn place(&self, key: [u32; 3]) -> usize {
-        let [node, local, inbox] = key.map(u64::from);
-        let mixed =
-            (local.wrapping_mul(0x9E37_79B9_7F4A_7C15) ^ (node << 32 | inbox)).wrapping_mul(0xD6E8_FEB8_6659_FD93);
-        (mixed >> 32) as usize & (self.entries.len() - 1)
+        Memo { cache: Cache::default(), trials: vec![NEW_TRIAL; nodes] }
     }
 
     /// Returns the remembered result of a step: node, local state and inbox.
+    #[inline]
     pub fn get(&mut self, key: [u32; 3]) -> Option<Moved> {
         let trial = &mut self.trials[key[0] as usize];
         trial.asked += 1;
@@ -77,42 +56,16 @@ impl Memo {
         if !trial.pays {
             return None;
         }
-        let entry = &self.entries[self.place(key)];
-        let found = (entry.key == key).then_some(entry.moved);
-        self.trials[key[0] as usize].hits += usize::from(found.is_some());
+        let found = self.cache.get(key);
+        trial.hits += usize::from(found.is_some());
         found
     }
 
     /// Remembers the result of a step.
+    #[inline]
     pub fn put(&mut self, key: [u32; 3], moved: Moved) {
-        if !self.trials[key[0] as usize].pays {
-            return;
-        }
-        let at = self.place(key);
-        if self.entries[at].key != NO_KEY {
-            self.evicted += 1;
-        }
-        self.entries[at] = Entry { key, moved };
-        if self.evicted > self.entries.len() / 2 && self.entries.len() < MOST {
-            self.grow();
-        }
-    }
-
-    /// Replaces the result of a step, if the step is still remembered. `None` removes the step.
-    pub fn replace(&mut self, key: [u32; 3], moved: Option<Moved>) {
-        let at = self.place(key);
-        if self.entries[at].key == key {
-            self.entries[at] = moved.map_or(VACANT, |moved| Entry { key, moved });
-        }
-    }
-
-    fn grow(&mut self) {
-        let doubled = vec![VACANT; self.entries.len() * 2];
-        let old = std::mem::replace(&mut self.entries, doubled);
-        self.evicted = 0;
-        for entry in old.into_iter().filter(|entry| entry.key != NO_KEY) {
-            let at = self.place(entry.key);
-            self.entries[at] = entry;
+        if self.trials[key[0] as usize].pays {
+            self.cache.put(key, moved);
         }
     }
 }
@@ -147,7 +100,7 @@ mod tests {
         for i in 1..2 * ROUND as u32 {
             assert_eq!(memo.get([1, i, 0]), None);
             memo.put([1, i, 0], Moved::default());
-            remembered += usize::from(memo.entries[memo.place([1, i, 0])].key == [1, i, 0]);
+            remembered += usize::from(memo.cache.get([1, i, 0]).is_some());
             if memo.get([0, i % 7, 0]).is_none() {
                 memo.put([0, i % 7, 0], Moved::default());
             }

@@ -276,10 +276,6 @@ impl NodeSteps for RelationalSteps {
         Ok(())
     }
 
-    fn states(&self) -> usize {
-        self.nodes.iter().map(|node| node.states.len()).sum()
-    }
-
     fn growth(&self) -> usize {
         self.nodes.iter().map(|node| node.states.growth() + node.output_sets.growth()).sum()
     }

@@ -44,7 +44,7 @@ impl Recheck<'_, '_> {
             let listed = self.of_moving(&choices, moving);
             for &other in choices.iter().filter(|choice| !moving[choice.node as usize]) {
                 self.work += 1;
-                if self.system.step_itself(&here, other, &mut next).is_err() {
+                if self.system.step(&here, other, &mut next).is_err() {
                     held = Held::Open;
                     continue;
                 }
@@ -152,8 +152,8 @@ impl Recheck<'_, '_> {
                     return Ok(Held::Open);
                 }
                 self.work += 3;
-                let stepped = self.system.step_itself(next, *again, &mut one).is_ok()
-                    && self.system.step_itself(here, *kept, &mut before).is_ok()
+                let stepped = self.system.step(next, *again, &mut one).is_ok()
+                    && self.system.step(here, *kept, &mut before).is_ok()
                     && self.system.enabled(&before, &mut then).is_ok();
                 if !stepped {
                     held = Held::Open;
@@ -178,7 +178,7 @@ impl Recheck<'_, '_> {
                     }
                     return Err((other, *kept, "it is impossible after the remaining choice".to_string()));
                 };
-                if self.system.step_itself(&before, same, &mut two).is_err() {
+                if self.system.step(&before, same, &mut two).is_err() {
                     held = Held::Open;
                     continue;
                 }
@@ -209,12 +209,12 @@ impl Recheck<'_, '_> {
     /// Otherwise, returns the messages to the node of `kept` that are in flight in only one of the states. Delivering
     /// them once more must make no lasting difference. For messages to the other node, the tests of immediate
     /// deliveries check this ([`super::delays`]).
-    fn sent_again(&self, one: &[u32], two: &[u32], other: Choice, kept: Choice) -> Option<Vec<u32>> {
-        let in_flight = |state: &[u32]| {
+    fn sent_again(&mut self, one: &[u32], two: &[u32], other: Choice, kept: Choice) -> Option<Vec<u32>> {
+        let [first, second] = [one, two].map(|state| {
             let mut messages = Vec::new();
             self.system.in_flight(state, &mut messages);
             messages
-        };
+        });
         let is_at_once = |message, node: u32| {
             let located = self.system.message(message);
             located.node.0 == node && self.system.is_eager(located.node, &located.fact)
@@ -223,7 +223,6 @@ impl Recheck<'_, '_> {
             let nodes = 0..self.system.nodes() as u32;
             nodes.map(|node| self.system.local_state(state, node)).collect()
         };
-        let (first, second) = (in_flight(one), in_flight(two));
         let mut differ: Vec<_> = first.iter().filter(|message| !second.contains(message)).collect();
         differ.extend(second.iter().filter(|message| !first.contains(message)));
         let is_same = places(one) == places(two) && self.system.shown(one) == self.system.shown(two);

@@ -1,0 +1,187 @@
+//! Compares the search on threads and the distributed search with the reference search.
+//!
+//! All findings and statistics must be equal, also if a limit cuts the search. On threads, the graphs must be equal too.
+
+use super::campaign::{Tally, campaign};
+use super::model::Model;
+use super::restricted::{Extra, with};
+use super::{alike, apart, library, random, relays};
+use dedalus::program::{Order, Program, resolve};
+use dedalus::syntax::load::Input;
+use engine::budget::Budget;
+use engine::explore::{Exploration, Progress, Statistics, reference};
+use engine::reduce::Reductions;
+use engine::system::asynchronous::Asynchronous;
+use engine::threads::Threads;
+use questions::instance::searcher::{Alone, Searcher, Task};
+use questions::instance::{Findings, Invariant, Options, explore_instance_with};
+use questions::read::read;
+use rand::rngs::ChaCha8Rng;
+use rand::seq::IndexedRandom;
+use rand::{RngExt, SeedableRng};
+use std::hash::BuildHasher;
+use std::num::NonZeroUsize;
+use std::path::Path;
+use watershed::cli::test::walk;
+
+/// Records the searches of a searcher. `None` stands for the reference search.
+#[derive(Default)]
+struct Recorder<'s> {
+    searcher: Option<&'s mut dyn Searcher>,
+    statistics: Vec<Statistics>,
+    /// The parent and the successors of each expanded state.
+    graphs: Vec<(u32, Vec<u32>)>,
+}
+
+impl Searcher for Recorder<'_> {
+    fn explore(
+        &mut self,
+        system: &mut Asynchronous<'_>,
+        task: Task<'_>,
+        budget: &Budget,
+        watch: &mut dyn FnMut(Progress),
+    ) -> Exploration {
+        let found = match &mut self.searcher {
+            Some(searcher) => searcher.explore(system, task, budget, watch),
+            None => reference::explore(system, budget),
+        };
+        let Exploration { graph, statistics, .. } = &found;
+        self.statistics.push(*statistics);
+        self.graphs.extend((0..graph.expanded() as u32).map(|at| (graph.parent(at), graph.successors(at).to_vec())));
+        found
+    }
+}
+
+impl Recorder<'_> {
+    /// Returns the findings, and a text with the findings and all statistics.
+    fn run(&mut self, program: &Program, budget: &Budget, options: Options) -> (Findings, String) {
+        let findings = explore_instance_with(program, budget, options, self, &mut |_| ());
+        let text = format!("{:?}, {findings:?}", self.statistics);
+        (findings, text)
+    }
+}
+
+/// Returns an error that shows the first difference of two texts.
+fn same(expected: &str, found: &str, setting: &str) -> Result<(), String> {
+    let Some(at) = expected.chars().zip(found.chars()).position(|(one, other)| one != other) else { return Ok(()) };
+    let around = |text: &str| text.chars().skip(at.saturating_sub(200)).take(400).collect::<String>();
+    Err(format!("{setting}\nexpected {}\nfound    {}", around(expected), around(found)))
+}
+
+/// Compares the three searches, with random numbers of threads and workers, and a random size of rounds.
+fn compare(program: &Program, budget: &Budget, options: Options, seed: u64, tally: &mut Tally) -> Result<(), String> {
+    let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    let [count, grain, workers] = [rng.random_range(1..4), 1 << rng.random_range(2..8), rng.random_range(2..4)]
+        .map(|number| NonZeroUsize::new(number).expect("not 0"));
+    let setting = format!("{options:?}, {} states, {} transitions", budget.max_states, budget.max_transitions);
+    let mut reference = Recorder::default();
+    let (findings, expected) = reference.run(program, budget, options);
+
+    let budget = &Budget { threads: Threads::new(count).with_grain(grain), ..budget.clone() };
+    let mut threads = Recorder { searcher: Some(&mut Alone), ..Recorder::default() };
+    same(&expected, &threads.run(program, budget, options).1, &format!("{count} threads, grain {grain}, {setting}"))?;
+    if threads.graphs != reference.graphs {
+        return Err(format!("{count} threads, grain {grain}, {setting}: the graphs differ"));
+    }
+    #[cfg(feature = "timely")]
+    {
+        let layout =
+            engine::explore::distributed::Layout { workers: workers.get(), process: 0, connections: vec![None] };
+        let mut crew = questions::instance::workers::Workers::start(budget, layout)?;
+        let mut distributed = Recorder { searcher: Some(&mut crew), ..Recorder::default() };
+        let (_, found) = distributed.run(program, budget, options);
+        tally.count_if(distributed.graphs.len() < reference.graphs.len(), "answered from an excerpt");
+        tally.count_if(crew.searched_alone, "not distributed");
+        crew.cluster.finish(0);
+        same(&expected, &found, &format!("{workers} workers, grain {grain}, {setting}"))?;
+    }
+    tally.count("compared");
+    tally.count_by(findings.figures.states as u64, "states");
+    tally.count_if(findings.cut.is_some(), "cut");
+    tally.count_if(!findings.contested.is_empty(), "diffluent");
+    tally.count_if(findings.invariants.iter().any(|found| matches!(found, Invariant::Violated(_))), "violated");
+    tally.count_if(findings.figures.cap > 0, "pumped");
+    tally.count_if(findings.figures.mapped > 0, "symmetric");
+    tally.count_if(findings.models_found > findings.models.len(), "more models than are listed");
+    tally.count_if(reference.statistics.iter().any(|search| search.again > 0), "cycle proviso");
+    Ok(())
+}
+
+/// Compares the searches with random limits and options.
+fn compare_somehow(program: &Program, rng: &mut ChaCha8Rng, tally: &mut Tally) -> Result<(), String> {
+    let mut budget = Budget { max_states: 500, max_transitions: 2_000, max_facts: 10_000, ..Budget::default() };
+    match rng.random_range(0..12) {
+        0 => budget.max_states = rng.random_range(1..100),
+        1 => budget.max_transitions = rng.random_range(1..500),
+        2 => budget.max_facts = 20,
+        // The search first looks for cycles after 2,048 states.
+        3 => (budget.max_states, budget.max_transitions) = (4_000, 16_000),
+        _ => {}
+    }
+    let reductions = [Reductions::NONE, Reductions::ALL, Reductions { slices: false, ..Reductions::ALL }];
+    let options = Options {
+        max_models: *[1, 2, 64].choose(rng).expect("not empty"),
+        reductions: *reductions.choose(rng).expect("not empty"),
+        every_model: rng.random(),
+        recheck: false,
+    };
+    compare(program, &budget, options, rng.random(), tally)
+}
+
+fn any_kind(seed: u64) -> Model {
+    match seed % 7 {
+        0 => alike::program(seed),
+        1 => relays::program(seed),
+        2 => apart::program(seed),
+        _ => random(seed),
+    }
+}
+
+#[test]
+fn random_programs_have_the_same_findings_in_all_searches() {
+    let tally = campaign(2000, any_kind, |model, tally| {
+        let mut rng = ChaCha8Rng::seed_from_u64(rustc_hash::FxBuildHasher.hash_one(model.text()));
+        let program = match rng.random_range(0..6) {
+            0 => with(model, Extra::Several),
+            1 => library::program(&model.text()).ok().map(|program| Program { order: Order::Fifo, ..program }),
+            _ => library::program(&model.text()).ok(),
+        };
+        program.map_or(Ok(()), |program| compare_somehow(&program, &mut rng, tally))
+    });
+    for case in ["cut", "diffluent", "violated", "pumped", "symmetric", "more models than are listed"] {
+        assert!(tally.of(case) * 50 >= tally.programs(), "too few programs: {case}");
+    }
+}
+
+#[test]
+fn the_corpus_has_the_same_findings_in_all_searches() {
+    let (mut files, mut tally) = (Vec::new(), Tally::default());
+    walk(&Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs"), &mut files).expect("a readable corpus");
+    for (file, seed) in files.iter().zip(0..) {
+        let Some((program, _)) = read(&[Input::Path(file.clone())], &resolve::Options::default()).program else {
+            continue;
+        };
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        for _ in 0..if program.nodes.is_empty() { 0 } else { 2 } {
+            compare_somehow(&program, &mut rng, &mut tally).unwrap_or_else(|error| panic!("{file:?}: {error}"));
+        }
+    }
+    assert!(tally.of("states") > 10_000, "{tally}");
+}
+
+#[test]
+fn a_limit_cuts_all_searches_at_the_same_transition() {
+    let mut text = "m(#S, X)@async :- go(#C, S, X); seen(X) :- m(X); seen(X)@next :- seen(X);\
+        before(X, Y) :- seen(X), all(Y), notin seen(Y); before(X, Y)@next :- before(X, Y); output before; up(#s);"
+        .to_string();
+    (1..=6).for_each(|x| text.push_str(&format!("go(#c, s, x{x})@1; all(#s, x{x});")));
+    let (program, mut tally) = (library::program(&text).expect("a program"), Tally::default());
+    for most in (1..9_500).step_by(797).chain([9_365, 9_366, 9_367]) {
+        let by_states = Budget { max_states: most, ..Budget::default() };
+        for budget in [by_states, Budget { max_transitions: 3 * most, ..Budget::default() }] {
+            compare(&program, &budget, library::WHOLE, most as u64, &mut tally)
+                .unwrap_or_else(|error| panic!("{error}"));
+        }
+    }
+    assert!((1..tally.of("compared")).contains(&tally.of("cut")), "{tally}");
+}
