@@ -6,6 +6,7 @@ RANDOM_PROGRAMS ?= 200000
 # What `.ci/setup` found out: without the Z3 library, cargo builds without Z3.
 OPTIONS = --locked $$(cat .z3/options)
 FUZZ = $(CARGO) run $(OPTIONS) --example fuzz --
+PEERS = benchmarks/peers/target/release
 
 .PHONY: help demo setup build install dist crates lint test quick browser fuzz test-all bench
 
@@ -18,7 +19,7 @@ help:
 	@echo "make fuzz      run each parser of user input on thousands of mutated inputs (2 minutes)"
 	@echo "make test-all  run all tests with $(RANDOM_PROGRAMS) random programs, and fuzz for a long time (hours)"
 	@echo "make lint      check the formatting and the lints"
-	@echo "make bench     compare watershed with other model checkers, and update benchmarks/README.md (20 minutes)"
+	@echo "make bench     compare watershed with other model checkers, and update benchmarks/README.md (40 minutes)"
 	@echo "make dist      build an archive and a Python wheel for this platform in dist/, and test them"
 	@echo "make crates    check that the crates can be published, without publishing them"
 	@echo "make setup     install Z3 and clingo, and list the tools that are missing"
@@ -90,6 +91,10 @@ test-all: lint
 
 bench: build
 	$(CARGO) build --locked --release --manifest-path benchmarks/peers/Cargo.toml
-	cd benchmarks/peers && $(CARGO) run --locked --release --bin compare
-	cd benchmarks/peers && $(CARGO) run --locked --release --bin garbage
-	cd benchmarks/peers && $(CARGO) run --locked --release --bin families
+	$(PEERS)/section one-thread $(PEERS)/compare --threads 1 -- --threads 1
+	$(PEERS)/section two-threads $(PEERS)/compare --threads 2 -- --threads 2
+	$(PEERS)/section scaling $(PEERS)/scaling $(if $(BASELINE),--baseline $(BASELINE))
+	$(PEERS)/section garbage $(PEERS)/garbage
+	$(PEERS)/families
+	$(PEERS)/section coordination $(CARGO) run $(OPTIONS) --example coordination_cost
+	$(PEERS)/section classify $(CARGO) bench $(OPTIONS) --bench classify-scaling

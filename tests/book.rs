@@ -137,7 +137,7 @@ fn figures_are_those_of_the_benchmarks() {
     let measured = fs::read_to_string(root().join("benchmarks/README.md")).expect("benchmarks/README.md");
     let measured = measured.lines().collect::<BTreeSet<_>>();
     let page = fs::read_to_string(source().join("comparison.md")).expect("comparison.md");
-    for heading in ["| system | n | tool |", "| | seconds | bytes a state |"] {
+    for heading in ["| system | n | tool |", "| program | states | transitions | setting |"] {
         let table = page.lines().skip_while(|line| !line.starts_with(heading));
         let rows = table.take_while(|line| line.starts_with('|')).collect::<Vec<_>>();
         assert!(rows.len() > 2, "comparison.md quotes no figures below {heading}");

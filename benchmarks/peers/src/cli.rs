@@ -35,7 +35,7 @@ impl OrderRecordingArgs {
 }
 
 /// Parses a number that must be at least 1.
-pub(crate) fn positive(text: &str) -> Result<usize, String> {
+pub fn positive(text: &str) -> Result<usize, String> {
     match text.parse() {
         Ok(0) => Err("must be at least 1".to_owned()),
         Ok(number) => Ok(number),

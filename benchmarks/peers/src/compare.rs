@@ -7,6 +7,7 @@ mod table;
 
 pub use error::CompareError;
 pub use sample::Sample;
+pub use table::median;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};

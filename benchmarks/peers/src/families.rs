@@ -1,7 +1,6 @@
 //! Runs Watershed on families of programs, with and without reductions, and compares two protocols with stateright and
 //! SPIN. The results are Markdown tables. They replace the marked section of a page.
 
-mod page;
 mod spin;
 
 use std::ffi::OsString;
@@ -117,7 +116,7 @@ s is the processor time in seconds, and MB is the peak of allocated memory.\n\n"
             }
         }
         if !self.no_page {
-            page::update(&self.page, &tables)?;
+            crate::page::update(&self.page, "families", &tables)?;
         }
         Ok(tables)
     }
@@ -126,7 +125,7 @@ s is the processor time in seconds, and MB is the peak of allocated memory.\n\n"
         let program = folder.join("instance.ded");
         std::fs::write(&program, &instance.text).map_err(CompareError::TemporaryFile)?;
         let [states, transitions] = [self.max_states, self.max_transitions].map(|bound| bound.to_string());
-        let fixed = ["explore", "--format", "json", "--max-models", "1", "--max-memory", "8GiB"];
+        let fixed = ["explore", "--format", "json", "--threads", "1", "--max-models", "1", "--max-memory", "8GiB"];
         let bounds = ["--max-states", &states, "--max-transitions", &transitions];
         let arguments =
             fixed.iter().chain(&bounds).chain(options).map(OsString::from).chain([program.into()]).collect();
@@ -203,7 +202,7 @@ fn cells(figures: &Figures, seconds: f64) -> String {
 }
 
 /// Formats a number with a comma before each group of three digits.
-fn thousands(number: u64) -> String {
+pub fn thousands(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::new();
     for (at, digit) in digits.chars().enumerate() {

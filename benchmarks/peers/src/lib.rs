@@ -13,6 +13,7 @@ pub mod explore;
 pub mod families;
 pub mod garbage;
 pub mod order_recording;
+pub mod page;
 pub mod paxos;
 pub mod protocol;
 pub mod report;

@@ -67,7 +67,7 @@ fn show(value: Option<f64>, digits: usize) -> String {
 }
 
 /// Returns the median. Returns `None` if a value is missing or if there are no values.
-fn median(values: impl Iterator<Item = Option<f64>>) -> Option<f64> {
+pub fn median(values: impl Iterator<Item = Option<f64>>) -> Option<f64> {
     let mut values = values.collect::<Option<Vec<f64>>>()?;
     values.sort_by(f64::total_cmp);
     let middle = values.len() / 2;
