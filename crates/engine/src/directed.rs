@@ -90,6 +90,8 @@ struct Search<'p> {
     /// The number of the first atom of each node.
     first: Vec<Atom>,
     rules: Vec<Rule>,
+    /// For each atom, the rules that have it in their body.
+    readers: Vec<Vec<u32>>,
     /// The sets of atoms that violate the property. An observer sees the latest steps of all nodes.
     goals: Vec<Vec<Atom>>,
     is_observed: bool,
@@ -133,10 +135,14 @@ impl<'p> Search<'p> {
             }
         }
         let costs = vec![(NEVER, None); first.last().map_or(0, |&end| end as usize)];
+        let mut readers = vec![Vec::new(); costs.len()];
+        for (number, rule) in (0..).zip(&rules) {
+            rule.body.iter().for_each(|&atom| readers[atom as usize].push(number));
+        }
         let goals = goals::goals(program, ground, &first, relation);
         let is_observed = program.relation(relation).observer;
         let (lists, inboxes, steps, buffers) = Default::default();
-        Search { program, ground, first, rules, goals, is_observed, costs, lists, inboxes, steps, buffers }
+        Search { program, ground, first, rules, readers, goals, is_observed, costs, lists, inboxes, steps, buffers }
     }
 
     fn parts<'s>(&self, state: &'s [u32]) -> State<'s> {
@@ -254,21 +260,7 @@ impl<'p> Search<'p> {
             let cost = &mut self.costs[message as usize].0;
             *cost = (*cost).min(1);
         }
-        loop {
-            let mut changed = false;
-            for (number, rule) in (0..).zip(&self.rules) {
-                let sum = rule.body.iter().try_fold(rule.cost, |sum: u32, &atom| {
-                    sum.checked_add(self.costs[atom as usize].0).filter(|&sum| sum < NEVER)
-                });
-                if let Some(sum) = sum.filter(|&sum| sum < self.costs[rule.head as usize].0) {
-                    self.costs[rule.head as usize] = (sum, Some(number));
-                    changed = true;
-                }
-            }
-            if !changed {
-                break;
-            }
-        }
+        self.propagate_costs();
         let distance = |goal: &Vec<Atom>| {
             goal.iter().try_fold(0u32, |sum, &atom| sum.checked_add(self.costs[atom as usize].0)).unwrap_or(NEVER)
         };
@@ -288,6 +280,33 @@ impl<'p> Search<'p> {
         }
         needed.sort_unstable();
         Some((cost, self.inboxes.intern(&needed)))
+    }
+
+    /// Applies the rules in order until no cost falls. A rule is applied again only if a cost in its body has fallen.
+    fn propagate_costs(&mut self) {
+        let (costs, mut pending) = (&mut self.costs[..], vec![u64::MAX; self.rules.len() / 64]);
+        pending.push((1 << (self.rules.len() % 64)) - 1);
+        while pending.iter().any(|&bits| bits != 0) {
+            for word in 0..pending.len() {
+                let mut ahead = u64::MAX;
+                while pending[word] & ahead != 0 {
+                    let bit = (pending[word] & ahead).trailing_zeros();
+                    pending[word] ^= 1 << bit;
+                    ahead = !1 << bit;
+                    let number = word as u32 * 64 + bit;
+                    let rule = &self.rules[number as usize];
+                    let known = costs[rule.head as usize].0;
+                    let add =
+                        |sum: u32, &atom: &Atom| sum.checked_add(costs[atom as usize].0).filter(|&sum| sum < known);
+                    if let Some(sum) = rule.body.iter().try_fold(rule.cost, add).filter(|&sum| sum < known) {
+                        costs[rule.head as usize] = (sum, Some(number));
+                        for &reader in &self.readers[rule.head as usize] {
+                            pending[reader as usize / 64] |= 1 << (reader % 64);
+                        }
+                    }
+                }
+            }
+        }
     }
 
     fn scheduled(&self, Step { node, inbox, .. }: Step) -> ScheduledStep {
