@@ -251,7 +251,7 @@ fn a_process_that_starts_early_stays_until_the_end() {
     let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
     file.write_all(RACE.replace("@20", "@90").as_bytes()).expect("written");
     let file = file.path().to_str().expect("a name in UTF-8");
-    let arguments = ["explore", file, "--no-reduction", "--timeout", "5", "--max-states", "100000000"];
+    let arguments = ["explore", file, "-q", "--no-reduction", "--timeout", "5", "--max-states", "100000000"];
     let hosts = hostfile(2);
     let early = start(&arguments, hosts.path(), 2, 1);
     sleep(Duration::from_secs(3));
