@@ -1,6 +1,7 @@
-//! The language server: a session with the real binary for each feature, wrong input, and the time of answers.
+//! The language server: a session with the real binary for each feature, wrong input, and a large program.
 
 mod client;
+mod large;
 
 use client::{Client, at, edited, on};
 use dedalus::syntax::parser::DECLARATIONS;
@@ -10,7 +11,6 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::{Duration, Instant};
 
 const URI: &str = "file:///nowhere/register.ded";
 
@@ -420,65 +420,13 @@ fn no_text_causes_an_internal_error() {
     assert!(answers > 1000, "only {answers} answers");
 }
 
-/// Prints the time from a change to each answer, on a program with 3,000 rules.
-///
-/// Other tests run at the same time. So the processor time of the busiest thread counts if it is less, and the best of
-/// several tries.
+/// `cargo bench --bench lsp` measures the time of these answers.
 #[test]
-fn answers_take_less_than_100_milliseconds_on_3000_rules() {
-    const LIMIT: Duration = Duration::from_millis(100);
-    let mut text = String::from("nodes n1, n2;\ne0(#n1, a);\n");
-    for i in 0..600 {
-        let _ = write!(
-            text,
-            "p{i}(X)@async :- e{i}(X), notin q{i}(X);\np{i}(X)@next :- p{i}(X);\nq{i}(X) :- p{i}(X), r{i}(Y);\n\
-             r{i}(count<X>)@next :- p{i}(X);\ne{}(X)@next :- q{i}(X), notin p0(X);\n",
-            i + 1
-        );
+fn all_requests_are_answered_on_3000_rules() {
+    let mut client = large::session();
+    for request in large::REQUESTS {
+        assert!(!large::change_and_ask(&mut client, request).is_null(), "{request}");
     }
-    let mut client = session(&text);
-    client.codes(URI);
-    let mut params = at(URI, 1500, 1);
-    params["newName"] = json!("other");
-    params["context"] = json!({ "includeDeclaration": true, "diagnostics": [] });
-    params["range"] = json!({ "start": { "line": 1500, "character": 0 }, "end": { "line": 1500, "character": 9 } });
-    params["options"] = json!({ "tabSize": 4, "insertSpaces": true });
-    let requests = [
-        "hover",
-        "definition",
-        "references",
-        "rename",
-        "completion",
-        "formatting",
-        "codeAction",
-        "codeLens",
-        "documentSymbol",
-    ];
-    let slow = requests.into_iter().filter(|request| {
-        let mut best = Duration::MAX;
-        for tries in 1..=20 {
-            let (start, before) = (Instant::now(), client.processor_times());
-            client.change(
-                URI,
-                json!({ "start": { "line": 1, "character": 0 }, "end": { "line": 1, "character": 0 } }),
-                " ",
-            );
-            client.request(&format!("textDocument/{request}"), params.clone());
-            let elapsed = client.arrived - start;
-            let used = client
-                .processor_times()
-                .into_iter()
-                .map(|(thread, time)| time - before.get(&thread).copied().unwrap_or_default());
-            best = best.min(used.max().map_or(elapsed, |used| used.min(elapsed)));
-            if tries >= 5 && best < LIMIT {
-                break;
-            }
-        }
-        println!("{request:>16}: {:>4} ms", best.as_millis());
-        best >= LIMIT
-    });
-    let slow: Vec<&str> = slow.collect();
-    assert!(slow.is_empty(), "slow: {slow:?}");
 }
 
 /// Generates the parser for Tree-sitter, and parses all programs with it.

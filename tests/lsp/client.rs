@@ -2,9 +2,7 @@
 
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use std::fs;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::path::PathBuf;
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
@@ -162,17 +160,6 @@ impl Client {
         self.request("textDocument/hover", at(uri, 0, 0));
         let code = |diagnostic: &Value| diagnostic["code"].as_str().expect("a code").to_string();
         self.diagnostics.get(uri).map(|all| all.iter().map(code).collect()).unwrap_or_default()
-    }
-
-    /// Returns the processor time of each thread of the server so far. Only Linux has it.
-    pub fn processor_times(&self) -> BTreeMap<PathBuf, Duration> {
-        let threads = fs::read_dir(format!("/proc/{}/task", self.child.id())).into_iter().flatten().flatten();
-        let time = |thread: PathBuf| {
-            let times = fs::read_to_string(thread.join("schedstat")).ok()?;
-            let used = times.split_whitespace().next()?.parse().ok()?;
-            Some((thread, Duration::from_nanos(used)))
-        };
-        threads.filter_map(|thread| time(thread.path())).collect()
     }
 
     /// Ends the session and returns the exit code.

@@ -1,0 +1,31 @@
+//! Prints the time from a keystroke to each answer of the language server, on a program with 3,000 rules.
+//!
+//! The command fails if even the fastest of 20 tries of a request takes 100 ms.
+
+#[expect(dead_code, reason = "the tests use the rest of the client")]
+#[path = "../../tests/lsp/client.rs"]
+mod client;
+#[path = "../../tests/lsp/large.rs"]
+mod large;
+
+use std::process::ExitCode;
+use std::time::Instant;
+
+const TRIES: usize = 20;
+const LIMIT_MILLISECONDS: u128 = 100;
+
+fn main() -> ExitCode {
+    println!("| request | fastest | median |\n|---|---:|---:|");
+    let (mut client, mut in_time) = (large::session(), true);
+    for request in large::REQUESTS {
+        let mut times = [(); TRIES].map(|()| {
+            let start = Instant::now();
+            large::change_and_ask(&mut client, request);
+            (client.arrived - start).as_millis()
+        });
+        times.sort_unstable();
+        println!("| {request} | {} ms | {} ms |", times[0], times[TRIES / 2]);
+        in_time &= times[0] < LIMIT_MILLISECONDS;
+    }
+    if in_time { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
