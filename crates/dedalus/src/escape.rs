@@ -19,6 +19,10 @@ pub fn is_hidden(c: char) -> bool {
 
 /// Returns `text`, with every hidden character that is not in `kept` written by `escape`.
 fn escaped(text: &str, kept: &[char], escape: impl Fn(&mut String, char)) -> String {
+    // An answer can have megabytes, and most are plain ASCII.
+    if text.as_bytes().iter().all(|&byte| matches!(byte, b' '..=b'~') || (byte == b'\n' && kept.contains(&'\n'))) {
+        return text.to_string();
+    }
     let mut shown = String::with_capacity(text.len());
     for c in text.chars() {
         if is_hidden(c) && !kept.contains(&c) { escape(&mut shown, c) } else { shown.push(c) }
