@@ -8,6 +8,8 @@
 //! Components with one atom that do not depend on each other are combined, so that their rules form longer [`runs`].
 //! A run is evaluated with a few operations on whole words. Atoms that stay the same are compared under a mask, and
 //! atoms that advance are shifted. Rules of the form `a@next :- a` are a copy under a mask.
+//!
+//! Runs that read and write the same words form one [`Gate`], which loads and stores these words only once.
 
 use super::runs::{Run, runs};
 use dedalus::program::RuleKind;
@@ -40,48 +42,34 @@ pub struct Circuit {
     inductive: Vec<Gate>,
     sending: Vec<Gate>,
     sent_words: usize,
-    /// The conditions of all gates, except the first one of each gate.
-    conditions: Vec<Condition>,
 }
 
-/// Succeeds if `word & mask == value`: some atoms are true and others are false.
-#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
-struct Test {
-    word: u32,
-    mask: u64,
-    value: u64,
-}
-
-/// An atom that advances: the position of its first bit, a mask that inverts the bits, and a mask of bits that do not
-/// matter.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-struct Slide {
-    word: u32,
-    shift: u32,
-    flip: u64,
-    free: u64,
-}
-
-const NO_SLIDE: Slide = Slide { word: 0, shift: 0, flip: 0, free: u64::MAX };
-
-/// A part of the condition of a gate. Most rules need only one.
+/// Selects rules of a run. It reads one word for atoms that stay, and one for an atom that advances.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 struct Condition {
-    test: Test,
-    slide: Slide,
+    /// The atoms that stay, and the values that they must have.
+    mask: u64,
+    value: u64,
+    /// The rotation to the left that moves the advancing atom of each rule to the bit of its head.
+    rotation: u32,
+    /// The heads that are selected if the advancing atom is false.
+    if_false: u64,
+    /// The heads for which the advancing atom makes a difference.
+    depends: u64,
 }
 
-/// A run of rules. It sets those of its heads that the conditions allow.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+/// The indices of the two words that a condition reads.
+type Words = [u32; 2];
+
+/// Runs that read the same words, and have their heads in the same word.
+#[derive(Debug, Clone, Serialize, Deserialize)]
 struct Gate {
-    first: Condition,
-    rest: (u32, u32),
     head_word: u32,
-    head_shift: u32,
-    /// A mask with one bit for each rule.
-    heads: u64,
-    /// Whether the next gate sets the same word, and reads no head of this one. Then the word is written only once.
-    is_continued: bool,
+    words: Words,
+    /// The first condition of each run.
+    runs: Vec<Condition>,
+    /// Further conditions. Most runs have none, and any other run has a gate of its own.
+    rest: Vec<(Words, Condition)>,
 }
 
 impl Circuit {
@@ -107,128 +95,129 @@ impl Circuit {
         for rule in of_kind(RuleKind::Inductive).filter(|rule| persists(rule)) {
             circuit.persistent[rule.head as usize / 64] |= 1 << (rule.head % 64);
         }
-        circuit.inductive = circuit.gates(&inductive);
+        circuit.inductive = gates(&inductive);
         let sending: Vec<&Numbered> = of_kind(RuleKind::Async).collect();
-        circuit.sending = circuit.gates(&sending);
+        circuit.sending = gates(&sending);
         let deductive: Vec<&Numbered> = of_kind(RuleKind::Deductive).collect();
         for level in levels(atoms, &deductive) {
-            let mut gates = circuit.gates(&level.once);
-            gates.sort_by_key(|gate| gate.head_word);
-            (1..gates.len()).for_each(|at| gates[at - 1].is_continued = gates[at - 1].head_word == gates[at].head_word);
-            circuit.deductive.extend(gates);
+            circuit.deductive.extend(gates(&level.once));
             for rules in level.recursive {
-                let gates = circuit.gates(&rules);
                 let from = circuit.deductive.len();
-                circuit.deductive.extend(gates);
+                circuit.deductive.extend(Gate::of_runs(&rules));
                 circuit.recursive.push((from, circuit.deductive.len()));
             }
         }
         circuit
     }
 
-    fn gates(&mut self, rules: &[&Numbered]) -> Vec<Gate> {
-        runs(rules).iter().map(|run| self.gate(run)).collect()
-    }
-
-    fn gate(&mut self, run: &Run) -> Gate {
-        let mut tests: Vec<Test> = Vec::new();
-        let mut slides: Vec<Slide> = Vec::new();
-        for (atom, holds, advances) in run.literals() {
-            let (word, shift) = (atom / 64, atom % 64);
-            if advances {
-                slides.push(Slide { word, shift, flip: if holds { 0 } else { u64::MAX }, free: 0 });
-                continue;
-            }
-            let test = match tests.iter().position(|test| test.word == word) {
-                Some(test) => &mut tests[test],
-                None => {
-                    tests.push(Test { word, ..Test::default() });
-                    tests.last_mut().expect("one was pushed")
-                }
-            };
-            test.mask |= 1 << shift;
-            test.value |= u64::from(holds) << shift;
-        }
-        let condition = |at: usize| Condition {
-            test: tests.get(at).copied().unwrap_or_default(),
-            slide: slides.get(at).copied().unwrap_or(NO_SLIDE),
-        };
-        let from = self.conditions.len() as u32;
-        self.conditions.extend((1..tests.len().max(slides.len())).map(condition));
-        let head = run.first.head;
-        Gate {
-            first: condition(0),
-            rest: (from, self.conditions.len() as u32),
-            head_word: head / 64,
-            head_shift: head % 64,
-            heads: u64::MAX >> (64 - run.len),
-            is_continued: false,
-        }
-    }
-
     /// Adds everything to D that follows by the deductive rules.
+    #[inline(always)]
     pub fn close(&self, derived: &mut [u64]) {
         let mut at = 0;
         for &(from, to) in &self.recursive {
-            self.pass(&self.deductive[at..from], derived);
-            while self.pass(&self.deductive[from..to], derived) {}
+            pass(&self.deductive[at..from], derived);
+            while pass(&self.deductive[from..to], derived) {}
             at = to;
         }
-        self.pass(&self.deductive[at..], derived);
-    }
-
-    /// Evaluates each gate once. Returns whether that added an atom.
-    fn pass(&self, gates: &[Gate], derived: &mut [u64]) -> bool {
-        let (mut changed, mut open) = (0, 0);
-        for gate in gates {
-            open |= self.open(gate, derived);
-            if !gate.is_continued {
-                let word = &mut derived[gate.head_word as usize];
-                changed |= open & !*word;
-                *word |= std::mem::take(&mut open);
-            }
-        }
-        changed != 0
+        pass(&self.deductive[at..], derived);
     }
 
     /// Writes the atoms that the inductive rules derive into `next`.
+    #[inline(always)]
     pub fn keep(&self, derived: &[u64], next: &mut Vec<u64>) {
         next.clear();
-        next.extend(self.persistent.iter().zip(derived).map(|(mask, word)| mask & word));
+        self.persistent.iter().zip(derived).for_each(|(mask, word)| next.push(mask & word));
         for gate in &self.inductive {
-            next[gate.head_word as usize] |= self.open(gate, derived);
+            next[gate.head_word as usize] |= gate.open(derived);
         }
     }
 
     /// Writes the messages that the async rules derive into `sent`.
+    #[inline(always)]
     pub fn send(&self, derived: &[u64], sent: &mut Vec<u64>) {
         sent.clear();
         sent.resize(self.sent_words, 0);
         for gate in &self.sending {
-            sent[gate.head_word as usize] |= self.open(gate, derived);
+            sent[gate.head_word as usize] |= gate.open(derived);
         }
+    }
+}
+
+/// Evaluates each gate once. Returns whether that added an atom.
+#[inline(always)]
+fn pass(gates: &[Gate], derived: &mut [u64]) -> bool {
+    let mut changed = 0;
+    for gate in gates {
+        let open = gate.open(derived);
+        let word = &mut derived[gate.head_word as usize];
+        changed |= open & !*word;
+        *word |= open;
+    }
+    changed != 0
+}
+
+/// Compiles rules that do not read each other's heads.
+fn gates(rules: &[&Numbered]) -> Vec<Gate> {
+    let mut gates = Gate::of_runs(rules);
+    let key = |gate: &Gate| gate.rest.is_empty().then_some((gate.head_word, gate.words));
+    gates.sort_by_key(key);
+    gates.dedup_by(|gate, earlier| {
+        let is_alike = key(gate).is_some() && key(gate) == key(earlier);
+        if is_alike {
+            earlier.runs.append(&mut gate.runs);
+        }
+        is_alike
+    });
+    gates
+}
+
+impl Gate {
+    /// Returns one gate for each run of the rules.
+    fn of_runs(rules: &[&Numbered]) -> Vec<Gate> {
+        runs(rules).iter().map(Gate::new).collect()
+    }
+
+    fn new(run: &Run) -> Gate {
+        let head = run.first.head;
+        let heads = u64::MAX >> (64 - run.len) << (head % 64);
+        let always = ([0, 0], Condition { mask: 0, value: 0, rotation: 0, if_false: heads, depends: 0 });
+        let mut all = vec![always];
+        for (atom, holds, advances) in run.literals() {
+            let has_room = |(words, condition): &(Words, Condition)| {
+                if advances { condition.depends == 0 } else { condition.mask == 0 || words[0] == atom / 64 }
+            };
+            let at = all.iter().position(has_room).unwrap_or(all.len());
+            all.resize(all.len().max(at + 1), always);
+            let (words, condition) = &mut all[at];
+            words[usize::from(advances)] = atom / 64;
+            if advances {
+                condition.rotation = head.wrapping_sub(atom) % 64;
+                (condition.if_false, condition.depends) = (if holds { 0 } else { heads }, heads);
+            } else {
+                condition.mask |= 1 << (atom % 64);
+                condition.value |= u64::from(holds) << (atom % 64);
+            }
+        }
+        Gate { head_word: head / 64, words: all[0].0, runs: vec![all[0].1], rest: all[1..].to_vec() }
     }
 
     /// Returns the heads that hold, at their position in the word.
-    #[inline]
-    fn open(&self, gate: &Gate, derived: &[u64]) -> u64 {
-        let mut open = gate.heads & gate.first.allows(derived);
-        if gate.rest.0 < gate.rest.1 {
-            let rest = &self.conditions[gate.rest.0 as usize..gate.rest.1 as usize];
-            open = rest.iter().fold(open, |open, condition| open & condition.allows(derived));
-        }
-        open << gate.head_shift
+    #[inline(always)]
+    fn open(&self, derived: &[u64]) -> u64 {
+        // A rule without a body does not depend on the first word, which may not exist.
+        let read = |words: Words| words.map(|at| derived.get(at as usize).copied().unwrap_or(0));
+        let words = read(self.words);
+        let open = self.runs.iter().fold(0, |open, run| open | run.selects(words));
+        self.rest.iter().fold(open, |open, (words, condition)| open & condition.selects(read(*words)))
     }
 }
 
 impl Condition {
-    /// Returns the rules of the run for which the condition holds, as bits.
-    #[inline]
-    fn allows(&self, derived: &[u64]) -> u64 {
-        // A rule without a body does not depend on the first word, which may not exist.
-        let word = |at: u32| derived.get(at as usize).copied().unwrap_or(0);
-        let stays = u64::from(word(self.test.word) & self.test.mask == self.test.value).wrapping_neg();
-        stays & (word(self.slide.word) >> self.slide.shift ^ self.slide.flip | self.slide.free)
+    /// Returns the heads of the rules for which the condition holds.
+    #[inline(always)]
+    fn selects(&self, [stays, advances]: [u64; 2]) -> u64 {
+        let heads = advances.rotate_left(self.rotation) & self.depends ^ self.if_false;
+        std::hint::select_unpredictable(stays & self.mask == self.value, heads, 0)
     }
 }
 
