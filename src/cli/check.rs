@@ -194,7 +194,7 @@ pub fn ask(
         session.report_placeless(&[question.checkpoint.misfit()]);
         return session.refuse(command, program.names(), format);
     };
-    session.report_placeless(crew.finding().as_slice());
+    session.report_placeless(&crew.diagnostics());
     if let Some(checkpoints) = &budget.checkpoints
         && let Err(wrong) = question
             .checkpoint

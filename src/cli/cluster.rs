@@ -144,21 +144,23 @@ pub enum Role {
 }
 
 impl Crew {
-    /// Returns a warning if another process was lost, or if the other processes could not help.
-    pub fn finding(&self) -> Option<Diagnostic> {
+    /// Says whether a process was lost, whether the others could not help, and whether the answer relies on fingerprints.
+    pub fn diagnostics(&self) -> Vec<Diagnostic> {
         match self {
-            Crew::Alone(_) => None,
+            Crew::Alone(_) => Vec::new(),
             #[cfg(feature = "timely")]
             Crew::Workers(workers, addresses) => {
-                let Some(lost) = workers.cluster.lost() else {
-                    let message =
-                        "process 0 searched alone, because the facts of this program cannot be listed in advance";
-                    return workers.searched_alone.then(|| Diagnostic::new(codes::NOT_DISTRIBUTED, message));
-                };
+                let alone = "process 0 searched alone, because the facts of this program cannot be listed in advance";
+                let together = "states were compared by fingerprints; the probability of missing one is below 1e-19";
+                let mut found = Vec::new();
+                found.extend(workers.searched_alone.then(|| Diagnostic::new(codes::NOT_DISTRIBUTED, alone)));
+                found.extend(workers.searched_together.then(|| Diagnostic::new(codes::FINGERPRINTS, together)));
+                let Some(lost) = workers.cluster.lost() else { return found };
                 let name = |&process: &usize| format!("process {process} at {}", addresses[process]);
                 let names = lost.iter().map(name).collect::<Vec<_>>().join(" and ");
                 let message = format!("lost the connection to {}", if lost.is_empty() { "a worker" } else { &names });
-                Some(Diagnostic::new(codes::PROCESSES_LOST, message).help("start all processes again"))
+                found.insert(0, Diagnostic::new(codes::PROCESSES_LOST, message).help("start all processes again"));
+                found
             }
         }
     }

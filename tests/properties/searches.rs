@@ -169,13 +169,26 @@ fn the_corpus_has_the_same_findings_in_all_searches() {
     assert!(tally.of("states") > 10_000, "{tally}");
 }
 
-#[test]
-fn a_limit_cuts_all_searches_at_the_same_transition() {
+/// Returns a program in which a node records the order of some messages. None of its local steps occurs twice.
+fn order_recording(messages: usize) -> Program {
     let mut text = "m(#S, X)@async :- go(#C, S, X); seen(X) :- m(X); seen(X)@next :- seen(X);\
         before(X, Y) :- seen(X), all(Y), notin seen(Y); before(X, Y)@next :- before(X, Y); output before; up(#s);"
         .to_string();
-    (1..=6).for_each(|x| text.push_str(&format!("go(#c, s, x{x})@1; all(#s, x{x});")));
-    let (program, mut tally) = (library::program(&text).expect("a program"), Tally::default());
+    (1..=messages).for_each(|x| text.push_str(&format!("go(#c, s, x{x})@1; all(#s, x{x});")));
+    library::program(&text).expect("a program")
+}
+
+/// Steps are prepared only after thousands of them did not repeat, which the random programs are too small for.
+#[test]
+fn prepared_steps_lead_to_the_same_states() {
+    let (program, mut tally) = (order_recording(7), Tally::default());
+    compare(&program, &Budget::default(), library::WHOLE, 1, &mut tally).unwrap_or_else(|error| panic!("{error}"));
+    assert_eq!(tally.of("states"), 94_587);
+}
+
+#[test]
+fn a_limit_cuts_all_searches_at_the_same_transition() {
+    let (program, mut tally) = (order_recording(6), Tally::default());
     for most in (1..9_500).step_by(797).chain([9_365, 9_366, 9_367]) {
         let by_states = Budget { max_states: most, ..Budget::default() };
         for budget in [by_states, Budget { max_transitions: 3 * most, ..Budget::default() }] {

@@ -163,6 +163,7 @@ impl Program {
     }
 
     /// Iterates over all nodes in order.
+    #[inline]
     pub fn node_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         (0..self.nodes.len() as u32).map(NodeId)
     }

@@ -53,6 +53,8 @@ pub struct Buffers {
     once: Vec<FxHashSet<u32>>,
     cap: Copies,
     budget: Budget,
+    /// The maximum number of deliveries that are listed for a buffer. At first, this is [`MOST_DELIVERIES`].
+    pub(crate) max_deliveries: u64,
 }
 
 /// How the copies of a message are counted.
@@ -90,6 +92,7 @@ impl Buffers {
             once: Vec::new(),
             cap,
             budget: budget.clone(),
+            max_deliveries: MOST_DELIVERIES,
         };
         buffers.inboxes.intern(&[]);
         buffers
@@ -226,7 +229,7 @@ impl Buffers {
             })
             .collect();
         let total = options.iter().try_fold(1u64, |product, o| product.checked_mul(o.len() as u64));
-        if total.is_none_or(|total| total > MOST_DELIVERIES) {
+        if total.is_none_or(|total| total > self.max_deliveries) {
             return Err(Stop::Bound(Bound::Transitions));
         }
         debug_assert!((self.marked_contents(buffer).zip(&options)).all(|((fact, copies), options)| forced(fact)

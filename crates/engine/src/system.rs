@@ -144,6 +144,23 @@ pub trait System: Send + Sync {
     /// Returns an error if the local step fails.
     fn step(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<bool, Stop>;
 
+    /// Lets [`Self::enabled`] fail instead of listing more than about `max` choices of a node, until a call with `None`.
+    /// This limits the cost of work that the search may never need.
+    fn limit_choices(&mut self, _max: Option<usize>) {}
+
+    /// Announces that the choices of these states are taken next, in order. This affects only the speed.
+    fn prepare(&mut self, _states: &[&[u32]]) {}
+
+    /// Like [`Self::step`], but returns whether the step leads back to `state`. In that case, `next` may have any
+    /// contents. Sets `alarm` if a `never` relation holds.
+    ///
+    /// # Errors
+    /// Returns an error if the step fails.
+    fn loops(&mut self, state: &[u32], choice: &Choice, next: &mut Vec<u32>, alarm: &mut bool) -> Result<bool, Stop> {
+        *alarm |= self.step(state, *choice, next)?;
+        Ok(next == state)
+    }
+
     /// Replaces a state by the one that stands for all states that are symmetric to it. Returns whether it applied a
     /// renaming.
     fn represent(&mut self, state: &mut Vec<u32>) -> bool {
@@ -190,6 +207,14 @@ pub trait System: Send + Sync {
     /// # Errors
     /// Returns an error if the local step fails.
     fn outputs(&mut self, state: &[u32], choice: Choice) -> Result<OutputSet, Stop>;
+
+    /// Like [`Self::outputs`] for the step of a node that delivers nothing, in each of many states.
+    ///
+    /// # Errors
+    /// Returns an error if a step fails.
+    fn idle_outputs(&mut self, states: &[&[u32]], node: u32) -> Result<Vec<OutputSet>, Stop> {
+        states.iter().map(|state| self.outputs(state, Choice { node, inbox: 0, rest: 0, faults: 0 })).collect()
+    }
 
     /// Appends the members of a set of output facts at `node` to `outputs`.
     fn members(&mut self, node: u32, set: OutputSet, outputs: &mut Vec<Output>);

@@ -71,6 +71,14 @@ pub struct GroundStep {
     sent_bits: Vec<u64>,
 }
 
+impl GroundStep {
+    /// Makes an atom true in a step that has begun.
+    #[inline]
+    pub(crate) fn add(&mut self, atom: u32) {
+        self.derived[atom as usize / 64] |= 1 << (atom % 64);
+    }
+}
+
 impl Ground {
     /// Grounds a program. Returns `None` in the following cases, in which only the other evaluators can be used:
     ///
@@ -171,19 +179,25 @@ impl Ground {
     /// unless they are recursive.
     ///
     /// # Panics
-    /// Panics if `carried` does not have [`Self::carried_words`] words, or if an atom does not belong to the node.
+    /// Panics if an atom does not belong to the node.
     pub fn step(&self, node: NodeId, carried: &[u64], delivered: &[u32], due: &[u32], outcome: &mut GroundStep) {
-        let node = self.node(node);
-        let circuit = &node.circuit;
+        self.begin(node, carried.iter().copied(), outcome);
+        delivered.iter().chain(due).for_each(|&atom| outcome.add(atom));
+        self.finish(node, outcome);
+    }
+
+    /// The first half of [`Self::step`]. Then the caller adds the delivered atoms and events ([`GroundStep::add`]).
+    #[inline(always)]
+    pub(crate) fn begin(&self, node: NodeId, mut carried: impl Iterator<Item = u64>, outcome: &mut GroundStep) {
+        outcome.derived.clear();
+        outcome.derived.extend(self.certain(node).iter().map(|certain| certain | carried.next().unwrap_or(0)));
+    }
+
+    /// The second half of [`Self::step`].
+    #[inline(always)]
+    pub(crate) fn finish(&self, node: NodeId, outcome: &mut GroundStep) {
+        let circuit = &self.node(node).circuit;
         let GroundStep { derived, next, sent, sent_bits } = outcome;
-        derived.clear();
-        derived.extend_from_slice(&circuit.certain);
-        for (word, &carried) in derived[..node.carried.div_ceil(64)].iter_mut().zip(carried) {
-            *word |= carried;
-        }
-        for &atom in delivered.iter().chain(due) {
-            derived[atom as usize / 64] |= 1 << (atom % 64);
-        }
         circuit.close(derived);
         circuit.keep(derived, next);
         circuit.send(derived, sent_bits);

@@ -123,10 +123,10 @@ impl Part {
     ///
     /// `taken` counts the transitions that this thread has taken in the round, all from earlier states. When they alone
     /// use up the allowance, the round ends here or earlier. So the remaining states are left out.
-    pub fn expand(
+    pub fn expand<'s>(
         &mut self,
         system: &mut dyn System,
-        states: &mut dyn Iterator<Item = (u32, &[u32])>,
+        states: impl Iterator<Item = (u32, &'s [u32])>,
         (allowance, budget): (&Allowance, &Budget),
         taken: &mut usize,
     ) {
@@ -136,6 +136,11 @@ impl Part {
         self.successors.clear(system.width());
         (self.cut, self.grew) = (None, None);
         let mut buffers = (Vec::with_capacity(32), Vec::with_capacity(32));
+        let (numbers, rows): (Vec<u32>, Vec<&[u32]>) = states.unzip();
+        if !allowance.is_used_by(*taken) {
+            system.prepare(&rows);
+        }
+        let mut states = numbers.into_iter().zip(rows);
         while !allowance.is_used_by(*taken)
             && let Some((state, words)) = states.next()
         {
@@ -168,12 +173,11 @@ impl Part {
             expansion.reduction = system.ample(words, choices)?.map(Statistics::index_of);
         }
         let (start, mut alarm) = (self.targets.len(), false);
-        for (index, &choice) in choices.iter().take(most).enumerate() {
+        for (index, choice) in choices.iter().take(most).enumerate() {
             if self.targets.len() % CHECK_EVERY == CHECK_EVERY - 1 {
                 budget.check()?;
             }
-            alarm |= system.step(words, choice, next)?;
-            let mut loops = equal(next, words);
+            let mut loops = system.loops(words, choice, next, &mut alarm)?;
             if !loops && system.represent(next) {
                 loops = equal(next, words);
                 expansion.mapped += 1;

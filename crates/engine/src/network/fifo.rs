@@ -71,6 +71,8 @@ pub struct FifoBuffers {
     pumped: FxHashSet<(u32, u32, u32)>,
     cap: Copies,
     budget: Budget,
+    /// The maximum number of deliveries that are listed for a buffer. At first, this is [`MOST_DELIVERIES`].
+    pub(crate) max_deliveries: u64,
 }
 
 /// One way to deliver messages from a channel: the set of delivered facts, and the entries that stay.
@@ -94,6 +96,7 @@ impl FifoBuffers {
             pumped,
             cap,
             budget: budget.clone(),
+            max_deliveries: MOST_DELIVERIES,
         };
         buffers.inboxes.intern(&[0]);
         buffers.slices.intern(&[]);
@@ -303,7 +306,7 @@ impl FifoBuffers {
             let (eager, channels) = self.parts(buffer);
             let sizes = channels.iter().map(|(_, runs)| self.ways(runs));
             let total = sizes.fold(1u64, u64::saturating_mul);
-            if total > MOST_DELIVERIES {
+            if total > self.max_deliveries {
                 return Err(Stop::Bound(Bound::Transitions));
             }
             let draws: Vec<Vec<Draw>> =

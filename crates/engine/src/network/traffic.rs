@@ -89,6 +89,14 @@ impl Traffic {
         }
     }
 
+    /// The limit at which [`Self::deliveries`] fails instead of listing new ones.
+    pub(crate) fn max_deliveries(&mut self) -> &mut u64 {
+        match self {
+            Traffic::Any(buffers) => &mut buffers.max_deliveries,
+            Traffic::Fifo(buffers, _) => &mut buffers.max_deliveries,
+        }
+    }
+
     /// Returns all deliveries from the buffer of `addressee`. Each one includes all `forced` facts.
     ///
     /// # Errors

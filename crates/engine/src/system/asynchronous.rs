@@ -16,6 +16,7 @@ pub mod symmetric;
 mod transitions;
 
 use super::local::{LocalSteps, Moved};
+use super::words::equal;
 use super::{Choice, Copies, Effect, Message, MessageKey, Output, OutputBounds, OutputSet, Stop, System};
 use crate::budget::Budget;
 use crate::checkpoint::{Reader, Writer};
@@ -23,7 +24,7 @@ use crate::eval::ground::Ground;
 use crate::eval::store::FactId;
 use crate::network::fifo::FifoBuffers;
 use crate::network::traffic::{Lanes, Traffic};
-use crate::network::{Buffers, Delivery, EMPTY, Pairs};
+use crate::network::{Buffers, Delivery, EMPTY, MOST_DELIVERIES, Pairs};
 use crate::reduce::Reductions;
 use batches::Needed;
 use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Order, Program};
@@ -325,7 +326,7 @@ impl System for Asynchronous<'_> {
             {
                 continue;
             }
-            let forced = self.reduced.eager_facts(node.0);
+            let forced = |fact| self.reduced.is_eager(node.0, fact);
             let listed = self.traffic.deliveries(buffer(state, node.0), node.0, forced)?;
             if listed.is_empty() {
                 // Nothing is known about what follows an overflow.
@@ -333,7 +334,7 @@ impl System for Asynchronous<'_> {
                 break;
             }
             let first = choices.len();
-            choices.extend(listed.iter().map(|d| Choice { node: node.0, inbox: d.inbox, rest: d.rest, faults: 0 }));
+            listed.iter().for_each(|d| choices.push(Choice { node: node.0, inbox: d.inbox, rest: d.rest, faults: 0 }));
             if self.ledger.is_some() {
                 self.add_faults(state, first, choices);
             }
@@ -370,6 +371,42 @@ impl System for Asynchronous<'_> {
         let Choice { node, inbox, .. } = choice;
         let moved = self.steps.moved(node, local(state, node), inbox, self.traffic.inbox(inbox))?;
         self.lead(state, choice, moved, next)
+    }
+
+    fn limit_choices(&mut self, max: Option<usize>) {
+        *self.traffic.max_deliveries() = max.map_or(MOST_DELIVERIES, |max| max as u64);
+    }
+
+    fn prepare(&mut self, states: &[&[u32]]) {
+        /// The maximum number of steps of a node. It limits the time between two checks of the limits.
+        const MAX_STEPS: usize = 1 << 11;
+        let usual = std::mem::replace(self.traffic.max_deliveries(), MAX_STEPS as u64);
+        for node in 0..self.nodes() as u32 {
+            if !self.steps.wants_preparation(node) {
+                continue;
+            }
+            let mut keys = Vec::with_capacity(MAX_STEPS);
+            for state in states.iter().filter(|state| buffer(state, node) != EMPTY) {
+                // The search finds an error by itself.
+                let listed = self.traffic.deliveries(buffer(state, node), node, self.reduced.eager_facts(node));
+                let Some(listed) = listed.ok().filter(|listed| keys.len() + listed.len() <= MAX_STEPS) else { break };
+                let inboxes = listed.iter().map(|delivery| delivery.inbox).filter(|&inbox| inbox != 0);
+                keys.extend(inboxes.map(|inbox| [node, local(state, node), inbox]));
+            }
+            self.steps.prepare(node, &keys, |inbox| self.traffic.inbox(inbox));
+        }
+        *self.traffic.max_deliveries() = usual;
+    }
+
+    fn loops(&mut self, state: &[u32], choice: &Choice, next: &mut Vec<u32>, alarm: &mut bool) -> Result<bool, Stop> {
+        let (&Choice { node, inbox, .. }, before) = (choice, local(state, choice.node));
+        let moved = self.steps.moved_with([node, before, inbox], || self.traffic.inbox(inbox))?;
+        if self.changes_nothing(state, *choice, moved) {
+            *alarm |= moved.alarm | self.observers_alarm(state)?;
+            return Ok(true);
+        }
+        *alarm |= self.lead(state, *choice, moved, next)?;
+        Ok(moved.next == before && equal(next, state))
     }
 
     fn represent(&mut self, state: &mut Vec<u32>) -> bool {
@@ -448,6 +485,14 @@ impl System for Asynchronous<'_> {
         self.steps.outputs(node, local(state, node), self.traffic.inbox(inbox))
     }
 
+    fn idle_outputs(&mut self, states: &[&[u32]], node: u32) -> Result<Vec<OutputSet>, Stop> {
+        let locals = states.iter().map(|state| local(state, node));
+        if self.steps.ground().is_none() {
+            return locals.map(|local| self.steps.outputs(node, local, &[])).collect();
+        }
+        Ok(self.steps.grounded().idle_outputs(node, &locals.collect::<Vec<_>>()))
+    }
+
     fn members(&mut self, node: u32, set: OutputSet, outputs: &mut Vec<Output>) {
         self.steps.members(node, set, &mut self.shown);
         outputs.extend(self.shown.iter().map(|id| self.outputs.intern((node, id.0))));
@@ -500,10 +545,12 @@ impl System for Asynchronous<'_> {
     }
 
     fn grew(&self, state: &[u32], next: &[u32]) -> bool {
-        self.program.node_ids().filter(|node| buffer(state, node.0) != buffer(next, node.0)).any(|node| {
-            let most = self.traffic.most(buffer(next, node.0));
-            most >= 2 && most.is_power_of_two() && most > self.traffic.most(buffer(state, node.0))
-        })
+        self.program.node_ids().filter(|node| ![EMPTY, buffer(state, node.0)].contains(&buffer(next, node.0))).any(
+            |node| {
+                let most = self.traffic.most(buffer(next, node.0));
+                most >= 2 && most.is_power_of_two() && most > self.traffic.most(buffer(state, node.0))
+            },
+        )
     }
 
     fn pumped(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>> {

@@ -269,12 +269,21 @@ impl LocalSteps {
     /// Returns an error if the step fails.
     #[inline(always)]
     pub fn moved(&mut self, node: u32, local: u32, inbox: u32, delivered: &[u32]) -> Result<Moved, Stop> {
-        let key = [node, local, inbox];
+        self.moved_with([node, local, inbox], || delivered)
+    }
+
+    /// Like [`Self::moved`], but asks for the delivered facts only if the step is not remembered.
+    #[inline(always)]
+    pub(super) fn moved_with<'d>(
+        &mut self,
+        key @ [node, local, _]: [u32; 3],
+        delivered: impl FnOnce() -> &'d [u32],
+    ) -> Result<Moved, Stop> {
         if let Some(moved) = self.memo.get(key) {
             return Ok(moved);
         }
         self.evaluated += 1;
-        let moved = self.moved_anew(node, local, delivered)?;
+        let moved = self.moved_anew(node, local, delivered())?;
         self.memo.put(key, moved);
         Ok(moved)
     }
@@ -284,12 +293,45 @@ impl LocalSteps {
     ///
     /// # Errors
     /// Returns an error if the step fails.
-    #[inline(never)]
+    #[inline(always)]
     pub fn moved_anew(&mut self, node: u32, local: u32, delivered: &[u32]) -> Result<Moved, Stop> {
         self.steps.take(node, local, delivered, &mut self.taken)?;
+        Ok(self.number_taken())
+    }
+
+    #[inline(always)]
+    fn number_taken(&mut self) -> Moved {
         let sent = if self.taken.sent.is_empty() { 0 } else { self.sends.intern(&self.taken.sent) };
         let snapshot = if self.observes { self.snapshots.intern(&self.taken.observed) } else { 0 };
-        Ok(Moved { next: self.taken.next, sent, snapshot, alarm: self.taken.alarm })
+        Moved { next: self.taken.next, sent, snapshot, alarm: self.taken.alarm }
+    }
+
+    /// Whether [`Self::prepare`] probably saves time for a node.
+    pub(super) fn wants_preparation(&self, node: u32) -> bool {
+        self.memo.wants_prepared(node) && self.ground().is_some()
+    }
+
+    /// Evaluates steps of a node that [`Self::moved`] is asked for next, in this order.
+    ///
+    /// If steps hardly ever repeat, most lead to a new local state, and numbering it waits for main memory. Here all are
+    /// numbered together, so the waits overlap. The program must be grounded.
+    pub(super) fn prepare<'d>(&mut self, node: u32, keys: &[[u32; 3]], delivered: impl Fn(u32) -> &'d [u32]) {
+        let (mut steps, mut rows, mut changed) =
+            (Vec::with_capacity(keys.len()), Vec::new(), Vec::with_capacity(keys.len()));
+        for &key @ [_, local, inbox] in keys {
+            let Some(ground) = self.steps.ground_mut() else { return };
+            let Ok(is_changed) = ground.take_into(node, local, delivered(inbox), &mut self.taken, &mut rows) else {
+                return;
+            };
+            if is_changed {
+                changed.push(steps.len());
+            }
+            steps.push((key, self.number_taken()));
+        }
+        let numbers = self.grounded().number_all(node, changed.len(), &rows);
+        changed.into_iter().zip(numbers).for_each(|(at, number)| steps[at].1.next = number);
+        self.evaluated += steps.len() as u64;
+        self.memo.put_prepared(node, steps);
     }
 
     /// Returns D of a step, sorted. The step is always evaluated, because only the analysis after a search needs

@@ -7,8 +7,7 @@ mod index;
 mod rows;
 mod shared;
 
-use index::Index;
-pub use index::{equal, hash};
+pub use index::{Index, WINDOW, equal, hash, read_ahead};
 pub use rows::{Batch, Rows};
 use serde::{Deserialize, Serialize};
 pub use shared::{Row, SharedRows, SharedSlices};

@@ -56,16 +56,17 @@ pub fn add_models(
 
 impl Part {
     fn examine(&mut self, system: &mut dyn System, graph: &Graph, states: &[u32]) -> Result<(), Stop> {
-        let (mut choices, mut model) = (Vec::new(), vec![NO_OUTPUTS; system.nodes()]);
-        self.models.clear(model.len());
-        for &state in states {
-            let words = graph.states.get(state);
-            system.enabled(words, &mut choices)?;
-            model.fill(NO_OUTPUTS);
-            for &choice in &choices {
-                model[choice.node as usize] = system.outputs(words, choice)?;
-            }
-            self.models.push(&model);
+        let (nodes, rows): (_, Vec<&[u32]>) =
+            (system.nodes(), states.iter().map(|&state| graph.states.get(state)).collect());
+        let mut models = vec![NO_OUTPUTS; nodes * rows.len()];
+        for node in 0..nodes {
+            let live: Vec<usize> = (0..rows.len()).filter(|&at| !system.has_stopped(rows[at], node as u32)).collect();
+            let sets = system.idle_outputs(&live.iter().map(|&at| rows[at]).collect::<Vec<_>>(), node as u32)?;
+            live.into_iter().zip(sets).for_each(|(at, set)| models[at * nodes + node] = set);
+        }
+        self.models.clear(nodes);
+        for (at, (&state, words)) in states.iter().zip(rows).enumerate() {
+            self.models.push(&models[at * nodes..][..nodes]);
             for property in system.contradicted(words)? {
                 self.contradicted.entry(property).or_insert(state);
             }

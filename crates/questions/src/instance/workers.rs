@@ -19,6 +19,8 @@ pub struct Workers {
     pub cluster: Cluster,
     /// Whether this process made a search alone, because the program could not be grounded or sent.
     pub searched_alone: bool,
+    /// Whether the workers made a search. They compare states by their fingerprints.
+    pub searched_together: bool,
 }
 
 impl Workers {
@@ -27,7 +29,11 @@ impl Workers {
     /// # Errors
     /// Returns an error if the operating system cannot start the threads.
     pub fn start(budget: &Budget, layout: Layout) -> Result<Workers, String> {
-        Ok(Workers { cluster: Cluster::start(layout, with_system, budget)?, searched_alone: false })
+        Ok(Workers {
+            cluster: Cluster::start(layout, with_system, budget)?,
+            searched_alone: false,
+            searched_together: false,
+        })
     }
 }
 
@@ -49,6 +55,7 @@ impl Searcher for Workers {
             return explore(system, budget, watch);
         };
         let wanted = Wanted { models: options.max_models, everything: options.recheck || !counting.pumped.is_empty() };
+        self.searched_together = true;
         self.cluster.explore((bytes, system), wanted, budget, watch)
     }
 }

@@ -67,7 +67,7 @@ impl Store for Parallel<'_> {
         let parts = &mut buffers[..count];
         self.team.share(threads, parts, |system, taken, number, part| {
             let states = (number * size..sources.len()).take(size).map(|at| sources.get(at));
-            part.expand(system, &mut states.map(|state| (state, graph.states.get(state))), (&allowance, budget), taken);
+            part.expand(system, states.map(|state| (state, graph.states.get(state))), (&allowance, budget), taken);
         });
         self.largest = parts.iter().map(Part::transitions).fold(self.largest, usize::max);
         let is_used = allowance.is_used_by(parts.iter().map(Part::transitions).sum());

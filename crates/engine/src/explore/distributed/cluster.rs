@@ -274,40 +274,41 @@ struct Service<'w> {
 impl Service<'_> {
     /// Works on one search after another, until a command to finish arrives. Returns the exit code.
     fn run(mut self, with_system: WithSystem, budget: &Budget) -> u8 {
-        let mut command = self.next();
+        let mut command = self.next(&mut || false);
         loop {
             match std::mem::replace(&mut command, Command::End) {
-                Command::Start { task, time } => with_system(&task, budget, &mut |system| {
-                    let mut worker = Worker::new(system, budget, time, &self.mail);
+                Command::Start { task, setup } => with_system(&task, budget, &mut |system| {
+                    let mut worker = Worker::new(system, budget, &setup, &self.mail);
                     let mut reply = Letter::default();
                     command = loop {
-                        match worker.obey(self.reply(reply), &mut self.mail) {
+                        let next = self.reply(reply, &mut || worker.work_ahead());
+                        match worker.obey(next, &mut self.mail) {
                             Ok(next) => reply = next,
                             Err(last) => break last,
                         }
                     };
                 }),
-                Command::End => command = self.reply(Letter::default()),
+                Command::End => command = self.reply(Letter::default(), &mut || false),
                 Command::Finish(code) => return code,
                 _ => unreachable!("internal error: a command without a search"),
             }
         }
     }
 
-    /// Replies to a command, and waits for the next one.
-    fn reply(&mut self, letter: Letter) -> Command {
+    /// Replies to a command, and waits for the next one. For `work`, see [`Mail::receive`].
+    fn reply(&mut self, letter: Letter, work: &mut dyn FnMut() -> bool) -> Command {
         self.mail.send([letter]);
         if let Some((_, replies)) = &self.coordinator {
-            let _ = replies.send(self.mail.receive_all());
+            let _ = replies.send(self.mail.receive_all(work));
         }
-        self.next()
+        self.next(work)
     }
 
-    fn next(&mut self) -> Command {
+    fn next(&mut self, work: &mut dyn FnMut() -> bool) -> Command {
         if let Some((commands, _)) = &self.coordinator {
             let command = commands.recv().unwrap_or_else(|_| Letter::new(&Command::Finish(u8::MAX), []));
             self.mail.send(vec![command; self.mail.workers()]);
         }
-        self.mail.receive(0).value()
+        self.mail.receive(0, work).value()
     }
 }

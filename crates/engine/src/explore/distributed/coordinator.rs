@@ -3,8 +3,9 @@
 use super::Cluster;
 use super::dataflow::Letter;
 use super::dictionary::Decoder;
+use super::directory::random_key;
 use super::excerpt::{Counts, Selection, Wanted};
-use super::worker::Command;
+use super::worker::{Command, Setup};
 use crate::budget::{Bound, Budget};
 use crate::explore::breadth_first::{Search, Sources, Store};
 use crate::explore::label::Label;
@@ -38,7 +39,8 @@ impl Cluster {
         system.initial(&mut initial);
         let time = budget.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
         self.begin_search(budget.deadline);
-        let started = self.ask(&Command::Start { task: task.into(), time }).map_err(stopped_by);
+        let setup = Setup { time, key: random_key(), grain: budget.threads.grain() };
+        let started = self.ask(&Command::Start { task: task.into(), setup }).map_err(stopped_by);
         let mut coordinator = Coordinator { cluster: self, system, on_cycles: None };
         let stopped = started.and_then(|_| search.run(&mut coordinator, budget, watch)).err();
         let graph = Graph::new(&initial, Threads::single());

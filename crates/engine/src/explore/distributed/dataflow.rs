@@ -20,34 +20,21 @@ use timely::dataflow::operators::generic::Operator as _;
 enum Words {
     /// A list that stays with its worker.
     Plain(Vec<u32>),
-    /// 2 bytes for each word.
-    Narrow(ByteBuf),
     /// 4 bytes for each word.
-    Wide(ByteBuf),
+    Packed(ByteBuf),
 }
 
 impl Words {
     /// Converts the list to one block of bytes, which timely copies much faster than single numbers.
     fn pack(&mut self) {
         let Words::Plain(words) = self else { return };
-        let mut all = 0;
-        let narrow = |&word: &u32| {
-            all |= word;
-            (word as u16).to_le_bytes()
-        };
-        let bytes = words.iter().map(narrow).collect::<Vec<_>>().into_flattened();
-        *self = if all <= u32::from(u16::MAX) {
-            Words::Narrow(bytes.into())
-        } else {
-            Words::Wide(words.iter().map(|word| word.to_le_bytes()).collect::<Vec<_>>().into_flattened().into())
-        };
+        *self = Words::Packed(words.iter().map(|word| word.to_le_bytes()).collect::<Vec<_>>().into_flattened().into());
     }
 
     fn unpack(self) -> Vec<u32> {
         match self {
             Words::Plain(words) => words,
-            Words::Narrow(bytes) => bytes.as_chunks().0.iter().map(|&word| u16::from_le_bytes(word).into()).collect(),
-            Words::Wide(bytes) => bytes.as_chunks().0.iter().map(|&word| u32::from_le_bytes(word)).collect(),
+            Words::Packed(bytes) => bytes.as_chunks().0.iter().map(|&word| u32::from_le_bytes(word)).collect(),
         }
     }
 }
@@ -130,25 +117,29 @@ impl<'w> Mail<'w> {
         self.worker.step();
     }
 
-    /// Waits for the next letter of a worker.
-    pub fn receive(&mut self, from: usize) -> Letter {
-        loop {
-            if let Some(letter) = self.unread.borrow_mut()[from].pop_front() {
-                return letter;
+    /// Waits for the next letter of a worker. Meanwhile calls `work`, as long as it returns true.
+    pub fn receive(&mut self, from: usize, work: &mut dyn FnMut() -> bool) -> Letter {
+        let mut wait = Duration::ZERO;
+        while self.unread.borrow()[from].is_empty() {
+            // The threads that read and write the connections may need this processor.
+            std::thread::yield_now();
+            self.worker.step_or_park(Some(wait));
+            if self.unread.borrow()[from].is_empty() && !work() {
+                wait = POLL_INTERVAL;
             }
-            self.worker.step_or_park(Some(POLL_INTERVAL));
         }
+        self.unread.borrow_mut()[from].pop_front().expect("the loop ends with a letter")
     }
 
-    /// Waits for the next letter of each worker.
-    pub fn receive_all(&mut self) -> Vec<Letter> {
-        (0..self.workers()).map(|from| self.receive(from)).collect()
+    /// Like [`Self::receive`], for the next letter of each worker.
+    pub fn receive_all(&mut self, work: &mut dyn FnMut() -> bool) -> Vec<Letter> {
+        (0..self.workers()).map(|from| self.receive(from, work)).collect()
     }
 
     /// Sends a letter to each worker, and returns the letter of each worker.
     pub fn exchange(&mut self, letters: impl IntoIterator<Item = Letter>) -> Vec<Letter> {
         self.send(letters);
-        self.receive_all()
+        self.receive_all(&mut || false)
     }
 
     /// Sends a value to all workers, and returns the value of each worker.

@@ -1,10 +1,9 @@
-//! Translates states between the systems of two workers, and says who owns a state.
+//! Translates states between the systems of two workers.
 //!
 //! Packing a whole state takes longer than computing it. But most states consist of local states and buffers that
 //! other states have too. So a worker sends its own words, and defines each word only when it first sends it to a worker.
 
 use crate::system::portable::Portable;
-use crate::system::words::hash;
 
 /// Marks a word that a table has no entry for.
 const UNKNOWN: u32 = u32::MAX;
@@ -27,66 +26,6 @@ fn entry(column: &mut Vec<u32>, word: u32) -> &mut u32 {
     &mut column[word as usize]
 }
 
-/// This bit of a hash is set until all other workers know the word. It is set in [`UNKNOWN`] too.
-const IS_NEW: u32 = 1;
-
-/// Finds the owners of states.
-pub struct Owners {
-    hashes: Table,
-    workers: usize,
-    packed: Vec<u32>,
-}
-
-impl Owners {
-    pub fn new(width: usize, workers: usize) -> Self {
-        Owners { hashes: Table(vec![Vec::new(); width]), workers, packed: Vec::new() }
-    }
-
-    /// Returns the worker that owns a state. It depends only on the packed words, so all workers agree.
-    pub fn of(&mut self, system: &mut dyn Portable, state: &[u32]) -> usize {
-        let mut sum = 0u32;
-        for (column, (hashes, &word)) in self.hashes.0.iter_mut().zip(state).enumerate() {
-            let known = entry(hashes, word);
-            if *known == UNKNOWN {
-                self.packed.clear();
-                self.packed.push(column as u32);
-                system.pack(column, word, &mut self.packed);
-                *known = hash(&self.packed) as u32 | IS_NEW;
-            }
-            sum = sum.wrapping_add(*known & !IS_NEW);
-        }
-        self.with_sum(sum)
-    }
-
-    fn with_sum(&self, sum: u32) -> usize {
-        ((u64::from(sum) * self.workers as u64) >> 32) as usize
-    }
-
-    /// Like [`Self::of`], but also defines the words of the state for its owner, unless that is worker `me`.
-    #[inline]
-    pub fn address(&mut self, system: &mut dyn Portable, state: &[u32], me: usize, encoders: &mut [Encoder]) -> usize {
-        let hashes =
-            self.hashes.0.iter().zip(state).map(|(hashes, &word)| *hashes.get(word as usize).unwrap_or(&UNKNOWN));
-        let (sum, any) = hashes.fold((0u32, 0), |(sum, any), hash| (sum.wrapping_add(hash), any | hash));
-        if any & IS_NEW == 0 { self.with_sum(sum) } else { self.address_new(system, state, me, encoders) }
-    }
-
-    #[inline(never)]
-    fn address_new(&mut self, system: &mut dyn Portable, state: &[u32], me: usize, encoders: &mut [Encoder]) -> usize {
-        let owner = self.of(system, state);
-        if owner != me {
-            encoders[owner].define(system, state);
-            for (column, (hashes, &word)) in self.hashes.0.iter_mut().zip(state).enumerate() {
-                let (hash, mut all) = (&mut hashes[word as usize], encoders.iter().enumerate());
-                if *hash & IS_NEW != 0 && all.all(|(to, encoder)| to == me || encoder.knows(column, word)) {
-                    *hash ^= IS_NEW;
-                }
-            }
-        }
-        owner
-    }
-}
-
 /// The sending end: the words that one addressee knows.
 #[derive(Clone)]
 pub struct Encoder {
@@ -99,10 +38,6 @@ pub struct Encoder {
 impl Encoder {
     pub fn new(width: usize) -> Self {
         Encoder { unknown: Table(vec![Vec::new(); width]), definitions: Vec::new() }
-    }
-
-    fn knows(&self, column: usize, word: u32) -> bool {
-        self.unknown.0[column].get(word as usize / 32).is_some_and(|bits| bits >> (word % 32) & 1 == 0)
     }
 
     /// Defines the words of a state that the addressee does not know.

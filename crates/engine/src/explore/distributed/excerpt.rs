@@ -21,7 +21,7 @@ use super::dataflow::{Letter, Mail};
 use super::worker::Worker;
 use crate::explore::label::Label;
 use crate::system::Stop;
-use crate::system::words::{Rows, Slices, hash};
+use crate::system::words::{Batch, Rows, Slices, hash};
 use crate::threads::Threads;
 use bitvec::vec::BitVec;
 use serde::{Deserialize, Serialize};
@@ -58,7 +58,7 @@ impl Worker<'_> {
     /// Selects the own states of the excerpt. The search cannot continue after this.
     pub fn select(&mut self, selection: &Selection, mail: &mut Mail<'_>) -> Result<Counts, Stop> {
         self.graph.freeze();
-        (self.encoders, self.decoders, self.parts, self.lists) = Default::default();
+        (self.encoders, self.decoders, self.spare, self.directory) = Default::default();
         let quiescent: Vec<u32> = self.graph.labeled(Label::is_quiescent).collect();
         if selection.wanted.everything {
             self.selected = (0..self.numbers.len() as u32).collect();
@@ -115,7 +115,7 @@ impl Worker<'_> {
         mail: &mut Mail<'_>,
     ) -> Result<usize, Stop> {
         let (mut first, mut bits, mut bounds) = (Slices::default(), Vec::new(), Vec::new());
-        let (mut received, mut checked) = (None, Ok(()));
+        let (mut received, mut batch, mut checked) = (None, Batch::default(), Ok(()));
         let mut quiescent = quiescent.iter().peekable();
         for stretch in 0..selection.expanded.div_ceil(STRETCH) {
             let mut lists = vec![Vec::new(); mail.workers()];
@@ -136,10 +136,10 @@ impl Worker<'_> {
             for letter in mail.exchange(lists.into_iter().map(|list| Letter::new(&bits.len(), [list]))) {
                 let (width, [list]): (usize, _) = (letter.value(), letter.lists());
                 if !list.is_empty() && checked.is_ok() {
-                    self.batch.clear(width);
-                    list.chunks_exact(width).for_each(|model| self.batch.push(model));
+                    batch.clear(width);
+                    list.chunks_exact(width).for_each(|model| batch.push(model));
                     let models = received.get_or_insert_with(|| Rows::new(width, Threads::single()));
-                    models.number(&mut [&mut self.batch], Threads::single());
+                    models.number(&mut [&mut batch], Threads::single());
                     checked = self.whole_budget.check_growth(models.growth());
                 }
             }

@@ -5,21 +5,21 @@
 
 use super::dataflow::Mail;
 use super::worker::Worker;
+use std::hint::select_unpredictable;
 
 /// A sweep removes at least one state of each path that leads to no cycle. Longer paths are left to process 0.
 const MAX_SWEEPS: usize = 1 << 9;
 
 /// The workers exchange the removed states after this many states.
-const STRETCH: usize = 1 << 18;
+const STRETCH: usize = 1 << 16;
 
 impl Worker<'_> {
     /// Selects the own states that remain, and the partially expanded ones with a self-loop. `expanded` is the number
     /// of expanded states of all workers.
     pub fn trim(&mut self, expanded: usize, mail: &mut Mail<'_>) {
         let mut live = vec![u64::MAX; expanded / 64];
-        live.push((1 << (expanded % 64)) - 1);
-        let has =
-            |live: &[u64], state: u32| live.get(state as usize / 64).is_some_and(|bits| bits >> (state % 64) & 1 > 0);
+        live.extend([(1 << (expanded % 64)) - 1, 0]);
+        let has = |live: &[u64], state: u32| live[(state as usize / 64).min(live.len() - 1)] >> (state % 64) & 1 > 0;
         let remove = |live: &mut [u64], state: u32| live[state as usize / 64] &= !(1 << (state % 64));
         let before = |end: usize| self.numbers.partition_point(|&state| (state as usize) < end.min(expanded)) as u32;
         // The own live states of each stretch, from the last. Each has a successor that was live when it was checked.
@@ -41,7 +41,7 @@ impl Worker<'_> {
                     }
                     let state = self.numbers[*place as usize];
                     // The least successor is likely to be removed last.
-                    let rank = |&next: &u32| if (next != state) & has(&live, next) { next } else { u32::MAX };
+                    let rank = |&next: &u32| select_unpredictable((next != state) & has(&live, next), next, u32::MAX);
                     *successor = self.graph.successors(*place).iter().map(rank).min().unwrap_or(u32::MAX);
                     if *successor == u32::MAX {
                         remove(&mut live, state);
@@ -49,6 +49,7 @@ impl Worker<'_> {
                     }
                     *successor != u32::MAX
                 });
+                stretches[at].shrink_to_fit();
                 let removed = mail.share_words(removed);
                 is_changed |= !removed.is_empty();
                 removed.into_iter().for_each(|state| remove(&mut live, state));

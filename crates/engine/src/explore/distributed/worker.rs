@@ -1,14 +1,16 @@
 //! The part of the graph that one worker owns, and the commands that it carries out.
 
+use super::ahead::{Ahead, Piece};
+use super::balance::Balance;
 use super::dataflow::{Letter, Mail};
-use super::dictionary::{Decoder, Encoder, Owners};
+use super::dictionary::{Decoder, Encoder};
+use super::directory::{Directory, Fingerprints, Key, home};
 use super::excerpt::Selection;
 use crate::budget::Budget;
 use crate::explore::Graph;
 use crate::explore::breadth_first::Sources;
-use crate::explore::part::{Allowance, Part};
+use crate::explore::part::Allowance;
 use crate::system::portable::Portable;
-use crate::system::words::Batch;
 use crate::threads::Threads;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
@@ -17,8 +19,8 @@ use std::time::{Duration, Instant};
 /// A command of process 0 to all workers. Each worker replies with a letter, except to `Finish`.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Command {
-    /// Start a search of the system that `task` describes, for at most this time.
-    Start { task: serde_bytes::ByteBuf, time: Option<Duration> },
+    /// Start a search of the system that `task` describes.
+    Start { task: serde_bytes::ByteBuf, setup: Setup },
     /// Expand a round. `states` is the number of states so far.
     Expand { sources: Sources, allowance: Allowance, states: u32 },
     /// Select the states that may lie on cycles, among this many expanded states.
@@ -33,6 +35,17 @@ pub enum Command {
     Finish(u8),
 }
 
+/// What all workers must know about a search.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Setup {
+    /// The maximum duration.
+    pub time: Option<Duration>,
+    /// The key of the fingerprints.
+    pub key: Key,
+    /// See [`Threads::grain`].
+    pub grain: usize,
+}
+
 /// One worker during a search.
 pub struct Worker<'s> {
     pub system: &'s mut dyn Portable,
@@ -43,7 +56,12 @@ pub struct Worker<'s> {
     pub graph: Graph,
     /// The global number of each own state, in ascending order.
     pub numbers: Vec<u32>,
-    pub owners: Owners,
+    pub fingerprints: Fingerprints,
+    pub directory: Directory,
+    pub balance: Balance,
+    pub ahead: Ahead,
+    /// The number of states in a piece. Duplicates among their successors are not sent.
+    pub piece_size: usize,
     /// The dictionaries for each worker.
     pub encoders: Vec<Encoder>,
     pub decoders: Vec<Decoder>,
@@ -52,17 +70,19 @@ pub struct Worker<'s> {
     /// The places of the states that the latest command selected, in ascending order.
     pub selected: Vec<u32>,
     /// Buffers for reuse.
-    pub parts: Vec<Part>,
-    pub batch: Batch,
-    pub lists: Vec<[Vec<u32>; 2]>,
+    pub spare: Vec<Piece>,
 }
 
 impl<'s> Worker<'s> {
-    pub fn new(system: &'s mut dyn Portable, budget: &'s Budget, time: Option<Duration>, mail: &Mail<'_>) -> Self {
+    pub fn new(system: &'s mut dyn Portable, budget: &'s Budget, setup: &Setup, mail: &Mail<'_>) -> Self {
         let (width, mut initial) = (system.width(), Vec::new());
         system.initial(&mut initial);
-        let mut owners = Owners::new(width, mail.workers());
-        let (graph, numbers) = if owners.of(system, &initial) == mail.me() {
+        let (mut fingerprints, mut directory) = (Fingerprints::new(width, setup.key), Directory::default());
+        let fingerprint = fingerprints.of(system, &initial);
+        if home(&fingerprint, mail.workers()) == mail.me() {
+            directory.intern(&fingerprint, 0);
+        }
+        let (graph, numbers) = if mail.me() == 0 {
             (Graph::new(&initial, Threads::single()), vec![0])
         } else {
             (Graph::empty(width, Threads::single()), Vec::new())
@@ -70,25 +90,30 @@ impl<'s> Worker<'s> {
         Worker {
             system,
             budget: Budget {
-                deadline: time.and_then(|time| Instant::now().checked_add(time)),
+                deadline: setup.time.and_then(|time| Instant::now().checked_add(time)),
                 ..budget.search_share()
             },
             whole_budget: budget,
             graph,
             numbers,
-            owners,
+            fingerprints,
+            directory,
+            balance: Balance::new(mail.workers(), setup.grain.div_ceil(8 * mail.workers())),
+            ahead: Ahead::default(),
+            piece_size: setup.grain.div_ceil(16),
             encoders: vec![Encoder::new(width); mail.workers()],
             decoders: vec![Decoder::new(width); mail.workers()],
             to_coordinator: Encoder::new(width),
             selected: Vec::new(),
-            parts: Vec::new(),
-            batch: Batch::default(),
-            lists: Vec::new(),
+            spare: Vec::new(),
         }
     }
 
     /// Carries out a command, and returns the reply. Returns the command itself if it ends this search.
     pub fn obey(&mut self, command: Command, mail: &mut Mail<'_>) -> Result<Letter, Command> {
+        if !matches!(command, Command::Expand { .. }) {
+            self.ahead = Ahead::default();
+        }
         Ok(match command {
             Command::Expand { sources, allowance, states } => {
                 Letter::new(&self.round(&sources, &allowance, states, mail), [])

@@ -5,7 +5,7 @@
 //! takes no further step, and messages to it vanish.
 
 use super::reduced::Reduced;
-use super::{Asynchronous, Choice, LocalSteps, Moved, Stop, local};
+use super::{Asynchronous, Choice, LocalSteps, Moved, Stop, buffer, local};
 use crate::eval::store::FactId;
 use crate::network::traffic::Traffic;
 use crate::network::{Count, EMPTY};
@@ -28,7 +28,7 @@ pub struct Caches {
 impl Asynchronous<'_> {
     /// Writes the state after `choice` into `next`, which is cleared first. `moved` is the result of its local step.
     /// See [`System::step`](super::System::step).
-    #[inline]
+    #[inline(always)]
     pub(super) fn lead(
         &mut self,
         state: &[u32],
@@ -40,24 +40,43 @@ impl Asynchronous<'_> {
         next.clear();
         next.extend_from_slice(state);
         next[2 * node as usize] = moved.next;
-        let drops = rest != EMPTY && (self.reduced.has_stale_messages() || self.reduced.absorbs());
-        next[2 * node as usize + 1] = if drops { self.without_stale(node, moved.next, rest) } else { rest };
+        next[2 * node as usize + 1] =
+            if self.may_drop(rest) { self.without_stale(node, moved.next, rest) } else { rest };
         if self.ledger.is_some() {
             self.lead_with_faults(node, moved, faults, next);
         } else if moved.sent != 0 {
             self.send(node, moved.sent, |_, _| 1, next);
         }
-        let mut alarm = moved.alarm;
         if self.observers {
-            let nodes = self.program.nodes.len();
-            next[2 * nodes + node as usize] = moved.snapshot + 1;
-            if !self.program.observers.is_empty() {
-                let properties = &self.program.properties;
-                let is_never = |&index: &u32| properties[index as usize].kind == PropertyKind::Never;
-                alarm |= self.contradictions(&next[2 * nodes..3 * nodes])?.iter().any(is_never);
-            }
+            next[2 * self.program.nodes.len() + node as usize] = moved.snapshot + 1;
         }
-        Ok(alarm)
+        Ok(moved.alarm | self.observers_alarm(next)?)
+    }
+
+    /// Whether it is obvious that [`Self::lead`] would write `state` again. This holds for most idle steps.
+    #[inline(always)]
+    pub(super) fn changes_nothing(&self, state: &[u32], Choice { node, rest, .. }: Choice, moved: Moved) -> bool {
+        (moved.next, moved.sent, rest) == (local(state, node), 0, buffer(state, node))
+            && self.ledger.is_none()
+            && !self.may_drop(rest)
+            && (!self.observers || state[2 * self.program.nodes.len() + node as usize] == moved.snapshot + 1)
+    }
+
+    /// Whether a reduction may drop messages from this buffer.
+    #[inline(always)]
+    fn may_drop(&self, buffer: u32) -> bool {
+        (self.reduced.has_stale_messages() || self.reduced.absorbs()) && buffer != EMPTY
+    }
+
+    /// Whether a `never` relation of the observers holds in a state.
+    #[inline(always)]
+    pub(super) fn observers_alarm(&mut self, state: &[u32]) -> Result<bool, Stop> {
+        let Program { nodes, observers, properties, .. } = self.program;
+        if !self.observers || observers.is_empty() {
+            return Ok(false);
+        }
+        let is_never = |&index: &u32| properties[index as usize].kind == PropertyKind::Never;
+        Ok(self.contradictions(&state[2 * nodes.len()..3 * nodes.len()])?.iter().any(is_never))
     }
 
     /// Returns a buffer without the messages that can no longer have an effect in a local state.

@@ -24,16 +24,8 @@ pub struct GroundSteps {
     engine: Arc<Ground>,
     facts: Arc<FactTable>,
     nodes: Vec<Node>,
+    /// Buffers for reuse.
     row: Vec<u32>,
-    scratch: Scratch,
-}
-
-/// Buffers for reuse during a step.
-#[derive(Debug, Clone, Default)]
-struct Scratch {
-    carried: Vec<u64>,
-    delivered: Vec<u32>,
-    due: Vec<u32>,
     outcome: GroundStep,
 }
 
@@ -71,6 +63,12 @@ fn mask(facts: &[Fact], marks: &[bool]) -> Vec<u64> {
         }
     }
     words
+}
+
+/// Drops the zeros at the end of a mask.
+fn trimmed(mut mask: Vec<u64>) -> Vec<u64> {
+    while mask.pop_if(|word| *word == 0).is_some() {}
+    mask
 }
 
 /// Splits a word of 64 bits into two words of a row.
@@ -124,8 +122,8 @@ impl GroundSteps {
                     output_sets: SharedRows::new(2 * outputs.len(), threads),
                     idle_outputs: None,
                     outputs,
-                    nevers: mask(atoms, &watched.nevers),
-                    observed: mask(atoms, &watched.observed),
+                    nevers: trimmed(mask(atoms, &watched.nevers)),
+                    observed: trimmed(mask(atoms, &watched.observed)),
                     durable: mask(&atoms[..engine.carried_atoms(node)], &watched.durable)
                         .into_iter()
                         .flat_map(halves)
@@ -143,7 +141,7 @@ impl GroundSteps {
             facts: Arc::new(facts),
             nodes,
             row: Vec::new(),
-            scratch: Scratch::default(),
+            outcome: GroundStep::default(),
         }
     }
 
@@ -208,34 +206,85 @@ impl GroundSteps {
 
     /// Appends the output facts that hold in a step to `bits`. Each fact of a node always has the same bit.
     pub fn output_bits(&mut self, node: u32, local: u32, delivered: &[u32], bits: &mut Vec<u32>) {
+        if self.nodes[node as usize].outputs.is_empty() {
+            return;
+        }
         self.step(node, local, delivered);
         for &(at, mask) in &self.nodes[node as usize].outputs {
-            bits.extend(halves(self.scratch.outcome.derived[at] & mask));
+            bits.extend(halves(self.outcome.derived[at] & mask));
         }
     }
 
-    /// Takes a step. Writes the result into `self.scratch`, and returns the clock.
-    fn step(&mut self, node: u32, local: u32, delivered: &[u32]) -> u64 {
-        let (table, scratch) = (&self.nodes[node as usize], &mut self.scratch);
-        let (mut clock, bits) = split(table, local);
-        let boots = clock > table.last_event + 1;
-        scratch.carried.clear();
-        scratch.carried.extend(bits.pairs());
-        scratch.delivered.clear();
-        scratch.delivered.extend(delivered.iter().map(|fact| table.atoms[fact]));
-        scratch.due.clear();
-        if boots {
+    /// Returns the set of output facts in the idle step of each of these local states.
+    pub fn idle_outputs(&mut self, node: u32, locals: &[u32]) -> Vec<OutputSet> {
+        let (runs, mut rows) = (|| locals.chunk_by(u32::eq), Vec::new());
+        runs().for_each(|run| self.output_bits(node, run[0], &[], &mut rows));
+        let sets = self.nodes[node as usize].output_sets.intern_all(runs().count(), &rows);
+        runs().zip(sets).flat_map(|(run, set)| std::iter::repeat_n(set, run.len())).collect()
+    }
+
+    /// Like [`NodeSteps::take`], but leaves `local` in `taken.next`. If the local state changes, appends the words of
+    /// the next one to `rows`, and returns true.
+    #[inline(always)]
+    pub(super) fn take_into(
+        &mut self,
+        node: u32,
+        local: u32,
+        delivered: &[u32],
+        taken: &mut Taken,
+        rows: &mut Vec<u32>,
+    ) -> Result<bool, Stop> {
+        let clock = self.step(node, local, delivered);
+        let (table, outcome) = (&self.nodes[node as usize], &self.outcome);
+        taken.next = local;
+        if let Some(clock) = clock {
+            if clock > 0 {
+                rows.push(u32::try_from(clock).map_err(|_| Stop::Bound(Bound::States))?);
+            }
+            let end = rows.len() + table.carried_words;
+            outcome.next.iter().for_each(|&word| rows.extend(halves(word)));
+            rows.truncate(end);
+        }
+        taken.sent.clear();
+        if !outcome.sent.is_empty() {
+            taken
+                .sent
+                .extend(outcome.sent.iter().flat_map(|&message| <[u32; 2]>::from(table.messages[message as usize])));
+            taken.sent.as_chunks_mut::<2>().0.sort_unstable();
+        }
+        taken.alarm = outcome.derived.iter().zip(&table.nevers).any(|(d, never)| d & never != 0);
+        taken.observed.clear();
+        let (observed, facts) = (&mut taken.observed, &table.facts);
+        for_each_common(&outcome.derived, &table.observed, |atom| observed.push(facts[atom].0));
+        observed.sort_unstable();
+        Ok(clock.is_some())
+    }
+
+    /// Returns the numbers of `count` local states, whose words follow each other in `rows`.
+    pub(super) fn number_all(&mut self, node: u32, count: usize, rows: &[u32]) -> Vec<u32> {
+        self.nodes[node as usize].states.intern_all(count, rows)
+    }
+
+    /// Takes a step. Writes the result into `self.outcome`. Returns the next clock, or `None` if the local state stays.
+    #[inline(always)]
+    fn step(&mut self, node: u32, local: u32, delivered: &[u32]) -> Option<u64> {
+        let (table, outcome, node) = (&self.nodes[node as usize], &mut self.outcome, NodeId(node));
+        let (before, bits) = split(table, local);
+        self.engine.begin(node, bits.pairs(), outcome);
+        delivered.iter().for_each(|fact| outcome.add(table.atoms[fact]));
+        let mut clock = before;
+        if clock > table.last_event + 1 {
             clock -= table.last_event + 1;
-            scratch.due.extend(&table.boot);
+            table.boot.iter().for_each(|&atom| outcome.add(atom));
         }
-        if clock > 0 {
-            let events = self.engine.events(NodeId(node));
+        if (1..=table.last_event).contains(&clock) {
+            let events = self.engine.events(node);
             let from = events.partition_point(|&(step, _)| step < clock);
-            scratch.due.extend(events[from..].iter().take_while(|&&(step, _)| step == clock).map(|&(_, atom)| atom));
+            events[from..].iter().take_while(|&&(step, _)| step == clock).for_each(|&(_, atom)| outcome.add(atom));
+            clock += 1;
         }
-        let Scratch { carried, delivered, due, outcome } = scratch;
-        self.engine.step(NodeId(node), carried, delivered, due, outcome);
-        clock
+        self.engine.finish(node, outcome);
+        (clock != before || bits.pairs().zip(&outcome.next).any(|(old, &new)| old != new)).then_some(clock)
     }
 }
 
@@ -264,25 +313,12 @@ impl NodeSteps for GroundSteps {
     }
 
     fn take(&mut self, node: u32, local: u32, delivered: &[u32], taken: &mut Taken) -> Result<(), Stop> {
-        let clock = self.step(node, local, delivered);
-        let (table, outcome, row) = (&mut self.nodes[node as usize], &self.scratch.outcome, &mut self.row);
+        let mut row = std::mem::take(&mut self.row);
         row.clear();
-        let clocks = usize::from(table.last_event > 0);
-        if clocks > 0 {
-            let next = if clock <= table.last_event { clock + 1 } else { clock };
-            row.push(u32::try_from(next).map_err(|_| Stop::Bound(Bound::States))?);
+        if self.take_into(node, local, delivered, taken, &mut row)? {
+            taken.next = self.unpack(node, &row);
         }
-        outcome.next.iter().for_each(|&word| row.extend(halves(word)));
-        row.resize(clocks + table.carried_words, 0);
-        taken.sent.clear();
-        taken.sent.extend(outcome.sent.iter().flat_map(|&message| <[u32; 2]>::from(table.messages[message as usize])));
-        taken.sent.as_chunks_mut::<2>().0.sort_unstable();
-        taken.alarm = outcome.derived.iter().zip(&table.nevers).any(|(d, never)| d & never != 0);
-        taken.observed.clear();
-        let (observed, facts) = (&mut taken.observed, &table.facts);
-        for_each_common(&outcome.derived, &table.observed, |atom| observed.push(facts[atom].0));
-        observed.sort_unstable();
-        taken.next = if table.states.get(local).is(row) { local } else { table.states.intern(row) };
+        self.row = row;
         Ok(())
     }
 
@@ -290,9 +326,7 @@ impl NodeSteps for GroundSteps {
         self.step(node, local, delivered);
         let table = &self.nodes[node as usize];
         facts.clear();
-        for_each_common(&self.scratch.outcome.derived, &self.scratch.outcome.derived, |atom| {
-            facts.push(table.facts[atom])
-        });
+        for_each_common(&self.outcome.derived, &self.outcome.derived, |atom| facts.push(table.facts[atom]));
         facts.retain(|&id| self.engine.is_shown(self.facts.get(id)));
         facts.sort_unstable();
         Ok(())

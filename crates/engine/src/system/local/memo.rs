@@ -5,30 +5,48 @@
 //!
 //! The table doubles while too many steps are replaced, up to a fixed size. At that size, each lookup misses the
 //! caches and may cost as much as the step itself. So if the steps of a node hardly ever repeat in time, the table
-//! ignores that node for a while. Then it tries again.
+//! ignores that node for a while. Then it tries again. Meanwhile, it keeps a queue of steps that were evaluated ahead.
 
 use super::Moved;
 use crate::system::cache::{Cache, MAX_ENTRIES};
+use crate::system::words::equal;
 
 /// How useful it was to remember the steps of one node.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 struct Trial {
     asked: usize,
     hits: usize,
     /// Whether the steps are remembered now.
     pays: bool,
+    /// The steps that are expected next, with their results. The first one is at the end.
+    prepared: Vec<([u32; 3], Moved)>,
 }
 
-const NEW_TRIAL: Trial = Trial { asked: 0, hits: 0, pays: true };
+const NEW_TRIAL: Trial = Trial { asked: 0, hits: 0, pays: true, prepared: Vec::new() };
 
 /// The number of steps requested during a trial. This is also the maximum number of entries.
 const TRIAL: usize = MAX_ENTRIES;
+
+/// A trial ends after this many steps if almost none of them was remembered.
+const GLANCE: usize = TRIAL / 16;
 
 /// The number of steps requested from the start of one trial to the next.
 const ROUND: usize = 8 * TRIAL;
 
 /// A trial succeeds if at least one of this many steps was remembered.
 const WORTH: usize = 16;
+
+impl Trial {
+    #[cold]
+    fn judge(&mut self) {
+        match self.asked {
+            GLANCE => self.pays = self.hits >= GLANCE / (WORTH * WORTH),
+            TRIAL => self.pays = self.hits >= TRIAL / WORTH,
+            ROUND => *self = NEW_TRIAL,
+            _ => {}
+        }
+    }
+}
 
 /// The table of remembered steps.
 #[derive(Debug, Clone)]
@@ -44,21 +62,32 @@ impl Memo {
     }
 
     /// Returns the remembered result of a step: node, local state and inbox.
-    #[inline]
+    #[inline(always)]
     pub fn get(&mut self, key: [u32; 3]) -> Option<Moved> {
         let trial = &mut self.trials[key[0] as usize];
         trial.asked += 1;
-        match trial.asked {
-            TRIAL => trial.pays = trial.hits >= TRIAL / WORTH,
-            ROUND => *trial = NEW_TRIAL,
-            _ => {}
+        if trial.asked.is_multiple_of(GLANCE) {
+            trial.judge();
         }
         if !trial.pays {
-            return None;
+            return trial.prepared.pop_if(|(next, _)| equal(next, &key)).map(|(_, moved)| moved);
         }
         let found = self.cache.get(key);
         trial.hits += usize::from(found.is_some());
         found
+    }
+
+    /// Whether the steps of a node are not remembered now, and all its prepared steps were used. If a reduction skips
+    /// one, none are prepared until the next trial.
+    pub fn wants_prepared(&self, node: u32) -> bool {
+        let trial = &self.trials[node as usize];
+        !trial.pays && trial.prepared.is_empty()
+    }
+
+    /// Keeps the results of the steps of a node that are expected next, in this order.
+    pub fn put_prepared(&mut self, node: u32, mut steps: Vec<([u32; 3], Moved)>) {
+        steps.reverse();
+        self.trials[node as usize].prepared = steps;
     }
 
     /// Remembers the result of a step.
@@ -105,7 +134,7 @@ mod tests {
                 memo.put([0, i % 7, 0], Moved::default());
             }
         }
-        assert_eq!(remembered, 2 * TRIAL - 1);
+        assert_eq!(remembered, 2 * GLANCE - 1);
         assert!(memo.trials[0].pays && !memo.trials[1].pays);
     }
 }

@@ -8,7 +8,7 @@
 //! 2. **Rank.** One thread counts the first copies in order.
 //! 3. **Settle.** All threads store the new rows, and replace provisional numbers by final ones.
 
-use super::index::{Index, equal, hash, shards_for};
+use super::index::{Index, WINDOW, equal, hash, read_ahead, shards_for};
 use super::number;
 use crate::checkpoint::{Reader, Writer, misfit};
 use crate::threads::{Padded, Threads};
@@ -18,9 +18,6 @@ use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 /// The number of rows in a chunk.
 const CHUNK: usize = 1 << 10;
-
-/// The number of lookups whose memory is read ahead together. The processor then waits for all of it at the same time.
-const WINDOW: usize = 32;
 
 /// Rows of the same width that one thread has collected for [`Rows::number`].
 #[derive(Debug, Default)]
@@ -149,7 +146,9 @@ impl Rows {
     /// Stores a row under the next number. It cannot be looked up by its words.
     pub fn push(&mut self, row: &[u32]) {
         debug_assert_eq!(row.len(), self.width);
-        self.chunks.resize_with(self.len / CHUNK + 1, Vec::new);
+        if self.len.is_multiple_of(CHUNK) {
+            self.chunks.push(Vec::with_capacity(self.len.min(CHUNK) * self.width));
+        }
         self.chunks[self.len / CHUNK].extend_from_slice(row);
         self.len += 1;
     }
@@ -190,9 +189,13 @@ impl Rows {
                 if range.start < CHUNK { range.len() } else { CHUNK - range.start % CHUNK } * self.width,
             );
             let first = starts.partition_point(|&start| start <= range.start) - 1;
-            let new = batches[first..].iter().flat_map(|batch| batch.new.iter().zip(std::iter::repeat(batch)));
-            for (&at, batch) in new.skip(range.start - starts[first]).take(range.len()) {
-                chunk.extend_from_slice(batch.get(at));
+            for (batch, &start) in
+                batches[first..].iter().zip(&starts[first..]).take_while(|(_, start)| **start < range.end)
+            {
+                let new = &batch.new[range.start.saturating_sub(start)..batch.new.len().min(range.end - start)];
+                for run in new.chunk_by(|at, next| at + 1 == *next) {
+                    chunk.extend_from_slice(&batch.words[run[0] as usize * self.width..][..run.len() * self.width]);
+                }
             }
         });
     }
@@ -212,11 +215,12 @@ impl Rows {
         for (batch, &first) in batches.iter().zip(firsts) {
             let (sorted, found) = (&batch.sorted[range(batch)], &batch.found[range(batch)]);
             for (window, found) in sorted.chunks(WINDOW).zip(found.chunks(WINDOW)) {
-                black_box(window.iter().fold(0, |all, &(hash, _)| all ^ index.touch(hash)));
+                read_ahead(window.iter().map(|&(hash, _)| index.start(hash)));
+                read_ahead(window.iter().map(|&(hash, _)| index.overflow(hash)));
                 let mut likely: [[&[u32]; 2]; WINDOW] = [[&[]; 2]; WINDOW];
                 let mut count = 0;
                 for &(hash, at) in window {
-                    if let Ok(id) = index.find(hash, |_| true) {
+                    if let Some(id) = index.guess(hash) {
                         likely[count] = [row(id), batch.get(at)];
                         count += 1;
                     }

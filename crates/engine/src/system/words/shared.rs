@@ -3,7 +3,7 @@
 //! Numbers depend on which thread comes first. So they may be compared for equality, but must never be sorted into an
 //! answer. Reading an entry takes no lock. Adding or finding one locks one shard of the index.
 
-use super::index::{Index, equal, hash, shards_for};
+use super::index::{Index, WINDOW, equal, hash, read_ahead, shards_for};
 use super::number;
 use crate::checkpoint::{Reader, Writer, misfit};
 use crate::threads::{Padded, Threads, lock};
@@ -131,8 +131,9 @@ impl<'t> Row<'t> {
     /// Returns the words in pairs. The first word of a pair is the lower half.
     #[inline]
     pub fn pairs(self) -> impl Iterator<Item = u64> + 't {
-        let pair = move |at: usize| u64::from(self.word(2 * at)) | u64::from(self.word(2 * at + 1)) << 32;
-        (0..self.0.len().div_ceil(2)).map(pair)
+        let load = |word: &AtomicU32| u64::from(word.load(Ordering::Relaxed));
+        let mut words = self.0.iter();
+        std::iter::from_fn(move || Some(load(words.next()?) | words.next().map_or(0, load) << 32))
     }
 
     /// The row without its first word, which must exist.
@@ -158,6 +159,20 @@ impl Table<AtomicU32> {
         Row(&self.entries.0[(id / BLOCK) as usize][(id % BLOCK) as usize * width..][..width])
     }
 
+    /// Returns the number of a row with this hash, whose shard is `index`. A new row takes a number from `free`.
+    #[inline(always)]
+    fn intern(&self, index: &mut Index, free: &mut Range<u32>, hash: u64, row: &[u32]) -> u32 {
+        let store = || {
+            if free.start == free.end {
+                *free = self.allocate(row.len());
+            }
+            self.row(row.len(), free.start).write(row);
+            free.start += 1;
+            free.start - 1
+        };
+        index.intern(hash, |id| self.row(row.len(), id).is(row), store)
+    }
+
     /// Adds a block, and returns the numbers of its rows.
     fn allocate(&self, width: usize) -> Range<u32> {
         let block = self.entries.0.push((0..width * BLOCK as usize).map(|_| AtomicU32::new(0)).collect());
@@ -174,18 +189,29 @@ impl SharedRows {
 
     /// Returns the number of a row. A new row is stored.
     pub fn intern(&mut self, row: &[u32]) -> u32 {
-        let SharedRows { width, table, free } = self;
-        debug_assert_eq!(row.len(), *width);
-        let store = || {
-            if free.start == free.end {
-                *free = table.allocate(*width);
-            }
-            table.row(*width, free.start).write(row);
-            free.start += 1;
-            free.start - 1
-        };
+        debug_assert_eq!(row.len(), self.width);
         let hash = hash(row);
-        table.shard(hash).intern(hash, |id| table.row(*width, id).is(row), store)
+        self.table.intern(&mut self.table.shard(hash), &mut self.free, hash, row)
+    }
+
+    /// Like [`Self::intern`] for `count` rows, one after another in `rows`. This waits less for memory and locks.
+    pub fn intern_all(&mut self, count: usize, rows: &[u32]) -> Vec<u32> {
+        let row = |at: usize| &rows[at * self.width..][..self.width];
+        let shards = self.table.shards.len();
+        let mut by_shard: Vec<_> = (0..shards).map(|_| Vec::with_capacity(2 * count / shards)).collect();
+        for (at, hash) in (0..count).map(row).map(hash).enumerate() {
+            by_shard[hash as usize & (shards - 1)].push((hash, at));
+        }
+        let mut numbers = vec![0; count];
+        for window in by_shard.iter().flat_map(|list| list.chunks(WINDOW)) {
+            let mut index = self.table.shard(window[0].0);
+            read_ahead(window.iter().map(|&(hash, _)| index.start(hash)));
+            read_ahead(window.iter().map(|&(hash, _)| index.overflow(hash)));
+            for &(hash, at) in window {
+                numbers[at] = self.table.intern(&mut index, &mut self.free, hash, row(at));
+            }
+        }
+        numbers
     }
 
     /// The row with this number.
@@ -252,5 +278,8 @@ mod tests {
         for (n, &(row, slice)) in (0..).zip(&found[0]) {
             assert!(rows.get(row).is(&[n, n % 7]) && slices.get(slice) == [n]);
         }
+        let words: Vec<u32> = (19_000..21_000).chain([20_999]).flat_map(|n| [n, n % 7]).collect();
+        let together = rows.clone().intern_all(words.len() / 2, &words);
+        assert!(words.chunks(2).map(|row| rows.clone().intern(row)).eq(together));
     }
 }
