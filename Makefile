@@ -91,10 +91,13 @@ test-all: lint
 
 bench: build
 	$(CARGO) build --locked --release --manifest-path benchmarks/peers/Cargo.toml
-	$(PEERS)/section one-thread $(PEERS)/compare --threads 1 -- --threads 1
+	$(PEERS)/section one-thread $(PEERS)/compare -k 15 --threads 1 -- --threads 1
 	$(PEERS)/section two-threads $(PEERS)/compare --threads 2 -- --threads 2
 	$(PEERS)/section scaling $(PEERS)/scaling $(if $(BASELINE),--baseline $(BASELINE))
 	$(PEERS)/section garbage $(PEERS)/garbage
+	$(PEERS)/section serial $(PEERS)/serial
 	$(PEERS)/families
+	$(PEERS)/quote
 	$(PEERS)/section coordination $(CARGO) run $(OPTIONS) --example coordination_cost
-	$(PEERS)/section classify $(CARGO) bench $(OPTIONS) --bench classify-scaling
+	$(PEERS)/section lsp $(CARGO) bench $(OPTIONS) --bench lsp; lsp=$$?; \
+	$(PEERS)/section classify $(CARGO) bench $(OPTIONS) --bench classify-scaling && exit $$lsp

@@ -39,7 +39,7 @@ struct Args {
     baseline: Option<PathBuf>,
 }
 
-/// A name, an executable, the number of threads, and the number of processes.
+/// A name, an executable, the number of threads, and the number of timely processes. With 0, timely is not used.
 type Setting<'a> = (&'a str, &'a Path, usize, usize);
 
 struct Run {
@@ -68,12 +68,12 @@ fn explore((_, executable, threads, processes): Setting<'_>, folder: &Path, stat
     let hosts = listeners.into_iter().map(|listener| Ok(format!("{}\n", listener.local_addr()?)));
     std::fs::write(folder.join("hosts"), hosts.collect::<Result<String>>()?)?;
     let (start, mut children) = (Instant::now(), Vec::new());
-    for process in 0..processes {
+    for process in 0..processes.max(1) {
         let mut line = format!(
             "explore program.ded --no-reduction --format json --threads {threads} --max-states {states} \
             --max-transitions 1000000000 --max-memory 8GiB --timeout 600"
         );
-        if processes > 1 {
+        if processes > 0 {
             line += &format!(" --processes {processes} --process {process} --hostfile hosts");
         }
         let mut command = Command::new(executable.canonicalize()?);
@@ -88,19 +88,22 @@ fn explore((_, executable, threads, processes): Setting<'_>, folder: &Path, stat
     for key in ["wall_seconds", "peak_bytes"] {
         answer["statistics"][key].take();
     }
+    // Only processes have the note about fingerprints.
+    answer["diagnostics"].as_array_mut().ok_or("no diagnostics")?.retain(|diagnostic| diagnostic["code"] != "N0622");
     Ok(Run { seconds, megabytes: bytes as f64 / 1e6, answer })
 }
 
 fn run(args: &Args) -> Result<()> {
     let (folder, ours) = (tempfile::tempdir()?, args.watershed.as_path());
     let mut settings = vec![
-        ("1 thread", ours, 1, 1),
-        ("2 threads", ours, 2, 1),
+        ("1 thread", ours, 1, 0),
+        ("2 threads", ours, 2, 0),
+        ("1 process", ours, 1, 1),
         ("2 processes", ours, 1, 2),
         ("4 processes", ours, 1, 4),
     ];
     if let Some(other) = &args.baseline {
-        settings.extend([("baseline, 1 thread", other.as_path(), 1, 1), ("baseline, 2 threads", other, 2, 1)]);
+        settings.extend([("baseline, 1 thread", other.as_path(), 1, 0), ("baseline, 2 threads", other, 2, 0)]);
     }
     println!("| program | states | transitions | setting | s | speed | MB | memory |");
     println!("|---|---:|---:|---|---:|---:|---:|---:|");

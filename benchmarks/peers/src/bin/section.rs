@@ -22,12 +22,19 @@ fn run(Args { name, command }: Args) -> Result<(), Box<dyn Error>> {
     let output = Command::new(&command[0]).args(&command[1..]).stderr(Stdio::inherit()).output()?;
     let text = String::from_utf8(output.stdout)?;
     print!("{text}");
-    if !output.status.success() {
-        return Err(format!("`{}` ended with {}", command.join(" "), output.status).into());
+    let ended = if output.status.success() {
+        Ok(())
+    } else {
+        Err(format!("`{}` ended with {}", command.join(" "), output.status).into())
+    };
+    // Exit code 1 means that a benchmark has missed its aim. Its table is complete, and shows by how much.
+    if text.is_empty() || !matches!(output.status.code(), Some(0 | 1)) {
+        return ended;
     }
     let section = if text.contains("|---") { text } else { format!("```text\n{text}```\n") };
     let page = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md"));
-    Ok(watershed_peers::page::update(page, &name, &section)?)
+    watershed_peers::page::update(page, &name, &section)?;
+    ended
 }
 
 fn main() -> ExitCode {
