@@ -121,10 +121,11 @@ impl<'w> Mail<'w> {
     pub fn receive(&mut self, from: usize, work: &mut dyn FnMut() -> bool) -> Letter {
         let mut wait = Duration::ZERO;
         while self.unread.borrow()[from].is_empty() {
-            // The threads that read and write the connections may need this processor.
-            std::thread::yield_now();
             self.worker.step_or_park(Some(wait));
-            if self.unread.borrow()[from].is_empty() && !work() {
+            if self.unread.borrow()[from].is_empty() && work() {
+                // The threads that read and write the connections may need this processor.
+                std::thread::yield_now();
+            } else {
                 wait = POLL_INTERVAL;
             }
         }
