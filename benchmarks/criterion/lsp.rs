@@ -1,6 +1,6 @@
 //! Prints the time from a keystroke to each answer of the language server, on a program with 3,000 rules.
 //!
-//! The command fails if even the fastest of 20 tries of a request takes 100 ms.
+//! The command fails if the median of 20 tries of a request is 100 ms or more.
 
 #[expect(dead_code, reason = "the tests use the rest of the client")]
 #[path = "../../tests/lsp/client.rs"]
@@ -25,7 +25,7 @@ fn main() -> ExitCode {
         });
         times.sort_unstable();
         println!("| {request} | {} ms | {} ms |", times[0], times[TRIES / 2]);
-        in_time &= times[0] < LIMIT_MILLISECONDS;
+        in_time &= times[TRIES / 2] < LIMIT_MILLISECONDS;
     }
     if in_time { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
