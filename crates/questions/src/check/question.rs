@@ -274,11 +274,11 @@ pub fn check_with(
     let mut watch_beside = |progress: Progress| {
         if progress.transitions >= next_sample && !sampler.is_done() {
             if options.enough.is_some() {
-                sampler.go_on(sampling::WORK);
+                sampler.sample(1, sampling::WORK);
             } else {
                 // Runs cannot end this search, so they matter only after a limit. A few now serve an interrupt.
                 if postponed == 0 {
-                    sampler.go_on(sampling::WORK / 16);
+                    sampler.sample(1, sampling::WORK / 16);
                 }
                 postponed += 1;
             }
@@ -340,15 +340,8 @@ pub fn check_with(
     let wanted = !matches!(findings.cut, Some(Cut::RuntimeError { .. } | Cut::Bound(Bound::Facts)));
     if wanted && (part.is_some() || judge(&findings, budget, questions).0 == Verdict::Inconclusive) {
         // The last round of a search reports no progress.
-        for _ in 0..postponed + usize::from(findings.figures.transitions >= next_sample) {
-            sampler.go_on(sampling::WORK);
-            if sampler.is_done() {
-                break;
-            }
-        }
-        if !sampler.differs() {
-            sampler.go_on(sampling::WORK);
-        }
+        let due = postponed + usize::from(findings.figures.transitions >= next_sample);
+        sampler.sample(due + usize::from(!sampler.differs()), sampling::WORK);
         sampler.tell(&mut findings, instance.max_models);
     }
     if let Some(Cut::RuntimeError { error, schedule }) = &findings.cut {

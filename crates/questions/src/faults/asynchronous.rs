@@ -324,7 +324,7 @@ impl Search<'_> {
             findings.models.iter().map(|model| (model.clone(), None)).collect();
         if more && states == FIRST_STATES {
             let mut sampler = RunSampler::new(&program, &left);
-            sampler.go_on(sampling::WORK);
+            sampler.sample(1, sampling::WORK);
             found.extend(sampler.models().map(|(model, schedule)| (model.clone(), Some(schedule.clone()))));
         }
         let mut outcomes = Vec::new();

@@ -26,8 +26,8 @@ use witness::hold::{Apart, Held, Holding};
 use witness::run::{End, Policy, Random, Rounds, Run, interact, run};
 use witness::violation::check_violation;
 
-/// The maximum number of facts that the runs may derive and send in one call. Each rule counts as one more fact in each
-/// step.
+/// The maximum number of facts that the runs may derive and send in one batch. Each rule counts as one more fact in
+/// each step.
 pub const WORK: usize = 1 << 16;
 
 /// The maximum number of messages that arrive first or last.
@@ -80,9 +80,41 @@ impl<'p> RunSampler<'p> {
         }
     }
 
+    /// Simulates up to `batches` batches of runs, each with `work` facts. Meanwhile, a directed search looks for a
+    /// violation of each `never` property, on a second thread if there is one.
+    ///
+    /// Callers request a batch whenever their own search has doubled. So each batch makes the directed search longer.
+    pub fn sample(&mut self, batches: usize, work: usize) {
+        let (program, budget, mut rated) = (self.program, self.budget.clone(), 0);
+        // A directed search repeats all shorter ones, so only the longest is needed.
+        for _ in 0..batches {
+            (rated, self.rated) = (self.rated, self.rated + self.rated / 2);
+        }
+        let mut directed = self.violations.clone();
+        let mut search = || {
+            for (property, found) in program.properties.iter().zip(&mut directed) {
+                if batches > 0 && found.is_none() && property.kind == PropertyKind::Never {
+                    let is_real = |schedule: &Schedule| check_violation(program, schedule, property, &budget).is_ok();
+                    *found = reach(program, property.relation, rated, &is_real, &budget);
+                }
+            }
+        };
+        let mut simulate = || {
+            for _ in 0..batches {
+                self.simulate(work);
+                if self.is_done() {
+                    break;
+                }
+            }
+        };
+        budget.threads.share::<&mut (dyn FnMut() + Send)>(&mut [&mut search, &mut simulate], |_, task| task());
+        for (known, found) in self.violations.iter_mut().zip(directed) {
+            *known = found.or(known.take());
+        }
+    }
+
     /// Simulates runs until `work` is used up, or until time, memory or the number of steps reaches a limit.
-    pub fn go_on(&mut self, work: usize) {
-        self.look_for_violations();
+    fn simulate(&mut self, work: usize) {
         let mut left = work;
         while left > 0 && self.steps > 0 && self.budget.check().is_ok() {
             self.budget.max_transitions = self.steps.min(STEPS);
@@ -96,21 +128,6 @@ impl<'p> RunSampler<'p> {
             let facts: usize = taken.records.iter().map(cost).sum();
             left = left.saturating_sub(facts + taken.records.len() * (1 + self.program.rules.len()));
             self.admit(taken);
-        }
-    }
-
-    /// Looks for a run that violates each `never` property, without exploring all states. Each call may take longer than
-    /// the one before, because the search beside it has doubled. The calls grow more slowly than that search, because
-    /// they use only one thread.
-    fn look_for_violations(&mut self) {
-        let rated = self.rated;
-        self.rated += rated / 2;
-        for (property, found) in self.program.properties.iter().zip(&mut self.violations) {
-            if found.is_none() && property.kind == PropertyKind::Never {
-                let is_real =
-                    |schedule: &Schedule| check_violation(self.program, schedule, property, &self.budget).is_ok();
-                *found = reach(self.program, property.relation, rated, &is_real, &self.budget);
-            }
         }
     }
 
