@@ -225,7 +225,7 @@ fn formatting_is_that_of_fmt() {
     assert_eq!(client.request("textDocument/formatting", params), json!([]));
 }
 
-/// Each program has a diagnostic whose help has code. The code action must solve the problem without a new one.
+/// Each program has a diagnostic whose help has code. The first code action must solve the problem without a new one.
 #[test]
 fn help_lines_become_changes() {
     let programs = [
@@ -244,7 +244,7 @@ fn help_lines_become_changes() {
         let range = json!({ "start": { "line": 0, "character": 0 }, "end": { "line": 9, "character": 0 } });
         let params = json!({ "textDocument": { "uri": URI }, "range": range, "context": { "diagnostics": [] } });
         let actions = client.request("textDocument/codeAction", params);
-        let action = actions.as_array().expect("actions").iter().find(|action| action["title"] == title);
+        let action = actions.as_array().expect("actions").first().filter(|action| action["title"] == title);
         let action = action.unwrap_or_else(|| panic!("{text}: {before:?} {actions}"));
         let solved = action["diagnostics"][0]["code"].as_str().expect("a code").to_string();
         let changed = apply(text, &action["edit"]["changes"][URI]);

@@ -85,8 +85,11 @@ pub fn actions(program: &Program, document: &Document, encoding: Encoding, range
             continue;
         }
         let place = label.span.start as usize..label.span.end as usize;
-        for (title, bytes, text) in diagnostic.help.iter().flat_map(|help| changes(document, diagnostic, &place, help))
-        {
+        let mut all: Vec<_> =
+            diagnostic.help.iter().flat_map(|help| changes(document, diagnostic, &place, help)).collect();
+        // Editors select the first change. It should correct a typo, and not declare it.
+        all.sort_by_key(|(_, replaced, _)| replaced.is_empty());
+        for (title, bytes, text) in all {
             let action = CodeAction {
                 title,
                 kind: Some(CodeActionKind::QuickFix),

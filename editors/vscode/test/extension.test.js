@@ -52,12 +52,19 @@ test("the server answers about names", async () => {
   assert.equal([found].flat()[0].range.start.line, 6);
 });
 
+test("a missing command is reported with its setting", async (context) => {
+  context.mock.method(vscode.workspace, "getConfiguration", () => ({ get: () => "/nowhere/watershed" }));
+  const { mock } = context.mock.method(vscode.window, "showErrorMessage");
+  await extension.activate({ subscriptions: [] });
+  assert.match(mock.calls[0].arguments[0], /watershed\.path/);
+});
+
 test("the code lens opens the answer", async () => {
   const lenses = providers.get("registerCodeLensProvider");
   const [{ command }] = await lenses.provideCodeLenses(document, token);
   assert.equal(command.title, "Check");
-  await commands.get(command.command)(...command.arguments);
+  const answer = await commands.get(command.command)(...command.arguments);
   const [page] = await until("page", () => pages.length && pages);
-  assert.match(page.fsPath, /answer\.html$/);
-  rmSync(dirname(page.fsPath), { recursive: true });
+  assert.match(page, /<title>diffluent: /);
+  rmSync(dirname(vscode.Uri.parse(answer.page).fsPath), { recursive: true });
 });

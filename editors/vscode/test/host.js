@@ -42,7 +42,11 @@ const levels = { trace: log, debug: log, info: log, warn: log, error: log, onDid
 vscode.window.createOutputChannel = () => ({ append: log, appendLine: log, show: log, ...levels, ...disposable });
 
 const pages = [];
-vscode.env = { appName: "test", language: "en", openExternal: async (uri) => pages.push(uri) > 0 };
+vscode.env = { appName: "test", language: "en" };
+vscode.window.createWebviewPanel = () => {
+  const webview = {};
+  return { webview, onDidDispose: () => disposable, reveal: () => pages.push(webview.html) };
+};
 vscode.l10n = { t: (text) => text };
 
 vscode.CancellationTokenSource = class {
