@@ -114,6 +114,15 @@ def step_undo_and_jump(browser):
     page.page.keyboard.press("ArrowLeft")
     page.wait()
     page.shows("#where", "step 2 of 3")
+    page.click("▶")
+    text = page.page.input_value("#text")
+    page.fill("#text", text.replace("red", "green"))
+    page.shows("#where", "step 2 of 2")
+    page.fill("#text", text)
+    page.shows("#where", "step 3 of 3")
+    for goal, advice in [("valeu", "did you mean `value`?"), ("value(red)", "`value(#node, constant)`"), ("value(#reg, _)", "for any fact")]:
+        page.reach(goal)
+        page.shows("#notes", advice)
     page.settled()
 
 
@@ -167,6 +176,8 @@ def violations_load_with_their_inputs(browser):
     page.fill("#text", "nodes a; never bad; p(#a, ?v); bad() :- p(8);")
     page.shows(".property", "is not violated")
     page.shows("#verdict h2", "violated: ")
+    page.fill("#text", "nodes a; never bad; p(#a, 8); bad() :- p(8);")
+    page.shows(".property.bad", "is violated: bad(#a)")
     page.settled()
 
 

@@ -14,7 +14,8 @@
 
 use crate::offers::{Offer, offers, step};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Fact, NodeId, Program, RelationId};
+use dedalus::program::resolve::nearest;
+use dedalus::program::{Fact, NodeId, Program, RelationId, Spelling};
 use dedalus::schedule::ScheduledStep;
 use dedalus::schedule::parse::parse_global_fact;
 use engine::budget::{Bound, Budget};
@@ -51,7 +52,20 @@ impl Goal {
         if let Some(relation) = program.relation_named(text) {
             return Ok(Goal { relation, fact: None });
         }
-        let mut fact = parse_global_fact(program, "fact", text).map_err(|(_, mistakes)| mistakes)?;
+        let name = text.split('(').next().unwrap_or(text).trim();
+        let Some(relation) = program.relation_named(name) else {
+            let similar = nearest(name, program.relations.iter().map(|relation| relation.name.as_str()));
+            let help = similar
+                .map_or("write a fact, or the name of a relation".into(), |name| format!("did you mean `{name}`?"));
+            let message = format!("the program has no relation `{name}`");
+            return Err(vec![Diagnostic::new(codes::UNKNOWN_FACT_IN_SCHEDULE, message).help(help)]);
+        };
+        let mut fact = parse_global_fact(program, "fact", text).map_err(|(_, mistakes)| {
+            let node = if program.spelling == Spelling::Hash { "#node" } else { "node" };
+            let columns = ", constant".repeat(program.relation(relation).arity);
+            let help = vec![format!("write `{name}({node}{columns})` for one fact, or `{name}` for any fact")];
+            Vec::from_iter(mistakes.into_iter().next().map(|mistake| Diagnostic { help, ..mistake }))
+        })?;
         if let Some((lattice, value)) = program.relation(fact.relation).lattice.as_ref().zip(fact.values.last_mut()) {
             let wrong = |message: &str| vec![Diagnostic::new(codes::UNKNOWN_FACT_IN_SCHEDULE, message)];
             let stored = lattice.admit(*value).map_err(|_| wrong(lattice.expected()))?;

@@ -6,6 +6,7 @@ use dedalus::escape::line as visible;
 use dedalus::program::{Fact, Kind, LocatedFact, NodeId, Program, PropertyKind};
 use dedalus::schedule::{ScheduledStep, show_copy};
 use dedalus::source::SourceMap;
+use engine::eval::EvalError;
 use maud::{Markup, html};
 use report::reasons::brief;
 use report::words::{counted, listed, shown};
@@ -112,13 +113,21 @@ fn choices(simulation: &mut Simulation<'_>, records: &[StepRecord], node: NodeId
     }
 }
 
+/// Returns why a step fails, without the internal number of a rule.
+pub fn reason(error: EvalError) -> String {
+    if let EvalError::RuntimeError { error, .. } = error { format!("a rule {error}") } else { error.to_string() }
+}
+
 /// Returns what a step would change, without taking it.
 fn effect(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> String {
     let (program, node, moment) = (simulation.program(), step.node, simulation.moment());
     let before = simulation.latest(node).cloned().unwrap_or_default();
     let record = match simulation.deliver(step) {
         Ok(record) => record,
-        Err(Impossible::Eval(error)) => return format!("fails: {error}"),
+        Err(Impossible::Eval(EvalError::Stopped(bound))) => {
+            return format!("no preview: a limit was reached ({bound})");
+        }
+        Err(Impossible::Eval(error)) => return format!("fails: {}", reason(error)),
         Err(_) => return "not possible now".to_string(),
     };
     let texts = |facts: &mut dyn Iterator<Item = &Fact>| -> Vec<String> {

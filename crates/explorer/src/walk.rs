@@ -6,7 +6,7 @@ use crate::state::{self, MAX_LISTED};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape::line as visible;
 use dedalus::program::{NodeId, Program};
-use dedalus::schedule::parse::parse;
+use dedalus::schedule::parse::{parse, parse_prefix};
 use dedalus::schedule::{Schedule, ScheduledStep, show_copy};
 use dedalus::source::SourceMap;
 use engine::budget::Budget;
@@ -77,7 +77,7 @@ pub fn walk(program: &Program, sources: &SourceMap, request: &Walk, budget: &Bud
     let parsed = if text.trim().is_empty() { Ok(Schedule::default()) } else { parse(program, "schedule", &text) };
     let (mut schedule, mut mistakes) = match parsed {
         Ok(schedule) => (schedule, Vec::new()),
-        Err((_, mistakes)) => (Schedule::default(), mistakes),
+        Err((_, mistakes)) => (parse_prefix(program, &text), mistakes),
     };
     if let Some(action) = &request.action {
         walker.replay(&schedule, at);
@@ -96,7 +96,10 @@ pub fn walk(program: &Program, sources: &SourceMap, request: &Walk, budget: &Bud
     let picture = html! { (svg::heads(&run)) (svg::inline(&run)) }.into_string();
     mistakes.extend(mistake.or(walker.replay(&schedule, at)));
     let notes = html! {
-        @for mistake in mistakes.iter().take(8) { p .bad { "error " (mistake.code.0) ": " (visible(&mistake.message)) } }
+        @for mistake in mistakes.iter().take(8) {
+            p .bad { "error " (mistake.code.0) ": " (visible(&mistake.message)) }
+            @for help in &mistake.help { p .note { "help: " (visible(help)) } }
+        }
         @for note in &walker.notes { (note) }
     };
     let derived = program.relations.iter().filter(|relation| !relation.is_edb());
@@ -190,6 +193,9 @@ impl Walker<'_> {
             End::Closed(_) => {}
             // The replay of this step reports the error.
             End::RuntimeError(step, _) => run.schedule.stem.push(step),
+            End::Stopped(bound) if run.records.len() < MAX_STEPS => self.notes.push(html! {
+                p .open { "The run reached a limit (" (bound) ") before it repeated itself." }
+            }),
             End::Stopped(_) | End::Left => self.notes.push(html! {
                 p .open { "The run does not repeat itself within " (counted(run.records.len() as u64, "step")) "." }
             }),
@@ -229,7 +235,7 @@ impl Walker<'_> {
                     p {
                         b .open { "inconclusive: " } (fact) " may become true or not. "
                         @if let EvalError::Stopped(bound) = error { "The search reached its limit (" (bound) ")." }
-                        @else { "A step of the search fails: " (error) "." }
+                        @else { "A step of the search fails: " (state::reason(*error)) "." }
                     }
                 },
             }

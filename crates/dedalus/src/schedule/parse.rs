@@ -25,6 +25,17 @@ pub fn parse(program: &Program, name: &str, text: &str) -> Result<Schedule, (Sou
     if any_error(&diagnostics) { Err((sources, diagnostics)) } else { Ok(schedule) }
 }
 
+/// Returns the steps of a schedule up to the first one that does not fit `program`, without a loop. Returns no steps if
+/// the text has a syntax error.
+pub fn parse_prefix(program: &Program, text: &str) -> Schedule {
+    let mut sources = SourceMap::new();
+    let file = sources.add("", text);
+    let (phrase, diagnostics) = parser::parse_steps(&sources, file);
+    let mut reader = Reader { program, diagnostics };
+    let read = |step| reader.step(step).filter(|_| !any_error(&reader.diagnostics));
+    Schedule { stem: phrase.stem.iter().chain(&phrase.cycle).map_while(read).collect(), cycle: Vec::new() }
+}
+
 /// Parses one fact. `name` is the name of the text in diagnostics.
 ///
 /// If `here` is given, the fact must be at that node. In the hash spelling, it may then lack its location.

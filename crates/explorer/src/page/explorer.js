@@ -12,6 +12,8 @@ const paragraph = (className, text) => element("p", { className }, text);
 const MAX_LINK_BYTES = 4 << 20;
 const fields = [...$("options").querySelectorAll("[name]")];
 const options = () => Object.fromEntries(fields.filter((field) => field.value).map((field) => [field.name, field.value]));
+const valuationField = fields.find((field) => field.name === "valuation");
+let loadedValuation = ""; // the values of unknown inputs that came with the run of a verdict
 let files = []; // pairs of a name and a text
 let place = { schedule: "", at: 0 };
 let earlier = [], later = []; // places for undo and redo
@@ -99,11 +101,11 @@ let report = "";
 const showVerdict = ({ verdict, diagnostics, failure }) => {
   if (failure !== undefined) return $("verdict").replaceChildren(paragraph("open", failure));
   showDiagnostics(diagnostics);
-  if (!verdict) return $("verdict").replaceChildren(element("h2", { className: "bad" }, "No verdict: the program has errors"));
+  if (!verdict) return $("verdict").replaceChildren(element("h2", { className: "bad" }, "No verdict: the program or an option has errors"));
   URL.revokeObjectURL(report);
   report = URL.createObjectURL(new Blob([verdict.report], { type: "text/html" }));
   const load = ({ schedule, at }) => {
-    fields.find((field) => field.name === "valuation").value = verdict.valuation ?? "";
+    valuationField.value = loadedValuation = verdict.valuation ?? "";
     if (verdict.valuation) $("options").open = true;
     change({ schedule, at });
   };
@@ -137,14 +139,20 @@ const showRun = (view) => {
 };
 
 // Shows another state or run, or the result of an action. Undo returns to the run before it.
-const change = (request) => ask("run", { ...place, ...request }, ({ view, diagnostics, failure }) => {
+// An edit keeps the position even if it makes steps impossible, because the next edit may restore them.
+const change = (request, isEdit) => ask("run", { ...place, ...request }, ({ view, diagnostics, failure }) => {
+  const hasStaleValuation = diagnostics?.some((found) => found.code === "E1203");
+  if (hasStaleValuation && loadedValuation && valuationField.value === loadedValuation) {
+    valuationField.value = "";
+    return change(request, isEdit);
+  }
   if (view && view.schedule !== place.schedule) [earlier, later] = [[...earlier, place], []];
   $("undo").disabled = !earlier.length;
   $("redo").disabled = !later.length;
   // A check can take long, so the warnings of the run stand in until it ends.
   if (view && isBusy("verdict")) showDiagnostics(diagnostics);
   if (view) {
-    place = { schedule: view.schedule, at: view.at };
+    place = { schedule: view.schedule, at: isEdit ? place.at ?? view.at : view.at };
     showRun(view);
   } else {
     const error = diagnostics?.find((found) => found.severity === "error");
@@ -174,7 +182,7 @@ const refresh = (pause) => {
   showDiagnostics();
   clearTimeout(timer);
   timer = setTimeout(() => {
-    change({});
+    change({}, true);
     ask("verdict", null, showVerdict);
   }, pause);
 };
@@ -237,7 +245,7 @@ $("share").onclick = async () => {
     () => "Copied. The link contains the program, and opens wherever `watershed serve` runs.",
     () => "Copy the link from the address bar.");
 };
-$("back").onclick = () => jump(place.at - 1);
+$("back").onclick = () => jump(Math.min(place.at, $("position").max) - 1);
 $("next").onclick = () => jump(place.at + 1);
 $("position").oninput = () => jump(Number($("position").value));
 $("picture").onclick = ({ target }) => {
