@@ -70,6 +70,10 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
             return session.refuse("conform", names, format);
         }
     };
+    if steps.is_empty() {
+        let finding = Diagnostic::new(codes::EMPTY_LOG, "the log is empty, so every program explains it");
+        session.report_placeless(&[finding.help("check that your system writes its log to this file")]);
+    }
     let which = Options { ordered: arguments.ordered, complete: arguments.complete };
     let mut watch = Watch::new(session.verbosity > Verbosity::Quiet);
     let answer = conform(program, &steps, log.has_inputs(), which, &budget, &mut |progress| watch.update(progress));

@@ -81,6 +81,46 @@ fn lines_with_the_same_step_describe_one_step() {
 }
 
 #[test]
+fn a_step_happens_between_its_first_and_its_last_line() {
+    let (sends, gets) =
+        (r#"{"node": "c", "step": 1, "sent": "req(#s, first)"}"#, r#"{"node": "s", "received": "req(first)"}"#);
+    let holds = r#"{"node": "c", "step": 1, "holds": "ask(first)"}"#;
+    assert_eq!(checked("", &[sends, gets, holds].join("\n"), &["--ordered"]).code, Some(0));
+    assert_eq!(checked("", &[gets, sends, holds].join("\n"), &["--ordered"]).code, Some(1));
+}
+
+#[test]
+fn each_received_copy_must_have_been_sent() {
+    let line = r#"{"node": "s", "step": 1, "received": "req(first)"}"#;
+    for log in [r#"{"node": "s", "received": ["req(first)", "req(first)"]}"#, &[line, line].join("\n")] {
+        assert_eq!(checked("ask(#c, first)@2;", log, &[]).code, Some(0));
+        for (rules, reason) in
+            [("", "too few copies in flight"), ("ask(#c, first)@2; serial;", "one message at a time")]
+        {
+            let output = checked(rules, log, &[]);
+            assert!(output.code == Some(1) && output.stdout.contains(reason), "{output:?}");
+        }
+    }
+}
+
+#[test]
+fn a_refusal_names_the_later_line_that_holds_a_message_back() {
+    let log = r#"{"node": "s", "received": "req(x)"}
+        {"node": "c", "received": "answer(y)"}
+        {"node": "c", "input": "ask(x)"}"#;
+    assert_eq!(checked("", log, &["--format", "json"]).json()["refused"]["suspects"], serde_json::json!([2]));
+    assert!(checked("", log, &[]).stdout.contains("line 2"));
+}
+
+#[test]
+fn an_observer_fact_is_an_error_and_an_empty_log_a_warning() {
+    let output = checked("never bad; bad(#A) :- seen(#A, X), ask(#B, X);", r#"{"node": "s", "holds": "bad()"}"#, &[]);
+    assert!(output.code == Some(2) && output.stderr.contains("E1901"), "{output:?}");
+    let output = checked("", "\n", &[]);
+    assert!(output.code == Some(0) && output.stderr.contains("W1904"), "{output:?}");
+}
+
+#[test]
 fn a_complete_log_can_lack_steps_without_messages() {
     // The message must arrive in the second step of the server, so the log lacks the first one.
     let rules = "event tick; tick(#s)@2; met(X)@next :- req(#s, X), tick(); keep met;";

@@ -64,9 +64,17 @@ fn explained(program: &Program, log: &[LoggedStep], options: Options) -> Option<
                     .map(|(_, message)| message.fact.clone())
                     .collect();
                 for logged in [None, next[at]] {
-                    let is_next = logged.is_none_or(|logged| !options.ordered || logged == done);
+                    let is_next =
+                        logged.is_none_or(|logged| !options.ordered || log[logged].first_line <= log[done].line);
                     let received = logged.and_then(|logged| log[logged].received.as_ref());
                     if !is_next || (options.complete && received.is_none() && !arrives.is_empty()) {
+                        continue;
+                    }
+                    // More copies than the log demands would change no step.
+                    let copies =
+                        |fact: &Fact| received.into_iter().flatten().filter(|&one| one == fact).count().max(1) as u64;
+                    if arrives.iter().any(|fact| state.buffer[&LocatedFact { node, fact: fact.clone() }] < copies(fact))
+                    {
                         continue;
                     }
                     tried += 1;
@@ -81,8 +89,10 @@ fn explained(program: &Program, log: &[LoggedStep], options: Options) -> Option<
                     input.extend(arrives.iter().cloned());
                     input.extend(logged.iter().flat_map(|&logged| log[logged].input.iter().cloned()));
                     let outcome = evaluator.step(node, &input).ok()?;
-                    let delivered =
-                        arrives.iter().map(|fact| Delivered { fact: fact.clone(), from: None, copies: 1 }).collect();
+                    let delivered = arrives
+                        .iter()
+                        .map(|fact| Delivered { fact: fact.clone(), from: None, copies: copies(fact) })
+                        .collect();
                     let record = StepRecord {
                         node,
                         step: *step,
@@ -99,7 +109,7 @@ fn explained(program: &Program, log: &[LoggedStep], options: Options) -> Option<
                     after.explained[at] += usize::from(logged.is_some());
                     for fact in &arrives {
                         let message = LocatedFact { node, fact: fact.clone() };
-                        after.buffer.entry(message).and_modify(|copies| *copies -= 1);
+                        after.buffer.entry(message).and_modify(|left| *left -= copies(fact));
                     }
                     for message in record.sent {
                         let copies = after.buffer.entry(message).or_default();
@@ -142,6 +152,11 @@ fn compare(mut program: Program, random: &mut ChaCha8Rng, tally: &mut Tally) -> 
         let field = *["received", "holds", "sent"].choose(random).expect("three fields");
         lines[at][field] = others.choose(random).expect("the line itself")[field].clone();
     }
+    if is_altered && random.random_bool(0.2) {
+        // A message arrives twice.
+        let mut lists = lines.iter_mut().rev().filter_map(|line| line["received"].as_array_mut());
+        lists.find(|list| !list.is_empty()).into_iter().for_each(|list| list.push(list[0].clone()));
+    }
     // If only the last line of a node has facts, it decides how all steps before it were taken.
     if random.random_bool(0.5) {
         for at in 0..lines.len() {
@@ -161,6 +176,13 @@ fn compare(mut program: Program, random: &mut ChaCha8Rng, tally: &mut Tally) -> 
         let has_input = has_inputs && line["input"] != json!([]);
         has_input || random.random_bool(if line["received"] == json!([]) { 0.3 } else { 0.8 })
     });
+    // Some steps get a second line, just before the next step of their node.
+    for at in (0..lines.len()).rev().filter(|_| random.random_bool(0.3)) {
+        let node = lines[at]["node"].clone();
+        let end = (at + 1..lines.len()).find(|&later| lines[later]["node"] == node).unwrap_or(lines.len());
+        lines[at]["step"] = json!(at);
+        lines.insert(end, json!({ "node": node, "step": at }));
+    }
     let log = steps(&program, &lines);
     for options in [
         Options::default(),
@@ -181,7 +203,7 @@ fn compare(mut program: Program, random: &mut ChaCha8Rng, tally: &mut Tally) -> 
             }
         };
         tally.count(if found == log.len() { "accepted" } else { "refused" });
-        if !is_altered && options == Options::default() && found < log.len() {
+        if !is_altered && !options.complete && found < log.len() {
             return Err(format!("the log of a run is refused at {found}: {lines:#?}"));
         }
         let Some(plain) = explained(&program, &log, options) else {

@@ -6,8 +6,9 @@
 //! order of the log. The run may have any other steps, between them and after them. It need not be complete: messages
 //! may still be in flight at its end.
 //!
-//! Steps of different nodes have no order, unless a message orders them. With [`Options::ordered`], all described steps
-//! come in the order of the log. With [`Options::complete`], the other steps receive no messages.
+//! Steps of different nodes have no order, unless a message orders them. With [`Options::ordered`], a described step
+//! comes before another one if its last line comes before the first line of the other. With [`Options::complete`], the
+//! other steps receive no messages.
 //!
 //! If the log has inputs, they replace the events of the program: an input that is not in the log does not happen.
 //!

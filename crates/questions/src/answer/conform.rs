@@ -63,6 +63,8 @@ pub struct RefusedObject {
     pub text: String,
     /// What the program could do instead. The attempts with the fewest differences come first.
     pub attempts: Vec<AttemptObject>,
+    /// Lines of other nodes that no run explains either. The refused line may wait for one of them.
+    pub suspects: Vec<usize>,
 }
 
 /// What a node could do instead of the refused line.
@@ -107,11 +109,12 @@ impl ConformObject {
                 _ => None,
             },
             refused: match result {
-                Outcome::Refused { logged, attempts } | Outcome::Open { logged: Some(logged), attempts, .. } => {
+                Outcome::Refused { logged, attempts, .. } | Outcome::Open { logged: Some(logged), attempts, .. } => {
                     Some(RefusedObject {
                         line: case.steps[*logged].line,
                         text: case.line(*logged).to_string(),
                         attempts: attempts.iter().map(|found| attempt(case, *logged, found)).collect(),
+                        suspects: case.answer.suspects().iter().map(|&other| case.steps[other].line).collect(),
                     })
                 }
                 _ => None,

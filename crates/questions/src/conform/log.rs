@@ -17,16 +17,18 @@ const MAX_ERRORS: usize = 20;
 /// What a log says about one step of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LoggedStep {
+    /// The number of the first line about the step, counted from 1.
+    pub first_line: usize,
     /// The number of the last line about the step, counted from 1.
     pub line: usize,
-    /// That line.
+    /// The position of the last line.
     pub span: Span,
     /// The node that took the step.
     pub node: NodeId,
     /// The facts that come from outside in this step.
     pub input: BTreeSet<Fact>,
-    /// The messages that arrive in this step. `None` if the log does not say it. Then any messages may arrive.
-    pub received: Option<BTreeSet<Fact>>,
+    /// The messages that arrive in this step, sorted, with an element for each copy. `None` if any messages may arrive.
+    pub received: Option<Vec<Fact>>,
     /// Messages that the step sends. It may send more.
     pub sent: BTreeSet<LocatedFact>,
     /// Facts that hold in the step. More facts may hold.
@@ -36,7 +38,7 @@ pub struct LoggedStep {
 impl LoggedStep {
     /// Returns whether a step of a run is as the log says. The run must have the inputs.
     pub fn is_shown_by(&self, record: &StepRecord) -> bool {
-        let arrives = || record.delivered.iter().map(|delivered| &delivered.fact);
+        let arrives = || record.delivered.iter().flat_map(|one| std::iter::repeat_n(&one.fact, one.copies as usize));
         self.node == record.node
             && self.received.as_ref().is_none_or(|received| received.iter().eq(arrives()))
             && self.input.is_subset(&record.derived)
@@ -185,6 +187,7 @@ impl Log {
                 && **name == line.step
             {
                 let before = &mut steps[*index];
+                step.first_line = before.first_line;
                 step.input.append(&mut before.input);
                 step.sent.append(&mut before.sent);
                 step.holds.append(&mut before.holds);
@@ -197,6 +200,7 @@ impl Log {
                 steps.push(step);
             }
         }
+        steps.iter_mut().flat_map(|step| &mut step.received).for_each(|received| received.sort());
         steps.sort_by_key(|step| step.line);
         if reader.wrong.is_empty() { Ok(steps) } else { Err(reader.wrong) }
     }
@@ -258,21 +262,22 @@ struct Reader<'p> {
 impl Reader<'_> {
     fn step(&mut self, line: &Line, node: NodeId) -> LoggedStep {
         let [input, received, sent, holds] = &line.facts;
-        let mut at_node = |facts: &Option<Vec<Quoted>>, is_input| -> BTreeSet<Fact> {
-            let mut read = BTreeSet::new();
+        let mut at_node = |facts: &Option<Vec<Quoted>>, is_input| {
+            let mut read = Vec::new();
             for quoted in facts.iter().flatten() {
                 let Some(LocatedFact { fact, .. }) = self.fact(quoted, Some(node)) else { continue };
                 if is_input {
                     self.check_input(quoted, &fact);
                 }
-                read.insert(fact);
+                read.push(fact);
             }
             read
         };
         let (input, arrived, holds) = (at_node(input, true), at_node(received, false), at_node(holds, false));
         let sent = sent.iter().flatten().filter_map(|quoted| self.fact(quoted, None)).collect();
         let received = received.as_ref().map(|_| arrived);
-        LoggedStep { line: line.number, span: line.span, node, input, received, sent, holds }
+        let [input, holds] = [input, holds].map(BTreeSet::from_iter);
+        LoggedStep { first_line: line.number, line: line.number, span: line.span, node, input, received, sent, holds }
     }
 
     /// Reports an input if it is not an event of the program.
@@ -289,6 +294,13 @@ impl Reader<'_> {
 
     fn fact(&mut self, quoted: &Quoted, here: Option<NodeId>) -> Option<LocatedFact> {
         let (_, wrong) = match parse::parse_fact(self.program, "", &quoted.text, here) {
+            Ok(LocatedFact { fact, .. }) if self.program.relation(fact.relation).observer => {
+                let name = &self.program.relation(fact.relation).name;
+                let message = format!("`{name}` reads several nodes at once, so no node can log it");
+                let finding = Diagnostic::at(codes::LOG_LINE, quoted.span, message, "an observer relation");
+                self.wrong.push(finding.help("log the facts that its rules read"));
+                return None;
+            }
             Ok(fact) => return Some(fact),
             Err(wrong) => wrong,
         };

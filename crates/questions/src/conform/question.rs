@@ -43,6 +43,8 @@ pub enum Outcome {
         logged: usize,
         /// What the program could do instead. The attempts with the fewest differences come first.
         attempts: Vec<Attempt>,
+        /// Logged steps of other nodes that no run explains either. The refused step may wait for one of them.
+        suspects: Vec<usize>,
     },
     /// A limit was reached. The attempts are about the logged step with this index. It is the first one that no run has
     /// explained so far.
@@ -76,7 +78,7 @@ pub struct Attempt {
     pub carried: BTreeSet<Fact>,
     /// The messages in flight to the node.
     pub in_flight: BTreeSet<Fact>,
-    /// The logged messages that are not in flight. If there are any, the step cannot be taken.
+    /// The logged messages with too few copies in flight. If there are any, the step cannot be taken.
     pub absent: BTreeSet<Fact>,
     /// The step that comes nearest to the logged one.
     pub step: Option<StepRecord>,
@@ -161,7 +163,13 @@ impl Case<'_> {
                     },
                 },
                 Ok(Found::Refused { logged, nearest }) => {
-                    Outcome::Refused { logged, attempts: self.attempts(&nearest) }
+                    let attempts = self.attempts(&nearest);
+                    // In other logs, a run can replace a later line by a step that is not logged.
+                    let needs_later_lines = !self.options.ordered && (self.has_inputs || self.options.complete);
+                    let waits = attempts.first().is_some_and(|attempt| !attempt.absent.is_empty());
+                    let mut suspects = if needs_later_lines && waits { search.unexplained() } else { Vec::new() };
+                    suspects.retain(|&other| self.log[other].node != self.log[logged].node);
+                    Outcome::Refused { logged, attempts, suspects }
                 }
                 Err((Stop::Bound(Bound::States), _)) if own < left.max_states => continue,
                 Err((Stop::Bound(bound), _)) => match search.nearest() {
@@ -231,9 +239,12 @@ impl Case<'_> {
         let program = self.with_inputs(run);
         let mut simulation = Simulation::new(&program, &self.budget.after_interrupt());
         self.replay(before, &mut simulation).ok()?;
-        let in_flight: BTreeSet<Fact> =
-            simulation.in_flight_to(last.node).into_iter().map(|delivered| delivered.fact).collect();
-        let absent: BTreeSet<Fact> = last.received.iter().filter(|fact| !in_flight.contains(fact)).cloned().collect();
+        let buffer = simulation.in_flight_to(last.node);
+        let is_absent =
+            |wanted: &Delivered| !buffer.iter().any(|one| one.fact == wanted.fact && one.copies >= wanted.copies);
+        let absent: BTreeSet<Fact> =
+            scheduled(last).deliver.into_iter().filter(is_absent).map(|one| one.fact).collect();
+        let in_flight = buffer.into_iter().map(|one| one.fact).collect();
         let carried = simulation.carried(last.node).clone();
         let step = if absent.is_empty() { simulation.deliver(&scheduled(last)).ok() } else { None };
         Some(Attempt { before: explanation, carried, in_flight, absent, step })

@@ -18,7 +18,8 @@
 //!   this node can do first: the messages of its next logged step are in flight, only the node itself takes them away,
 //!   and its other steps receive nothing. So the first step of this node in π can be moved to the front. If π has no
 //!   step of this node, it is also possible after the logged step, because more messages in flight never prevent a
-//!   step. Either way, fewer steps of π or fewer logged steps are left.
+//!   step. Either way, fewer steps of π or fewer logged steps are left. With [`Options::ordered`], all logged steps that
+//!   must come before this one are already taken, so the order holds too.
 
 use super::Options;
 use super::log::LoggedStep;
@@ -86,6 +87,8 @@ pub enum Found {
 
 /// A logged step, with facts as numbers. All lists are sorted.
 struct Logged {
+    /// The number of logged steps that end before this one starts.
+    earlier: u32,
     node: usize,
     input: Vec<u32>,
     received: Option<Vec<u32>>,
@@ -162,6 +165,7 @@ impl<'a> Search<'a> {
             };
             of_node[step.node.0 as usize].push(index as u32);
             logged.push(Logged {
+                earlier: log.partition_point(|other| other.line < step.first_line) as u32,
                 node: step.node.0 as usize,
                 input: numbers(&mut step.input.iter()),
                 received: step.received.as_ref().map(|received| numbers(&mut received.iter())),
@@ -224,6 +228,13 @@ impl<'a> Search<'a> {
             run.push(self.taken(node, received, logged));
             (stop, run)
         })
+    }
+
+    /// Returns the first logged step of each node that no state explains, in ascending order.
+    pub fn unexplained(&self) -> Vec<usize> {
+        let done = |node| (0..self.states() as u32).map(|state| self.states.get(state)[node * WORDS + 2]).max();
+        let first = |(node, own): (_, &Vec<u32>)| Some(*own.get(done(node)? as usize)? as usize);
+        Vec::from_iter(self.of_node.iter().enumerate().filter_map(first).collect::<BTreeSet<_>>())
     }
 
     fn explore(&mut self, update: &mut dyn FnMut(Progress)) -> Result<Found, Stop> {
@@ -295,7 +306,8 @@ impl<'a> Search<'a> {
     fn expand(&mut self, state: u32, stage: u32) -> Result<bool, Stop> {
         let mut next = self.next(state);
         if self.options.ordered {
-            next = next.into_iter().min().into_iter().collect();
+            let explained = self.explained(state) as u32;
+            next.retain(|&logged| self.logged[logged as usize].earlier <= explained);
         }
         let is_early = self.strategy == Strategy::Early && !self.options.complete;
         if stage < AS_LOGGED && is_early && self.deliver_unlogged(state)? {

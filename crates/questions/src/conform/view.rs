@@ -53,6 +53,11 @@ impl ConformCase<'_> {
 }
 
 impl Answer {
+    /// Returns the logged steps of other nodes that the refused step may wait for.
+    pub fn suspects(&self) -> &[usize] {
+        if let Outcome::Refused { suspects, .. } = &self.result { suspects } else { &[] }
+    }
+
     /// Returns the run that explains the log, or a run that explains everything before the first open step.
     pub fn run(&self) -> Option<&Explanation> {
         match &self.result {
@@ -91,7 +96,7 @@ pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Docum
             let others = if others == 0 { "all of them".to_string() } else { format!("{others} of them not") };
             rows.push(Row::new("run", format!("{all}, {others} in the log")));
         }
-        Outcome::Refused { logged, attempts } | Outcome::Open { logged: Some(logged), attempts, .. } => {
+        Outcome::Refused { logged, attempts, .. } | Outcome::Open { logged: Some(logged), attempts, .. } => {
             rows.push(Row::new(format!("line {}", case.steps[*logged].line), case.line(*logged)));
             for (number, attempt) in attempts.iter().enumerate() {
                 let name = if number == 0 { "nearest" } else { "or" };
@@ -99,6 +104,10 @@ pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Docum
             }
         }
         Outcome::Open { .. } => {}
+    }
+    for &suspect in case.answer.suspects() {
+        rows.push(Row::new(format!("line {}", case.steps[suspect].line), case.line(suspect)));
+        rows.push(Row::new("", "no run explains this line either, which may be why the message is missing"));
     }
     let is_open = matches!(case.answer.result, Outcome::Open { .. });
     if !case.options.complete && !matches!(case.answer.result, Outcome::Accepted(_)) {
@@ -146,8 +155,13 @@ fn nearest(program: &Program, name: &str, logged: &LoggedStep, attempt: &Attempt
         listed(messages.map(|message| program.show_fact(message.node, &message.fact)).collect())
     };
     let mut lines: Vec<Text> = Vec::new();
+    let count = logged.received.as_ref().map_or(0, Vec::len);
+    if count > 1 && program.is_serial(logged.node) {
+        lines.push(format!("{who} gets one message at a time (`serial`), but the log has {count} in this step").into());
+    }
     if !attempt.absent.is_empty() {
-        lines.push(Text::from(format!("not in flight to {who}: ")).and(facts(&mut attempt.absent.iter())));
+        let lack = if attempt.absent.is_disjoint(&attempt.in_flight) { "not" } else { "too few copies" };
+        lines.push(Text::from(format!("{lack} in flight to {who}: ")).and(facts(&mut attempt.absent.iter())));
     }
     if let Some(step) = &attempt.step {
         let gets = match step.delivered.is_empty() {

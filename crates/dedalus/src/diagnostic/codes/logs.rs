@@ -19,4 +19,9 @@ table! {
          steps apart. `--network any` removes a declared `fifo`. A `drift` must be removed from the program.\n\n\
          wrong: watershed conform fifo.ded log.ndjson\n\
          right: watershed conform --network any fifo.ded log.ndjson";
+    EMPTY_LOG = "W1904", "a log without lines",
+        "Every program explains an empty log, so `accepted` says nothing about the system. The system may have written\n\
+         its log to another file.\n\n\
+         wrong: watershed conform program.ded /dev/null\n\
+         right: watershed conform program.ded log.ndjson";
 }
