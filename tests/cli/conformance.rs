@@ -110,6 +110,31 @@ fn a_refusal_names_the_later_line_that_holds_a_message_back() {
         {"node": "c", "input": "ask(x)"}"#;
     assert_eq!(checked("", log, &["--format", "json"]).json()["refused"]["suspects"], serde_json::json!([2]));
     assert!(checked("", log, &[]).stdout.contains("line 2"));
+    let log = r#"{"node": "c", "step": 1, "input": "ask(x)"}
+        {"node": "s", "received": "req(x)"}
+        {"node": "c", "step": 1, "holds": "ask(y)"}"#;
+    assert!(checked("", log, &["--ordered"]).stdout.contains("line 3"));
+}
+
+#[test]
+fn inputs_of_one_step_merge() {
+    let log = r#"{"node": "c", "input": ["bid(1)", "bid(2)"], "holds": "bid(2)"}"#;
+    let output = checked("event bid; lattice bid(V: max); high() :- bid(V), V >= 2;", log, &[]);
+    assert_eq!(output.code, Some(0), "{output:?}");
+}
+
+#[test]
+fn messages_that_were_not_sent_cause_no_errors_and_explain_no_lines() {
+    let refused = |rules: &str, lines: &[&str], options: &[&str]| {
+        let log = [&[r#"{"node": "c", "input": "ask(1)"}"#; 5], lines].concat().join("\n");
+        checked(rules, &log, &[options, &["--format", "json"]].concat()).json()["refused"]["line"].clone()
+    };
+    let (one, zero) = (r#"{"node": "s", "received": "req(1)"}"#, r#"{"node": "s", "received": "req(0)"}"#);
+    assert_eq!(refused("share(6 / X) :- req(X);", &[zero], &[]), 6);
+    assert_eq!(refused("", &[one, one, one, one, one, one, zero], &["--complete"]), 11);
+    let countdown = "left(#s, 6)@1; left(N - 1)@next :- left(N), req(_); left(N)@next :- left(N), notin req(_);
+        share(6 / N) :- left(N);";
+    assert_eq!(refused(countdown, &[r#"{"node": "s", "holds": "left(9)"}"#], &[]), 6);
 }
 
 #[test]

@@ -101,7 +101,7 @@ fn explained(program: &Program, log: &[LoggedStep], options: Options) -> Option<
                         sent: outcome.sent,
                         faults: Vec::new(),
                     };
-                    if logged.is_some_and(|logged| !log[logged].is_shown_by(&record)) {
+                    if logged.is_some_and(|logged| !log[logged].is_shown_by(program, &record)) {
                         continue;
                     }
                     let mut after = state.clone();

@@ -37,11 +37,13 @@ pub struct LoggedStep {
 
 impl LoggedStep {
     /// Returns whether a step of a run is as the log says. The run must have the inputs.
-    pub fn is_shown_by(&self, record: &StepRecord) -> bool {
+    pub fn is_shown_by(&self, program: &Program, record: &StepRecord) -> bool {
+        // Inputs that merge occur in the step only as their join.
+        let merges = |fact: &Fact| program.relation(fact.relation).lattice.is_some();
         let arrives = || record.delivered.iter().flat_map(|one| std::iter::repeat_n(&one.fact, one.copies as usize));
         self.node == record.node
             && self.received.as_ref().is_none_or(|received| received.iter().eq(arrives()))
-            && self.input.is_subset(&record.derived)
+            && self.input.difference(&record.derived).all(merges)
             && self.holds.is_subset(&record.derived)
             && self.sent.is_subset(&record.sent)
     }

@@ -109,12 +109,19 @@ pub fn conform(
         program.facts = program.facts.iter().filter(|given| !is_event(&given.fact)).cloned().collect();
     }
     let mut case = Case { program, log, has_inputs, options, budget, figures: Figures::default() };
+    let mut result = open(Bound::Copies);
     for cap in CAPS {
-        if let Some(result) = case.search(cap, update)? {
-            return Ok(Answer { result, figures: case.figures });
+        match case.search(cap, update)? {
+            None => continue,
+            Some(Outcome::Open { .. }) if matches!(result, Outcome::Refused { .. }) => break,
+            Some(found) => result = found,
+        }
+        // A refusal is right with any cap. But if no run replays the lines before it, an earlier line may be wrong too.
+        if !matches!(&result, Outcome::Refused { attempts, .. } if attempts.is_empty()) {
+            break;
         }
     }
-    Ok(Answer { result: open(Bound::Copies), figures: case.figures })
+    Ok(Answer { result, figures: case.figures })
 }
 
 /// The answer if a limit was reached and nothing else is known.
@@ -165,10 +172,12 @@ impl Case<'_> {
                 Ok(Found::Refused { logged, nearest }) => {
                     let attempts = self.attempts(&nearest);
                     // In other logs, a run can replace a later line by a step that is not logged.
-                    let needs_later_lines = !self.options.ordered && (self.has_inputs || self.options.complete);
+                    let needs_later_lines = self.has_inputs || self.options.complete;
                     let waits = attempts.first().is_some_and(|attempt| !attempt.absent.is_empty());
                     let mut suspects = if needs_later_lines && waits { search.unexplained() } else { Vec::new() };
                     suspects.retain(|&other| self.log[other].node != self.log[logged].node);
+                    suspects
+                        .retain(|&other| !self.options.ordered || self.log[other].first_line < self.log[logged].line);
                     Outcome::Refused { logged, attempts, suspects }
                 }
                 Err((Stop::Bound(Bound::States), _)) if own < left.max_states => continue,
@@ -179,6 +188,11 @@ impl Case<'_> {
                     _ => open(bound),
                 },
                 Err((error @ Stop::RuntimeError { .. }, run)) => {
+                    match self.explained(&run) {
+                        Err(Impossible::NotInFlight { .. }) => return Ok(None),
+                        Err(why) if why.bound().is_some() => return Ok(why.bound().map(open)),
+                        _ => {}
+                    }
                     let schedule = Schedule { stem: run.iter().map(scheduled).collect(), cycle: Vec::new() };
                     return Err(Box::new((self.with_inputs(&run), RuntimeFailure { error, schedule })));
                 }
@@ -221,7 +235,7 @@ impl Case<'_> {
     fn replay(&self, run: &[Taken], simulation: &mut Simulation<'_>) -> Result<(), Impossible> {
         for step in run {
             let record = simulation.deliver(&scheduled(step))?;
-            let is_shown = step.logged.is_none_or(|logged| self.log[logged].is_shown_by(&record));
+            let is_shown = step.logged.is_none_or(|logged| self.log[logged].is_shown_by(&self.program, &record));
             assert!(is_shown, "internal error: a step is not as the log says: {record:?}");
         }
         Ok(())

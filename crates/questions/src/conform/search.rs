@@ -262,7 +262,7 @@ impl<'a> Search<'a> {
     /// Returns the nearest runs after a limit has ended the search.
     ///
     /// # Errors
-    /// Returns an error if a step fails.
+    /// Returns an error if a step reaches a limit.
     pub fn nearest(&mut self) -> Result<Found, Stop> {
         self.is_over = true;
         self.refused(16)
@@ -481,9 +481,13 @@ impl<'a> Search<'a> {
             };
             for received in choices {
                 let absent = received.iter().filter(|fact| !in_flight.contains(fact)).count();
-                let (moved, missing) = self.moved(state, node, &received, Some(logged as u32))?;
                 let local = self.states.get(state)[node * WORDS];
-                attempts.push((absent + missing, state, self.sets.intern(&received), (local, moved.next, absent)));
+                let (next, missing) = match self.moved(state, node, &received, Some(logged as u32)) {
+                    // The attempt may be impossible, so its error says nothing about the program.
+                    Err(Stop::RuntimeError { .. }) => (local, 0),
+                    result => result.map(|(moved, missing)| (moved.next, missing))?,
+                };
+                attempts.push((absent + missing, state, self.sets.intern(&received), (local, next, absent)));
             }
         }
         attempts.sort_unstable_by_key(|&(differences, state, received, _)| (differences, state, received));
