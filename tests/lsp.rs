@@ -117,6 +117,10 @@ fn names_lead_to_their_definitions_and_uses() {
     let symbols = client.request("textDocument/documentSymbol", json!({ "textDocument": { "uri": URI } }));
     let names: Vec<_> = symbols.as_array().expect("symbols").iter().map(|symbol| symbol["name"].clone()).collect();
     assert_eq!(names, ["client", "write", "overwritten", "value"]);
+    // This declaration has no columns that the outline could show.
+    client.change(URI, Value::Null, "event e; nodes a; e(#a)@1;");
+    let symbols = client.request("textDocument/documentSymbol", json!({ "textDocument": { "uri": URI } }));
+    assert_eq!(symbols[0]["name"], "e");
 }
 
 #[test]
@@ -279,6 +283,13 @@ fn the_code_lens_opens_the_answer() {
     let lenses = client.request("textDocument/codeLens", json!({ "textDocument": { "uri": uri } }));
     let command = &lenses[0]["command"];
     assert_eq!(command["title"], "Check");
+    // Editors without code lenses have the same command as an action.
+    for (only, is_offered) in [(Value::Null, true), (json!(["source"]), true), (json!(["quickfix"]), false)] {
+        let context = json!({ "diagnostics": [], "only": only });
+        let params = json!({ "textDocument": { "uri": uri }, "range": lenses[0]["range"], "context": context });
+        let actions = client.request("textDocument/codeAction", params);
+        assert_eq!(actions[0]["command"] == *command, is_offered, "{actions}");
+    }
     let params = json!({ "command": command["command"], "arguments": command["arguments"] });
     let answer = client.request("workspace/executeCommand", params.clone());
     assert!(answer["verdict"].as_str().is_some_and(|verdict| verdict.starts_with("diffluent: ")), "{answer}");

@@ -117,6 +117,7 @@ impl Client {
         let id = self.ask(method, params);
         let answer = self.answer(id);
         assert!(answer.get("result").is_some(), "{method}: {answer}");
+        assert!(!has_null_field(&answer["result"]), "editors reject `null` for an optional field: {answer}");
         answer["result"].clone()
     }
 
@@ -173,6 +174,14 @@ impl Client {
     pub fn wait(mut self) -> Option<i32> {
         drop(self.input);
         self.child.wait().expect("it ends").code()
+    }
+}
+
+fn has_null_field(value: &Value) -> bool {
+    match value {
+        Value::Object(fields) => fields.values().any(|field| field.is_null() || has_null_field(field)),
+        Value::Array(elements) => elements.iter().any(has_null_field),
+        _ => false,
     }
 }
 

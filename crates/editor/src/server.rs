@@ -29,7 +29,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::{self, JoinHandle};
 
-/// The command of the code lens.
+/// The command of the code lens and of the source action.
 const CHECK: &str = "watershed.check";
 
 /// What the server waits for.
@@ -162,7 +162,7 @@ fn capabilities(encoding: Encoding) -> Value {
         "renameProvider": { "prepareProvider": true },
         "completionProvider": { "triggerCharacters": ["@", "(", "#"] },
         "documentFormattingProvider": true,
-        "codeActionProvider": { "codeActionKinds": ["quickfix"] },
+        "codeActionProvider": { "codeActionKinds": ["quickfix", "source"] },
         "codeLensProvider": {},
         "executeCommandProvider": { "commands": [CHECK] },
     })
@@ -401,15 +401,23 @@ impl<W: Write> Server<W> {
             "textDocument/formatting" => written(&formatted(document, encoding)),
             "textDocument/documentSymbol" => written(&symbols(document, encoding)),
             "textDocument/codeAction" => {
-                let CodeActionParams { range, .. } = parsed(params)?;
-                let program = self.analyzed.program(name);
-                written(
-                    &program.map_or_else(Vec::new, |program| diagnostics::actions(program, document, encoding, range)),
-                )
+                let is_wanted = |kind: &str| {
+                    let only = params.pointer("/context/only").and_then(Value::as_array);
+                    only.is_none_or(|kinds| kinds.iter().any(|wanted| wanted == kind))
+                };
+                let CodeActionParams { range, .. } = parsed(params.clone())?;
+                let program = self.analyzed.program(name).filter(|_| is_wanted("quickfix"));
+                let mut actions =
+                    program.map_or_else(Vec::new, |program| diagnostics::actions(program, document, encoding, range));
+                // Helix and Emacs show no code lenses.
+                if is_wanted("source") {
+                    actions.push(json!({ "title": "Check", "kind": "source", "command": check_command(document) }));
+                }
+                written(&actions)
             }
             "textDocument/codeLens" => {
                 let first = document.syntax().items.first().map(|item| encoding.range(text, item.start..item.start));
-                let command = json!({ "title": "Check", "command": CHECK, "arguments": [document.uri] });
+                let command = check_command(document);
                 written(&Vec::from_iter(first.map(|range| json!({ "range": range, "command": command }))))
             }
             _ => return Err((ErrorCode::MethodNotFound, format!("`{method}` is not supported"))),
@@ -453,7 +461,7 @@ impl<W: Write> Server<W> {
         };
         let (page, uri) = (page.display().to_string(), escape::uri(&page.display().to_string()));
         let message =
-            if self.shows_documents { verdict.clone() } else { format!("{verdict}\nThe answer is in {page}") };
+            if self.shows_documents { verdict.clone() } else { format!("{verdict}. The answer is in {page}") };
         self.notify("window/showMessage", json!({ "type": 3, "message": message }))?;
         if self.shows_documents {
             self.requests += 1;
@@ -463,6 +471,11 @@ impl<W: Write> Server<W> {
         }
         self.answer(id, Ok(written(&json!({ "verdict": verdict, "page": uri }))))
     }
+}
+
+/// Returns the command that checks the program to which a file belongs.
+fn check_command(document: &Document) -> Value {
+    json!({ "title": "Check", "command": CHECK, "arguments": [document.uri] })
 }
 
 /// Returns the URI of the document that a message is about, or an empty string.
@@ -499,6 +512,8 @@ fn formatted(document: &Document, encoding: Encoding) -> Vec<TextEdit> {
 #[serde(rename_all = "camelCase")]
 struct Symbol<'a> {
     name: Cow<'a, str>,
+    /// VS Code rejects `null` here.
+    #[serde(skip_serializing_if = "Option::is_none")]
     detail: Option<&'a str>,
     kind: SymbolKind,
     range: Range,
