@@ -6,13 +6,14 @@ use crate::cli::options::{Format, FormatOptions, LimitOptions, ProgramOptions};
 use crate::cli::progress::Watch;
 use crate::cli::session::Session;
 use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::escape;
 use dedalus::program::{Order, Program};
 use dedalus::syntax::load::{Input, read_text};
 use engine::budget::Bound;
 use questions::answer::ConformObject;
 use questions::conform::Options;
-use questions::conform::log::Log;
-use questions::conform::question::{Outcome, conform};
+use questions::conform::log::{Log, LoggedStep};
+use questions::conform::question::{Failure, Outcome, conform};
 use questions::conform::view::{ConformCase, document};
 use questions::sarif;
 use std::ffi::OsString;
@@ -81,8 +82,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
     let answer = match answer {
         Ok(answer) => answer,
         Err(failure) => {
-            let (program, failure) = *failure;
-            session.report(&loaded.sources, &[super::check::runtime_error_diagnostic(&program, &failure)]);
+            session.report(&loaded.sources, &[failure_diagnostic(&failure, &steps, &log_name)]);
             return session.refuse("conform", names, format);
         }
     };
@@ -115,6 +115,19 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
         Format::Sarif => session.print_json(&sarif::log(&session.diagnostics, Vec::new()), exit),
         Format::Text => session.print(&session.text(&document(&case, &statistics)), exit),
     }
+}
+
+/// Returns the diagnostic for a rule that fails, with what `replay` needs to repeat the error.
+fn failure_diagnostic(failure: &Failure, steps: &[LoggedStep], log_name: &str) -> Diagnostic {
+    let mut finding = super::check::runtime_error_diagnostic(&failure.program, &failure.report);
+    if let Some(instance) = &failure.instance {
+        finding = finding
+            .help(format!("to replay it with the inputs of the log, add --instance {}", escape::shell(instance)));
+    }
+    finding.help(match failure.logged {
+        Some(logged) => format!("the last step is that of line {} of {log_name}", steps[logged].line),
+        None => format!("no run was found that explains {log_name}, and this error may be the reason"),
+    })
 }
 
 /// Reads the log. If it cannot be read, reports that and returns `None`.

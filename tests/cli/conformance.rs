@@ -68,16 +68,75 @@ fn a_refusal_says_what_the_program_would_do() {
 
 #[test]
 fn lines_with_the_same_step_describe_one_step() {
-    let lines = |second: &str| {
+    let lines = |first: &str, second: &str| {
         format!(
-            "{{\"node\": \"s\", \"step\": 1, \"received\": \"req(#s, first)\"}}\n\
+            "{{\"node\": \"s\", \"step\": {first}, \"received\": \"req(#s, first)\"}}\n\
              {{\"node\": \"c\", \"step\": 1}}\n\
              {{\"node\": \"s\", \"step\": {second}, \"sent\": \"answer(#c, first)\"}}\n"
         )
     };
-    assert_eq!(checked("", &lines("1"), &[]).code, Some(0));
-    let apart = checked("", &lines("2"), &["--format", "json"]);
-    assert_eq!((apart.code, &apart.json()["refused"]["line"]), (Some(1), &3.into()));
+    let deep = "[".repeat(100_000) + &"]".repeat(100_000);
+    let objects = (r#"{"term": 1, "at": ["a"]}"#, r#"{"at":["\u0061"],"term":1}"#);
+    for (first, second) in [("1", "1"), ("[1.5, 2]", "[1.5,2]"), objects, (&deep, &deep)] {
+        assert_eq!(checked("", &lines(first, second), &[]).code, Some(0), "{first:.50}");
+    }
+    for (first, second) in [("1", "2"), ("1", "\"1\""), ("[18446744073709551616]", "[18446744073709551617]")] {
+        let apart = checked("", &lines(first, second), &["--format", "json"]);
+        assert_eq!((apart.code, &apart.json()["refused"]["line"]), (Some(1), &3.into()), "{first}");
+    }
+}
+
+#[test]
+fn a_refusal_shows_all_lines_of_the_step() {
+    let lines = [r#"{"node": "s", "step": 1, "holds": "seen(x)"}"#, r#"{"node": "s", "step": 1, "received": []}"#];
+    // Some programs start a file with a byte order mark.
+    let output = checked("", &format!("\u{feff}{}", lines.join("\n")), &[]);
+    assert!(output.code == Some(1) && lines.iter().all(|line| output.stdout.contains(line)), "{output:?}");
+}
+
+#[test]
+fn a_refusal_says_if_a_limit_hides_the_first_wrong_line() {
+    // Seven copies are sent, so line 8 is wrong. A search that counts only four copies fails at line 9.
+    let rules = "clock(#c, 0)@1; clock(N + 1)@next :- clock(N), N < 6; beat(#s)@async :- clock(_);";
+    let log = "{\"node\": \"s\", \"received\": \"beat()\"}\n".repeat(8) + r#"{"node": "s", "holds": "clock(1)"}"#;
+    let answer =
+        |states: usize, format| checked(rules, &log, &["--max-states", &states.to_string(), "--format", format]);
+    let all = answer(100_000, "json").json();
+    assert_eq!((&all["refused"]["line"], &all["refused"]["limit"]), (&8.into(), &Value::Null));
+    let states = all["statistics"]["states"].as_u64().expect("a number") as usize * 3 / 4;
+    let cut = answer(states, "json").json();
+    assert_eq!(errors(&strict("conform"), &cut), [""; 0]);
+    assert_eq!((&cut["verdict"], &cut["refused"]["limit"]), (&"refused".into(), &"bound:states".into()));
+    let text = answer(states, "text").stdout;
+    assert!(text.contains("explains lines 1 to 9") && text.contains("may be an earlier one"), "{text}");
+}
+
+#[test]
+fn a_failing_rule_is_an_error_only_if_no_run_explains_the_log() {
+    // The rule fails if `zero` arrives first.
+    let rules = "zero(#s, 0)@async :- ask(_); share(6 / X) :- zero(X), notin old(_);";
+    let log = r#"{"node": "c", "sent": "req(#s, first)"}
+        {"node": "s", "received": "req(first)"}"#;
+    assert_eq!(checked(rules, log, &[]).code, Some(0));
+    // The rule fails if the input comes in the first step.
+    let rules = "up(#s); size(2)@next :- up(); size(0) :- up(), notin later(); later()@next :- up();
+        event cake; share(Y / X) :- cake(Y), size(X);";
+    let output = checked(rules, r#"{"node": "s", "input": "cake(6)", "holds": "share(3)"}"#, &["--complete"]);
+    assert_eq!(output.code, Some(0), "{output:?}");
+}
+
+#[test]
+fn the_error_of_a_rule_replays_with_the_inputs_of_the_log() {
+    let directory = directory();
+    let program = file(directory.path(), "p.ded", "nodes a; event e; r(#a, 10 / X) :- e(#a, X);");
+    let program = program.to_str().expect("UTF-8");
+    let output = with_input(&["conform", program, "-"], "{\"node\": \"a\"}\n{\"node\": \"a\", \"input\": \"e(0)\"}");
+    let instance = "nodes a; e(#a, 0)@2;";
+    for part in ["E0801", "schedule: a ; a\n", "line 2 of <stdin>", &format!("--instance '{instance}'")] {
+        assert!(output.code == Some(2) && output.stderr.contains(part), "{part}: {output:?}");
+    }
+    let replayed = watershed(&["replay", program, "--schedule", "a ; a", "--instance", instance]);
+    assert!(replayed.stderr.contains("divides by zero"), "{replayed:?}");
 }
 
 #[test]
@@ -184,9 +243,10 @@ fn mistakes_have_a_place_in_the_log() {
         (r#"{"node": "x"}"#, "E1901", 10, "`x` is not a node"),
         (r#"{"node": "s", "holds": 3}"#, "E1901", 24, "expected a string or a list of strings"),
         (r#"{"node": "s", "holds": "sen(a)"}"#, "E0702", 25, "no relation `sen`"),
-        (r#"{"node": "s", "received": "req(#c, a)"}"#, "E07", 28, "is addressed to c"),
+        (r#"{"node": "s", "received": "req(#c, a)"}"#, "E07", 28, "is located at c"),
         (r#"{"node": "s", "input": "req(#s, a)"}"#, "E1902", 24, "is not an event relation"),
         ("nonsense", "E1901", 2, "expected an object"),
+        (r#"["s"]"#, "E1901", 1, "this is a list"),
     ] {
         let log = format!("{{\"node\": \"s\"}}\n{line}\n");
         let output = checked("", &log, &["--format", "json"]);

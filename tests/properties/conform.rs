@@ -88,7 +88,11 @@ fn explained(program: &Program, log: &[LoggedStep], options: Options) -> Option<
                     input.extend(given.map(|given| given.fact.clone()));
                     input.extend(arrives.iter().cloned());
                     input.extend(logged.iter().flat_map(|&logged| log[logged].input.iter().cloned()));
-                    let outcome = evaluator.step(node, &input).ok()?;
+                    let outcome = match evaluator.step(node, &input) {
+                        Ok(outcome) => outcome,
+                        Err(error) if error.bound().is_some() => return None,
+                        Err(_) => continue,
+                    };
                     let delivered = arrives
                         .iter()
                         .map(|fact| Delivered { fact: fact.clone(), from: None, copies: copies(fact) })
@@ -192,6 +196,9 @@ fn compare(mut program: Program, random: &mut ChaCha8Rng, tally: &mut Tally) -> 
     ] {
         let Ok(answer) = conform(&program, &log, has_inputs, options, &budget, &mut |_| ()) else {
             tally.count("a rule fails");
+            if explained(&program, &log, options) == Some(log.len()) {
+                return Err(format!("{options:?}: a rule fails, but another run explains the log: {lines:#?}"));
+            }
             continue;
         };
         let found = match answer.result {
@@ -251,18 +258,24 @@ const PARTS: [&str; 16] = [
 #[test]
 fn logs_of_programs_with_timers_are_explained_as_by_a_plain_search() {
     let mut tally = Tally::default();
-    for seed in 0..200 {
+    for seed in 0..240 {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let mut text = String::from(
             "nodes a, b; event go, tick; peer(#a, b); peer(#b, a); keep met, alone, pair; off()@next :- tick();\n\
              m(#S, X)@async :- go(#C, S, X); met(X) :- pair(X, X), alone(X), on(), k(X); go(#a, a, x)@1; tick(#b)@1;\n",
         );
         PARTS.iter().filter(|_| random.random_bool(0.7)).for_each(|part| text.push_str(part));
+        if seed % 4 == 0 {
+            text.push_str(
+                "zero(#a, 0); zero(#b, 0); fails(1 / Z) :- zero(Z), m(x), notin tick(), notin met(_), notin off();",
+            );
+        }
         let program = library::program(&text).unwrap_or_else(|wrong| panic!("{wrong}\n{text}"));
         tally.programs += 1;
         compare(program, &mut random, &mut tally).unwrap_or_else(|wrong| panic!("seed {seed}: {wrong}\n{text}"));
     }
     println!("{tally}");
+    assert!(tally.of("a rule fails") > 0, "no rule fails");
     assert!(tally.of("refused by the plain search") * 5 >= tally.programs(), "too few logs are refused");
     assert!(tally.of("accepted by the plain search") >= tally.programs(), "too few logs are accepted");
 }

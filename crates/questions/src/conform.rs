@@ -4,7 +4,7 @@
 //! step, and some of the facts that hold in it and of the messages that it sends. A run explains the log if each
 //! described step is a step of the run ([`log::LoggedStep::is_shown_by`]), and if the steps of each node come in the
 //! order of the log. The run may have any other steps, between them and after them. It need not be complete: messages
-//! may still be in flight at its end.
+//! may still be in flight at its end. No run has a step in which a rule fails.
 //!
 //! Steps of different nodes have no order, unless a message orders them. With [`Options::ordered`], a described step
 //! comes before another one if its last line comes before the first line of the other. With [`Options::complete`], the

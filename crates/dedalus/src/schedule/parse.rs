@@ -174,7 +174,7 @@ impl Reader<'_> {
         match here {
             Some(here) if here != node => {
                 let message = format!(
-                    "{} is addressed to {}, but delivered in a step of {}",
+                    "{} is located at {}, but this is a step of {}",
                     self.program.show_fact(node, &fact),
                     self.program.show_node(node),
                     self.program.show_node(here)

@@ -65,6 +65,9 @@ pub struct RefusedObject {
     pub attempts: Vec<AttemptObject>,
     /// Lines of other nodes that no run explains either. The refused line may wait for one of them.
     pub suspects: Vec<usize>,
+    /// The limit that ended the search for the first wrong line of a refused log. An earlier line may then be wrong too.
+    #[schemars(regex(pattern = "^bound:.+$"))]
+    pub limit: Option<String>,
 }
 
 /// What a node could do instead of the refused line.
@@ -112,9 +115,10 @@ impl ConformObject {
                 Outcome::Refused { logged, attempts, .. } | Outcome::Open { logged: Some(logged), attempts, .. } => {
                     Some(RefusedObject {
                         line: case.steps[*logged].line,
-                        text: case.line(*logged).to_string(),
+                        text: case.lines(*logged).last().map(|(_, text)| text.to_string()).unwrap_or_default(),
                         attempts: attempts.iter().map(|found| attempt(case, *logged, found)).collect(),
                         suspects: case.answer.suspects().iter().map(|&other| case.steps[other].line).collect(),
+                        limit: case.answer.limit().map(|bound| format!("bound:{bound}")),
                     })
                 }
                 _ => None,

@@ -14,6 +14,9 @@ use witness::StepRecord;
 /// The maximum number of errors to report for one log.
 const MAX_ERRORS: usize = 20;
 
+/// The maximum depth of lists and objects in which two values of `step` may differ in spelling.
+const MAX_DEPTH: usize = 16;
+
 /// What a log says about one step of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LoggedStep {
@@ -21,8 +24,8 @@ pub struct LoggedStep {
     pub first_line: usize,
     /// The number of the last line about the step, counted from 1.
     pub line: usize,
-    /// The position of the last line.
-    pub span: Span,
+    /// The number and the position of each line about the step.
+    pub lines: Vec<(usize, Span)>,
     /// The node that took the step.
     pub node: NodeId,
     /// The facts that come from outside in this step.
@@ -62,7 +65,7 @@ struct Line {
     number: usize,
     span: Span,
     node: Quoted,
-    /// The value of `step`, as JSON.
+    /// The value of `step`, in its [`canonical`] spelling.
     step: Option<String>,
     /// The facts of `input`, `received`, `sent` and `holds`.
     facts: [Option<Vec<Quoted>>; 4],
@@ -104,8 +107,9 @@ impl Log {
     pub fn read(name: &str, text: &str) -> Result<Log, (SourceMap, Vec<Diagnostic>)> {
         let mut sources = SourceMap::new();
         let file = sources.add(name, text);
-        let (mut lines, mut wrong, mut start) = (Vec::new(), Vec::new(), 0);
-        for (index, line) in text.split_inclusive('\n').enumerate() {
+        let without_mark = text.strip_prefix('\u{feff}').unwrap_or(text);
+        let (mut lines, mut wrong, mut start) = (Vec::new(), Vec::new(), text.len() - without_mark.len());
+        for (index, line) in without_mark.split_inclusive('\n').enumerate() {
             let content = line.trim_end();
             if !content.trim_start().is_empty() {
                 let span = Span::new(file, start, start + content.len());
@@ -190,6 +194,8 @@ impl Log {
             {
                 let before = &mut steps[*index];
                 step.first_line = before.first_line;
+                before.lines.append(&mut step.lines);
+                step.lines = std::mem::take(&mut before.lines);
                 step.input.append(&mut before.input);
                 step.sent.append(&mut before.sent);
                 step.holds.append(&mut before.holds);
@@ -210,6 +216,16 @@ impl Log {
 
 /// Reads a line. The result has no line number yet.
 fn read_line(text: &str, span: Span) -> Result<Line, Box<Diagnostic>> {
+    let no_step = |at, reason: &str| {
+        Box::new(
+            Diagnostic::at(codes::LOG_LINE, at, format!("expected an object for one step: {reason}"), "found here")
+                .help("a line is for example {\"node\": \"a\", \"received\": \"m(#a, 1)\", \"sent\": [\"ack(#b)\"]}"),
+        )
+    };
+    // Serde would read a list as the fields in their order.
+    if text.trim_start().starts_with('[') {
+        return Err(no_step(span, "this is a list"));
+    }
     let raw: RawLine<'_> = serde_json::from_str(text).map_err(|error| {
         let full = error.to_string();
         let reason = full.rsplit_once(" at line ").map_or(full.as_str(), |(reason, _)| reason);
@@ -218,11 +234,7 @@ fn read_line(text: &str, span: Span) -> Result<Line, Box<Diagnostic>> {
             at -= 1;
         }
         let end = at + text[at..].chars().next().map_or(0, char::len_utf8);
-        let at = Span::new(span.file, span.start as usize + at, span.start as usize + end);
-        Box::new(
-            Diagnostic::at(codes::LOG_LINE, at, format!("expected an object for one step: {reason}"), "found here")
-                .help("a line is for example {\"node\": \"a\", \"received\": \"m(#a, 1)\", \"sent\": [\"ack(#b)\"]}"),
-        )
+        no_step(Span::new(span.file, span.start as usize + at, span.start as usize + end), reason)
     })?;
     let quoted = |raw: &RawValue| -> Result<Quoted, Box<Diagnostic>> {
         let start = span.start as usize + (raw.get().as_ptr() as usize).saturating_sub(text.as_ptr() as usize);
@@ -253,7 +265,24 @@ fn read_line(text: &str, span: Span) -> Result<Line, Box<Diagnostic>> {
         }
         _ => quoted(raw.node)?,
     };
-    Ok(Line { number: 0, span, node, step: raw.step.map(|step| step.get().to_string()), facts })
+    Ok(Line { number: 0, span, node, step: raw.step.map(|step| canonical(step, 0)), facts })
+}
+
+/// Returns a text that does not depend on the spaces, the escapes and the order of keys in a value. Numbers stay as they
+/// are written, because `serde_json::Value` would round long ones.
+fn canonical(value: &RawValue, depth: usize) -> String {
+    let text = value.get();
+    let inner = |value| canonical(value, depth + 1);
+    if depth == MAX_DEPTH {
+        text.to_string()
+    } else if let Ok(list) = serde_json::from_str::<Vec<&RawValue>>(text) {
+        format!("[{}]", Vec::from_iter(list.into_iter().map(inner)).join(","))
+    } else if let Ok(object) = serde_json::from_str::<BTreeMap<String, &RawValue>>(text) {
+        let entries = object.into_iter().map(|(key, value)| format!("{key:?}:{}", inner(value)));
+        format!("{{{}}}", Vec::from_iter(entries).join(","))
+    } else {
+        serde_json::from_str::<String>(text).map_or_else(|_| text.to_string(), |string| format!("{string:?}"))
+    }
 }
 
 struct Reader<'p> {
@@ -279,7 +308,8 @@ impl Reader<'_> {
         let sent = sent.iter().flatten().filter_map(|quoted| self.fact(quoted, None)).collect();
         let received = received.as_ref().map(|_| arrived);
         let [input, holds] = [input, holds].map(BTreeSet::from_iter);
-        LoggedStep { first_line: line.number, line: line.number, span: line.span, node, input, received, sent, holds }
+        let lines = vec![(line.number, line.span)];
+        LoggedStep { first_line: line.number, line: line.number, lines, node, input, received, sent, holds }
     }
 
     /// Reports an input if it is not an event of the program.

@@ -10,7 +10,6 @@ use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use dedalus::source::{FileId, Span};
 use engine::budget::{Bound, Budget};
 use engine::explore::Progress;
-use engine::system::Stop;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use witness::{Impossible, Simulation, StepRecord};
@@ -45,6 +44,8 @@ pub enum Outcome {
         attempts: Vec<Attempt>,
         /// Logged steps of other nodes that no run explains either. The refused step may wait for one of them.
         suspects: Vec<usize>,
+        /// The limit that ended the search for the first such step. If there is one, an earlier step may be wrong too.
+        limit: Option<Bound>,
     },
     /// A limit was reached. The attempts are about the logged step with this index. It is the first one that no run has
     /// explained so far.
@@ -84,14 +85,24 @@ pub struct Attempt {
     pub step: Option<StepRecord>,
 }
 
-/// A rule that fails, with the program that has the inputs of the log.
-pub type Failure = Box<(Program, RuntimeFailure)>;
+/// A rule that fails with a runtime error. This may be why no run explains the log.
+#[derive(Debug)]
+pub struct Failure {
+    /// The error, and a run that leads to it.
+    pub report: RuntimeFailure,
+    /// The program, with the inputs of the log.
+    pub program: Program,
+    /// The network and the facts of the run, if the log has inputs.
+    pub instance: Option<String>,
+    /// The index of the logged step in which the rule fails. `None` if the log does not have this step.
+    pub logged: Option<usize>,
+}
 
 /// Finds a run of `program` that explains a log. If `has_inputs` is true, the inputs of the log replace the events of
 /// the program.
 ///
 /// # Errors
-/// Returns an error if a rule fails.
+/// Returns an error if no run was found that explains the log, and a rule fails in a step that was tried.
 ///
 /// # Panics
 /// Panics if the search finds a run that is impossible or does not explain the log. This would be a bug.
@@ -102,7 +113,7 @@ pub fn conform(
     options: Options,
     budget: &Budget,
     update: &mut dyn FnMut(Progress),
-) -> Result<Answer, Failure> {
+) -> Result<Answer, Box<Failure>> {
     let mut program = program.clone();
     if has_inputs {
         let is_event = |fact: &Fact| program.relations[fact.relation.0 as usize].kind == Kind::Event;
@@ -111,13 +122,16 @@ pub fn conform(
     let mut case = Case { program, log, has_inputs, options, budget, figures: Figures::default() };
     let mut result = open(Bound::Copies);
     for cap in CAPS {
-        match case.search(cap, update)? {
-            None => continue,
-            Some(Outcome::Open { .. }) if matches!(result, Outcome::Refused { .. }) => break,
-            Some(found) => result = found,
+        match (case.search(cap, update)?, &mut result) {
+            (None, _) => continue,
+            (Some(Outcome::Open { bound, .. }), Outcome::Refused { limit, .. }) => {
+                *limit = Some(bound);
+                break;
+            }
+            (Some(found), _) => result = found,
         }
         // A refusal is right with any cap. But if no run replays the lines before it, an earlier line may be wrong too.
-        if !matches!(&result, Outcome::Refused { attempts, .. } if attempts.is_empty()) {
+        if !matches!(result, Outcome::Refused { limit: Some(_), .. }) {
             break;
         }
     }
@@ -148,7 +162,7 @@ struct Case<'a> {
 impl Case<'_> {
     /// Searches with one strategy after the other. Returns `None` if the run that was found needs copies of messages
     /// that were not sent. Then more copies have to be counted.
-    fn search(&mut self, cap: u32, update: &mut dyn FnMut(Progress)) -> Result<Option<Outcome>, Failure> {
+    fn search(&mut self, cap: u32, update: &mut dyn FnMut(Progress)) -> Result<Option<Outcome>, Box<Failure>> {
         for (strategy, limit) in STRATEGIES {
             let left = self.budget.search_share().after(self.figures.states, self.figures.transitions);
             let own = limit.map_or(usize::MAX, |[each, besides]| each * self.log.len() + besides);
@@ -160,45 +174,60 @@ impl Case<'_> {
             self.figures.transitions += search.transitions;
             self.figures.local_steps += search.local_steps();
             self.figures.searches += 1;
-            return Ok(Some(match found {
-                Ok(Found::Run(run)) => match self.explained(&run) {
-                    Ok(explanation) => Outcome::Accepted(explanation),
-                    Err(Impossible::NotInFlight { .. }) => return Ok(None),
-                    Err(why) => match why.bound() {
-                        Some(bound) => open(bound),
-                        None => panic!("internal error: a run that explains the log is impossible: {why:?}"),
-                    },
-                },
-                Ok(Found::Refused { logged, nearest }) => {
-                    let attempts = self.attempts(&nearest);
-                    // In other logs, a run can replace a later line by a step that is not logged.
-                    let needs_later_lines = self.has_inputs || self.options.complete;
-                    let waits = attempts.first().is_some_and(|attempt| !attempt.absent.is_empty());
-                    let mut suspects = if needs_later_lines && waits { search.unexplained() } else { Vec::new() };
-                    suspects.retain(|&other| self.log[other].node != self.log[logged].node);
-                    suspects
-                        .retain(|&other| !self.options.ordered || self.log[other].first_line < self.log[logged].line);
-                    Outcome::Refused { logged, attempts, suspects }
-                }
-                Err((Stop::Bound(Bound::States), _)) if own < left.max_states => continue,
-                Err((Stop::Bound(bound), _)) => match search.nearest() {
+            let outcome = match found {
+                Ok(Found::Run(run)) => return Ok(self.accepted(&run)),
+                Ok(Found::Refused { logged, nearest }) => self.refused(logged, &nearest, &search),
+                Err(Bound::States) if own < left.max_states => continue,
+                Err(bound) => match search.nearest() {
                     Ok(Found::Refused { logged, nearest }) => {
                         Outcome::Open { bound, logged: Some(logged), attempts: self.attempts(&nearest) }
                     }
                     _ => open(bound),
                 },
-                Err((error @ Stop::RuntimeError { .. }, run)) => {
-                    match self.explained(&run) {
-                        Err(Impossible::NotInFlight { .. }) => return Ok(None),
-                        Err(why) if why.bound().is_some() => return Ok(why.bound().map(open)),
-                        _ => {}
-                    }
-                    let schedule = Schedule { stem: run.iter().map(scheduled).collect(), cycle: Vec::new() };
-                    return Err(Box::new((self.with_inputs(&run), RuntimeFailure { error, schedule })));
-                }
-            }));
+            };
+            let is_interrupted = matches!(outcome, Outcome::Open { bound: Bound::Interrupt, .. });
+            return self.failure(&search).filter(|_| !is_interrupted).map_or(Ok(Some(outcome)), Err);
         }
         unreachable!("internal error: the last strategy has no limit of its own")
+    }
+
+    /// Replays a run that the search found. Returns `None` if the run needs copies of messages that were not sent.
+    fn accepted(&self, run: &[Taken]) -> Option<Outcome> {
+        match self.explained(run) {
+            Ok(explanation) => Some(Outcome::Accepted(explanation)),
+            Err(Impossible::NotInFlight { .. }) => None,
+            Err(why) => match why.bound() {
+                Some(bound) => Some(open(bound)),
+                None => panic!("internal error: a run that explains the log is impossible: {why:?}"),
+            },
+        }
+    }
+
+    /// Returns the answer for a logged step that no run explains.
+    fn refused(&self, logged: usize, nearest: &[Vec<Taken>], search: &Search<'_>) -> Outcome {
+        let attempts = self.attempts(nearest);
+        // In other logs, a run can replace a later line by a step that is not logged.
+        let needs_later_lines = self.has_inputs || self.options.complete;
+        let waits = attempts.first().is_some_and(|attempt| !attempt.absent.is_empty());
+        let mut suspects = if needs_later_lines && waits { search.unexplained() } else { Vec::new() };
+        suspects.retain(|&other| self.log[other].node != self.log[logged].node);
+        suspects.retain(|&other| !self.options.ordered || self.log[other].first_line < self.log[logged].line);
+        let limit = attempts.is_empty().then_some(Bound::Copies);
+        Outcome::Refused { logged, attempts, suspects, limit }
+    }
+
+    /// Returns a runtime error that a search has met, if the reference evaluator confirms it.
+    fn failure(&self, search: &Search<'_>) -> Option<Box<Failure>> {
+        let (error, run) = search.failure()?;
+        self.explained(&run).err().filter(|why| matches!(why, Impossible::Eval(_)) && why.bound().is_none())?;
+        let program = self.with_inputs(&run);
+        let schedule = Schedule { stem: run.iter().map(scheduled).collect(), cycle: Vec::new() };
+        Some(Box::new(Failure {
+            instance: self.has_inputs.then(|| instance(&program)),
+            logged: run.last()?.logged,
+            report: RuntimeFailure { error, schedule },
+            program,
+        }))
     }
 
     /// Returns the program with the inputs of the log, at the steps at which they arrive in a run.

@@ -85,6 +85,9 @@ pub enum Found {
     },
 }
 
+/// How near a step is to the log: the number of logged steps that are explained before it, and whether it is logged.
+type Nearness = (u32, bool);
+
 /// A logged step, with facts as numbers. All lists are sorted.
 struct Logged {
     /// The number of logged steps that end before this one starts.
@@ -137,8 +140,8 @@ pub struct Search<'a> {
     queue: BinaryHeap<(Reverse<u32>, u32, u32)>,
     /// The greatest number of lines from the start of the log that a state explains, and the states that do.
     nearest: (usize, Vec<u32>),
-    /// The step that is being taken: the state before it, the node, and the received messages.
-    current: (u32, u32, u32, Option<u32>),
+    /// The step that is nearest to the log among those in which a rule fails, with its error.
+    failure: Option<(Nearness, Arrival, Stop)>,
     /// The number of steps that were tried.
     pub transitions: usize,
     /// Whether a limit ended the search, so that limits no longer count.
@@ -200,7 +203,7 @@ impl<'a> Search<'a> {
             arrivals: Vec::new(),
             queue: BinaryHeap::new(),
             nearest: (0, Vec::new()),
-            current: (0, 0, 0, None),
+            failure: None,
             transitions: 0,
             is_over: false,
         }
@@ -216,18 +219,12 @@ impl<'a> Search<'a> {
         self.steps.evaluated
     }
 
-    /// Searches for a run, and reports its progress.
-    ///
-    /// # Errors
-    /// Returns an error if a limit is reached or if a rule fails, with the run up to that step.
-    pub fn run(&mut self, update: &mut dyn FnMut(Progress)) -> Result<Found, (Stop, Vec<Taken>)> {
-        let found = self.explore(update);
-        found.map_err(|stop| {
-            let (from, node, received, logged) = self.current;
-            let mut run = if self.arrivals.is_empty() { Vec::new() } else { self.path(from) };
-            run.push(self.taken(node, received, logged));
-            (stop, run)
-        })
+    /// Returns a runtime error that the search has met, with a run whose last step has the error.
+    pub fn failure(&self) -> Option<(Stop, Vec<Taken>)> {
+        let (_, Arrival { from, node, received, logged, .. }, error) = self.failure?;
+        let mut run = self.path(from);
+        run.push(self.taken(node, received, logged));
+        Some((error, run))
     }
 
     /// Returns the first logged step of each node that no state explains, in ascending order.
@@ -237,7 +234,11 @@ impl<'a> Search<'a> {
         Vec::from_iter(self.of_node.iter().enumerate().filter_map(first).collect::<BTreeSet<_>>())
     }
 
-    fn explore(&mut self, update: &mut dyn FnMut(Progress)) -> Result<Found, Stop> {
+    /// Searches for a run, and reports its progress.
+    ///
+    /// # Errors
+    /// Returns an error if a limit is reached.
+    pub fn run(&mut self, update: &mut dyn FnMut(Progress)) -> Result<Found, Bound> {
         let nodes = self.of_node.len();
         let initial: Vec<u32> = (0..nodes as u32).flat_map(|node| [self.steps.initial(node), 0, 0]).collect();
         self.reach(&initial, Arrival { from: 0, node: 0, received: 0, logged: None, detours: 0 });
@@ -246,7 +247,7 @@ impl<'a> Search<'a> {
                 return Ok(Found::Run(self.path(state)));
             }
             if self.states.len() > self.budget.max_states {
-                return Err(Stop::Bound(Bound::States));
+                return Err(Bound::States);
             }
             if state.is_multiple_of(256) {
                 let (states, transitions) = (self.states.len(), self.transitions);
@@ -263,7 +264,7 @@ impl<'a> Search<'a> {
     ///
     /// # Errors
     /// Returns an error if a step reaches a limit.
-    pub fn nearest(&mut self) -> Result<Found, Stop> {
+    pub fn nearest(&mut self) -> Result<Found, Bound> {
         self.is_over = true;
         self.refused(16)
     }
@@ -303,7 +304,7 @@ impl<'a> Search<'a> {
     }
 
     /// Tries the choices of a stage. Returns whether there may be more in the next stage.
-    fn expand(&mut self, state: u32, stage: u32) -> Result<bool, Stop> {
+    fn expand(&mut self, state: u32, stage: u32) -> Result<bool, Bound> {
         let mut next = self.next(state);
         if self.options.ordered {
             let explained = self.explained(state) as u32;
@@ -356,7 +357,7 @@ impl<'a> Search<'a> {
     }
 
     /// Delivers a message that no later line receives. Returns whether this leads to a new state.
-    fn deliver_unlogged(&mut self, state: u32) -> Result<bool, Stop> {
+    fn deliver_unlogged(&mut self, state: u32) -> Result<bool, Bound> {
         for node in 0..self.of_node.len() {
             let done = self.states.get(state)[node * WORDS + 2];
             for message in self.in_flight(state, node) {
@@ -379,9 +380,9 @@ impl<'a> Search<'a> {
         self.buffers.get(buffer).iter().step_by(2).copied().collect()
     }
 
-    /// Takes a step, if the messages are in flight and if it is as logged. Returns whether the next state is new, or
-    /// `None` if the step is not taken.
-    fn take(&mut self, from: u32, node: usize, received: &[u32], logged: Option<u32>) -> Result<Option<bool>, Stop> {
+    /// Takes a step, if the messages are in flight, no rule fails, and the step is as logged. Returns whether the next
+    /// state is new, or `None` if the step is not taken.
+    fn take(&mut self, from: u32, node: usize, received: &[u32], logged: Option<u32>) -> Result<Option<bool>, Bound> {
         if self.serial[node] && received.len() > 1 {
             return Ok(None);
         }
@@ -396,10 +397,20 @@ impl<'a> Search<'a> {
                 _ => buffer[2 * entry + 1] -= 1,
             }
         }
-        let (moved, missing) = self.moved(from, node, received, logged)?;
-        if missing > 0 {
-            return Ok(None);
-        }
+        let moved = match self.moved(from, node, received, logged) {
+            Ok((moved, 0)) => moved,
+            Ok(_) => return Ok(None),
+            Err(Stop::Bound(bound)) => return Err(bound),
+            Err(error) => {
+                let nearness = (state.iter().skip(2).step_by(WORDS).sum(), logged.is_some());
+                if self.failure.is_none_or(|(known, ..)| known < nearness) {
+                    let received = self.sets.intern(received);
+                    self.failure =
+                        Some((nearness, Arrival { from, node: node as u32, received, logged, detours: 0 }, error));
+                }
+                return Ok(None);
+            }
+        };
         state[at] = moved.next;
         state[at + 1] = self.buffers.intern(&buffer);
         state[at + 2] += u32::from(logged.is_some());
@@ -451,7 +462,6 @@ impl<'a> Search<'a> {
             arriving.sort_unstable();
             arriving.dedup();
         }
-        self.current = (from, node as u32, self.sets.intern(received), logged);
         let inbox = self.sets.intern(&arriving);
         let moved = self.steps.moved(node as u32, local, inbox, &arriving)?;
         let Some(logged) = logged else { return Ok((moved, 0)) };
@@ -466,7 +476,7 @@ impl<'a> Search<'a> {
     }
 
     /// Returns the first logged step that cannot be explained, and the runs that come nearest to it.
-    fn refused(&mut self, most: usize) -> Result<Found, Stop> {
+    fn refused(&mut self, most: usize) -> Result<Found, Bound> {
         let (logged, mut states) = std::mem::take(&mut self.nearest);
         states.truncate(most);
         let Logged { node, ref received, .. } = self.logged[logged];
@@ -485,7 +495,8 @@ impl<'a> Search<'a> {
                 let (next, missing) = match self.moved(state, node, &received, Some(logged as u32)) {
                     // The attempt may be impossible, so its error says nothing about the program.
                     Err(Stop::RuntimeError { .. }) => (local, 0),
-                    result => result.map(|(moved, missing)| (moved.next, missing))?,
+                    Err(Stop::Bound(bound)) => return Err(bound),
+                    Ok((moved, missing)) => (moved.next, missing),
                 };
                 attempts.push((absent + missing, state, self.sets.intern(&received), (local, next, absent)));
             }

@@ -8,6 +8,7 @@ use crate::view;
 use crate::view::advice;
 use dedalus::program::{Fact, LocatedFact, Program};
 use dedalus::source::SourceMap;
+use engine::budget::Bound;
 use report::document::{Document, Headline, Part, Row, Text};
 use report::style::Tone;
 use report::words::counted;
@@ -46,9 +47,13 @@ impl ConformCase<'_> {
         }
     }
 
-    /// Returns a line of the log, without surrounding space.
-    pub fn line(&self, logged: usize) -> &str {
-        self.sources.text(self.steps[logged].span).trim()
+    /// Returns the lines of a logged step with their numbers, without surrounding space.
+    pub fn lines(&self, logged: usize) -> impl Iterator<Item = (usize, &str)> {
+        self.steps[logged].lines.iter().map(|&(number, span)| (number, self.sources.text(span).trim()))
+    }
+
+    fn rows(&self, logged: usize) -> impl Iterator<Item = Row> {
+        self.lines(logged).map(|(number, text)| Row::new(format!("line {number}"), text))
     }
 }
 
@@ -56,6 +61,11 @@ impl Answer {
     /// Returns the logged steps of other nodes that the refused step may wait for.
     pub fn suspects(&self) -> &[usize] {
         if let Outcome::Refused { suspects, .. } = &self.result { suspects } else { &[] }
+    }
+
+    /// Returns the limit that ended the search for the first wrong line of a refused log.
+    pub fn limit(&self) -> Option<Bound> {
+        if let Outcome::Refused { limit, .. } = self.result { limit } else { None }
     }
 
     /// Returns the run that explains the log, or a run that explains everything before the first open step.
@@ -76,9 +86,10 @@ pub fn headline(case: &ConformCase<'_>) -> Headline {
             let steps = counted(case.steps.len() as u64, "logged step");
             Headline::new("accepted", Tone::Good, format!("a run of the program explains {steps}"))
         }
-        Outcome::Refused { logged, .. } => {
-            let line = case.steps[*logged].line;
-            Headline::new("refused", Tone::Bad, format!("no run of the program explains line {line} of {}", case.log))
+        Outcome::Refused { logged, limit, .. } => {
+            let (line, log) = (case.steps[*logged].line, case.log);
+            let lines = if limit.is_some() { "lines 1 to" } else { "line" };
+            Headline::new("refused", Tone::Bad, format!("no run of the program explains {lines} {line} of {log}"))
         }
         Outcome::Open { bound, .. } => {
             Headline::new("inconclusive", Tone::Open, advice::no_answer(*bound, advice::meaning(*bound)))
@@ -97,7 +108,7 @@ pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Docum
             rows.push(Row::new("run", format!("{all}, {others} in the log")));
         }
         Outcome::Refused { logged, attempts, .. } | Outcome::Open { logged: Some(logged), attempts, .. } => {
-            rows.push(Row::new(format!("line {}", case.steps[*logged].line), case.line(*logged)));
+            rows.extend(case.rows(*logged));
             for (number, attempt) in attempts.iter().enumerate() {
                 let name = if number == 0 { "nearest" } else { "or" };
                 rows.extend(nearest(case.program, name, &case.steps[*logged], attempt));
@@ -105,8 +116,11 @@ pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Docum
         }
         Outcome::Open { .. } => {}
     }
+    if let Some(bound) = case.answer.limit() {
+        rows.push(Row::new("", format!("the first wrong line may be an earlier one: {}", advice::meaning(bound))));
+    }
     for &suspect in case.answer.suspects() {
-        rows.push(Row::new(format!("line {}", case.steps[suspect].line), case.line(suspect)));
+        rows.extend(case.rows(suspect));
         rows.push(Row::new("", "no run explains this line either, which may be why the message is missing"));
     }
     let is_open = matches!(case.answer.result, Outcome::Open { .. });
