@@ -10,6 +10,7 @@ use questions::check::question::{Answer, Basis, Verdict, check};
 use questions::instance::{Cut, Invariant};
 use questions::read::read;
 use std::sync::Arc;
+use witness::violation::check_violation;
 
 fn answer(text: &str, order: Order, budget: &Budget, enough: Option<usize>) -> Option<Answer> {
     let input = Input::Text { name: "test.ded".to_string(), text: text.to_string() };
@@ -58,6 +59,47 @@ fn a_violation_in_a_system_too_large_is_found() {
     assert_eq!(answer.verdict, Verdict::Violated);
     assert!(matches!(answer.findings.invariants[..], [Invariant::Violated(_)]));
     assert_eq!(answer.violations.len(), 1);
+}
+
+/// The search finds two outcomes at once. It ends early, because the directed search finds the violation.
+#[test]
+fn a_violation_is_reported_although_the_search_found_two_outcomes() {
+    let mut text = "output got; never bad; start(#n0)@1; last(#n7);
+        color(#n0, red); color(#n0, blue); color(#n0, go); m(#n0, V)@async :- start(), color(V);
+        seen()@next :- m(_); got(V)@next :- m(V), notin seen(); got(K)@next :- heard(K), token(); keep seen, got;
+        token(#n1)@async :- m(go), notin seen(); token(#M)@async :- token(), link(M);
+        noise(#M, K)@async :- token(), link(M), number(K);
+        heard(K)@next :- noise(K), notin token(); heard(K)@next :- heard(K), notin noise(_);
+        bad() :- token(), last(), heard(1);"
+        .to_string();
+    for node in 1..7 {
+        text += &format!("link(#n{node}, n{});", node + 1);
+        text.extend((1..=9).map(|number| format!("number(#n{node}, {number});")));
+    }
+    let answer = answer(&text, Order::Any, &Budget::default(), Options::default().enough).expect("a valid program");
+    assert_eq!((answer.verdict, answer.basis), (Verdict::Violated, Basis::Runs));
+}
+
+/// A breadth-first search needs millions of states for this violation.
+#[test]
+fn a_distant_violation_ends_the_search_and_has_no_needless_step() {
+    let raft = include_str!("sampling/raft-two-changes.ded");
+    for text in [raft, &raft.replace("output agreed;", "")] {
+        let answer = answer(text, Order::Any, &Budget::default(), Options::default().enough).expect("a valid program");
+        assert_eq!(answer.verdict, Verdict::Violated);
+        let transitions = answer.findings.figures.transitions;
+        assert!((1 << 18..1 << 19).contains(&transitions), "{transitions} transitions");
+        let input = Input::Text { name: "raft.ded".to_string(), text: text.to_string() };
+        let (program, _) = read(&[input], &resolve::Options::default()).program.expect("a valid program");
+        let violates = |run: &_| check_violation(&program, run, &program.properties[0], &Budget::default()).is_ok();
+        let run = &answer.violations[0].schedule;
+        assert!(violates(run));
+        for step in 0..run.stem.len() {
+            let mut shorter = run.clone();
+            shorter.stem.remove(step);
+            assert!(!violates(&shorter), "step {step} can be left out");
+        }
+    }
 }
 
 #[test]

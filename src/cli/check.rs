@@ -163,7 +163,7 @@ pub fn ask(
         recheck: question.verify_reduction,
         ..limits.instance()
     };
-    let enough = (command == "check" && !question.checkpoint.is_asked()).then_some(ENOUGH);
+    let enough = (command == "check").then_some(ENOUGH);
     let proofs = command == "check";
     let options = Options { theorems, proofs, outcome: false, instance, enough };
     match question.checkpoint.open(command, &loaded, &options, budget.max_facts, shape.is_some()) {
@@ -196,10 +196,8 @@ pub fn ask(
     };
     session.report_placeless(&crew.diagnostics());
     if let Some(checkpoints) = &budget.checkpoints
-        && let Err(wrong) = question
-            .checkpoint
-            .close(checkpoints, answer.as_ref().ok())
-            .map(|warning| session.report_placeless(warning.as_slice()))
+        && let Err(wrong) =
+            question.checkpoint.close(checkpoints).map(|warning| session.report_placeless(warning.as_slice()))
     {
         session.report_placeless(&[*wrong]);
         return session.refuse(command, program.names(), format);

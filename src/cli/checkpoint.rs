@@ -3,11 +3,8 @@
 use crate::cli::options::seconds;
 use crate::cli::session::Loaded;
 use dedalus::diagnostic::{Diagnostic, codes};
-use engine::budget::Bound;
 use engine::checkpoint::Checkpoints;
-use questions::check::question::Answer;
 use questions::check::question::Options;
-use questions::instance::Cut;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,7 +18,7 @@ pub struct CheckpointOptions {
     #[arg(long, value_name = "FILE")]
     checkpoint: Option<PathBuf>,
     /// Save every this many seconds, or less often if saving takes more than a tenth of the time [default: 30]
-    #[arg(long, value_name = "SECONDS", allow_hyphen_values = true)]
+    #[arg(long, value_name = "SECONDS", allow_hyphen_values = true, requires = "checkpoint")]
     checkpoint_every: Option<String>,
 }
 
@@ -73,18 +70,10 @@ impl CheckpointOptions {
     ///
     /// # Errors
     /// Returns an error if a search could not resume from the file.
-    pub fn close(
-        &self,
-        checkpoints: &Checkpoints,
-        answer: Option<&Answer>,
-    ) -> Result<Option<Diagnostic>, Box<Diagnostic>> {
+    pub fn close(&self, checkpoints: &Checkpoints) -> Result<Option<Diagnostic>, Box<Diagnostic>> {
         let name = self.checkpoint.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
         if let Some(why) = checkpoints.gave_up() {
             return Err(Box::new(not_resumed(&name, &why)));
-        }
-        let cut = answer.and_then(|answer| answer.findings.cut.as_ref());
-        if let Some(Cut::Bound(Bound::States | Bound::Transitions)) = cut {
-            checkpoints.note_cut();
         }
         checkpoints.finish();
         let warn = |why| {

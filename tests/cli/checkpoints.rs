@@ -93,6 +93,29 @@ fn a_search_that_is_cut_goes_on_with_more() {
     assert_eq!((resumed.code, answer(&resumed.stdout)), (expected.code, answer(&expected.stdout)));
 }
 
+/// `check` ends a large search as soon as it has the answer. It must do so with a checkpoint too.
+#[test]
+fn check_ends_early_with_a_checkpoint() {
+    let directory = directory();
+    let checkpoint = directory.path().join("kept");
+    let named = checkpoint.display().to_string();
+    let race = order_recording(9);
+    let with_invariant = format!("{race} never lost; lost() :- seen(X), notin all(X);");
+    for (text, cuts) in [(race, ["100000", "600000"]), (with_invariant, ["1000", "100000"])] {
+        let program = file(directory.path(), "order.ded", &text).display().to_string();
+        let ask = ["check", &program, "--format", "json", "--no-reduction"];
+        let expected = answer(&watershed(&ask).stdout);
+        assert_eq!((&expected["verdict"], &expected["basis"]), (&"diffluent".into(), &"runs".into()));
+        let kept = [&ask[..], &["--checkpoint", &named]].concat();
+        for transitions in cuts {
+            watershed(&[&kept[..], &["--max-transitions", transitions]].concat());
+            assert!(checkpoint.exists(), "a limit of {transitions} transitions leaves nothing");
+        }
+        assert_eq!(answer(&watershed(&kept).stdout), expected);
+        assert!(!checkpoint.exists(), "a complete answer leaves no file");
+    }
+}
+
 #[test]
 fn checkpoints_of_other_questions_are_refused() {
     let directory = directory();
@@ -130,7 +153,7 @@ fn a_file_that_cannot_be_written_costs_the_checkpoint_only() {
     let duel = corpus("paxos/duel.ded");
     let start = Instant::now();
     let nowhere = ["--checkpoint", "no/such/directory/kept", "--checkpoint-every", "0"];
-    let output = watershed(&[&["check", &duel], &nowhere[..]].concat());
+    let output = watershed(&[&["check", &duel, "--quiet"], &nowhere[..]].concat());
     assert_eq!(output.code, watershed(&["check", &duel]).code, "{output:#?}");
     assert!(output.stderr.contains("W0630"), "{}", output.stderr);
     assert!(start.elapsed() < Duration::from_secs(60));

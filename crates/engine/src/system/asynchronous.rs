@@ -93,8 +93,8 @@ impl<'p> Asynchronous<'p> {
         let observed = if observers { snapshots::relations(program) } else { Vec::new() };
         let identity = if budget.checkpoints.is_some() {
             let mut hasher = DefaultHasher::new();
-            let (order, delivery, faults) = (program.order, &program.delivery, &program.faults);
-            format!("{counting:?} {reductions:?} {order:?} {delivery:?} {faults:?} {ground:?}").hash(&mut hasher);
+            // The searches of one answer are about different parts of a program, which may have no ground rules.
+            format!("{counting:?} {reductions:?} {program:?} {ground:?}").hash(&mut hasher);
             hasher.finish()
         } else {
             0

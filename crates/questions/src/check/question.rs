@@ -270,19 +270,25 @@ pub fn check_with(
     let instance = if questions.chooses { choice::options(program, options.instance) } else { options.instance };
     let mut sampler = RunSampler::new(searched, budget);
     let may_stop = Cell::new(true);
-    let (mut next_sample, mut postponed, mut only_properties) = (LARGE, 0, false);
+    let (mut next_size, mut postponed, mut only_properties) = (PROVE_AFTER, 0, false);
     let mut watch_beside = |progress: Progress| {
-        if progress.transitions >= next_sample && !sampler.is_done() {
-            if options.enough.is_some() {
-                sampler.sample(1, sampling::WORK);
-            } else {
-                // Runs cannot end this search, so they matter only after a limit. A few now serve an interrupt.
-                if postponed == 0 {
-                    sampler.sample(1, sampling::WORK / 16);
+        // This work is due at fixed sizes, so a search that resumes from a checkpoint repeats exactly the same work.
+        while progress.transitions >= next_size {
+            if next_size >= LARGE && !sampler.is_done() {
+                if options.enough.is_some() {
+                    sampler.sample(1, sampling::WORK);
+                } else {
+                    // Runs cannot end this search, so they matter only after a limit. A few now serve an interrupt.
+                    if postponed == 0 {
+                        sampler.sample(1, sampling::WORK / 16);
+                    }
+                    postponed += 1;
                 }
-                postponed += 1;
             }
-            next_sample = (progress.transitions + 1).next_power_of_two();
+            if !sampler.differs() && proofs.found.is_none() && proofs.try_beside(next_size) {
+                budget.enough.store(true, Ordering::Relaxed);
+            }
+            next_size *= 2;
         }
         // Runs that differ may do so only because of a choice.
         let is_outcome_known = !questions.asks || (sampler.differs() && !questions.chooses);
@@ -293,6 +299,8 @@ pub fn check_with(
         if is_settled && is_long || is_violated && options.enough.is_some() {
             budget.enough.store(true, Ordering::Relaxed);
         }
+        // If runs violate all properties, a second search would add nothing.
+        may_stop.set(may_stop.get() && !is_violated);
         // A short search is enough to show a violation, if the program asks for nothing else.
         let is_shown = progress.alarm && searched.properties.len() == 1 && searched.nevers().count() == 1;
         if !questions.asks && options.enough.is_some() && may_stop.get() && is_shown {
@@ -301,9 +309,6 @@ pub fn check_with(
         // Only `never` properties are open, so a search of the part that they depend on can follow.
         only_properties = questions.asks && is_outcome_known && !is_settled && part.is_some();
         if only_properties && options.enough.is_some() && progress.transitions >= LARGE {
-            budget.enough.store(true, Ordering::Relaxed);
-        }
-        if !sampler.differs() && proofs.try_beside(progress.transitions) {
             budget.enough.store(true, Ordering::Relaxed);
         }
         watch(progress);
@@ -315,6 +320,7 @@ pub fn check_with(
         findings = explore_instance_with(searched, budget, instance, searcher, &mut watch_beside);
     }
     let part = part.as_ref().filter(|_| only_properties && budget.is_enough());
+    let mut ended_early = budget.is_enough();
     if let Some(part) = part {
         budget.enough.store(false, Ordering::Relaxed);
         let Figures { states, transitions, .. } = findings.figures;
@@ -323,6 +329,7 @@ pub fn check_with(
         let more = explore_instance_with(part, &left, instance, searcher, &mut watch);
         findings.figures.add(&more.figures);
         findings.invariants = more.invariants;
+        ended_early = more.cut.is_none();
         findings.cut = more.cut.or(findings.cut);
     }
     if provable && proofs.found.is_none() && judge(&findings, budget, questions).0 == Verdict::Confluent {
@@ -338,9 +345,11 @@ pub fn check_with(
     let theorem = by_form.or(proofs.found);
     findings.figures.solver_calls += proofs.questions;
     let wanted = !matches!(findings.cut, Some(Cut::RuntimeError { .. } | Cut::Bound(Bound::Facts)));
-    if wanted && (part.is_some() || judge(&findings, budget, questions).0 == Verdict::Inconclusive) {
+    // The search may have ended because a run violates a property that the search itself has not decided.
+    let is_open = part.is_some() || findings.invariants.contains(&Invariant::Unknown);
+    if wanted && (is_open || judge(&findings, budget, questions).0 == Verdict::Inconclusive) {
         // The last round of a search reports no progress.
-        let due = postponed + usize::from(findings.figures.transitions >= next_sample);
+        let due = postponed + usize::from(findings.figures.transitions >= next_size.max(LARGE));
         sampler.sample(due + usize::from(!sampler.differs()), sampling::WORK);
         sampler.tell(&mut findings, instance.max_models);
     }
@@ -349,6 +358,10 @@ pub fn check_with(
     }
     if questions.chooses {
         findings = choice::given(program, searched, findings, budget, instance, watch);
+    }
+    let is_limited = !ended_early && matches!(findings.cut, Some(Cut::Bound(Bound::States | Bound::Transitions)));
+    if is_limited && let Some(checkpoints) = &budget.checkpoints {
+        checkpoints.note_cut();
     }
     assert!(
         theorem.or(analysis.theorem).is_none()

@@ -215,7 +215,7 @@ impl<'p> RunSampler<'p> {
                 *known = Invariant::Violated(schedule);
             }
         }
-        if self.models.len() < 2 {
+        if self.models.len() < 2 || (findings.models_complete && findings.divergence.is_some()) {
             return;
         }
         // If a column merges, a fact also holds in a model with a greater value.

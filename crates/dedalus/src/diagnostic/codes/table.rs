@@ -3,9 +3,10 @@
 use super::{
     ENTRIES as PROGRAMS, artifacts::ENTRIES as ARTIFACTS, coordination::ENTRIES as COORDINATION,
     export::ENTRIES as EXPORT, faults::ENTRIES as FAULTS, files::ENTRIES as FILES, flow::ENTRIES as GRAPHS,
-    lattices::ENTRIES as LATTICES, logs::ENTRIES as LOGS, pictures::ENTRIES as PICTURES, points::ENTRIES as POINTS,
-    searching::ENTRIES as SEARCHING, serving::ENTRIES as SERVING, shorthands::ENTRIES as SHORTHANDS,
-    surprises::ENTRIES as SURPRISES, unknowns::ENTRIES as UNKNOWNS,
+    large_searches::ENTRIES as LARGE_SEARCHES, lattices::ENTRIES as LATTICES, logs::ENTRIES as LOGS,
+    pictures::ENTRIES as PICTURES, points::ENTRIES as POINTS, searching::ENTRIES as SEARCHING,
+    serving::ENTRIES as SERVING, shorthands::ENTRIES as SHORTHANDS, surprises::ENTRIES as SURPRISES,
+    unknowns::ENTRIES as UNKNOWNS,
 };
 
 /// A code, its title and its explanation.
@@ -13,9 +14,10 @@ pub type Entry = (&'static str, &'static str, &'static str);
 
 /// All codes: one block for each module of [`codes`](super).
 pub const TABLE: &[Entry] = &{
-    let families: [&[Entry]; 16] = [
+    let families: [&[Entry]; 17] = [
         PROGRAMS,
         FILES,
+        LARGE_SEARCHES,
         SEARCHING,
         SURPRISES,
         FAULTS,
@@ -34,6 +36,7 @@ pub const TABLE: &[Entry] = &{
     let mut all = [("", "", "");
         PROGRAMS.len()
             + FILES.len()
+            + LARGE_SEARCHES.len()
             + SEARCHING.len()
             + SURPRISES.len()
             + FAULTS.len()
