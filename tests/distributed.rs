@@ -261,7 +261,7 @@ fn processes_that_were_asked_something_else_are_refused() {
 #[test]
 fn processes_that_do_not_fit_together_are_refused() {
     let mut short = NamedTempFile::new().expect("a temporary file");
-    writeln!(short, "localhost:1\n").expect("written");
+    writeln!(short, "# This is no address.\nlocalhost:1\n").expect("written");
     let short = short.path().to_str().expect("a name in UTF-8");
     let wrong: [(&[&str], &str); 8] = [
         (&["--process", "1"], "E0620"),
@@ -278,7 +278,8 @@ fn processes_that_do_not_fit_together_are_refused() {
         let output = watershed(&[&["check", &program], options].concat()).output().expect("a process");
         let errors = String::from_utf8_lossy(&output.stderr).into_owned();
         assert_eq!(output.status.code(), Some(2), "{options:?} {errors}");
-        assert!(errors.contains(code), "{options:?} {errors}");
+        assert!(errors.contains(code) && !errors.contains("--nodes"), "{options:?} {errors}");
+        assert!(errors.contains("help: ") || errors.contains("expected a whole number"), "{options:?} {errors}");
     }
 }
 
@@ -293,6 +294,18 @@ fn a_process_that_starts_early_stays_until_the_end() {
     sleep(Duration::from_secs(3));
     let [late, _] = [start(&arguments, hosts.path(), 2, 0), early].map(|child| ended_within(child, 60));
     assert!(!late.stdout.is_empty() && !format!("{late:?}").contains("W0620"), "{late:?}");
+}
+
+#[test]
+fn a_process_without_memory_joins_and_names_the_limit() {
+    let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
+    file.write_all(RACE.replace("output order", "output seen").as_bytes()).expect("written");
+    let arguments = ["explore", file.path().to_str().expect("a name in UTF-8"), "--format", "json", "--no-reduction"];
+    let hosts = hostfile(2);
+    let small = start(&[&arguments[..], &["--max-memory", "100K"]].concat(), hosts.path(), 2, 1);
+    sleep(Duration::from_millis(200));
+    let [first, _] = [start(&arguments, hosts.path(), 2, 0), small].map(|child| ended_within(child, 60));
+    assert_eq!(answer(&first)["basis"], "bound:memory", "{first:?}");
 }
 
 #[test]

@@ -32,7 +32,7 @@ pub struct ClusterOptions {
     process: Option<String>,
     /// Read the addresses of the processes from this file, one `machine:port` on each line [default: localhost:2101,
     /// localhost:2102, …]
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", requires = "processes")]
     hostfile: Option<PathBuf>,
     /// Accept only processes that know the secret in this file, which has at least 16 characters. Connections are not
     /// encrypted
@@ -70,20 +70,24 @@ impl ClusterOptions {
     /// Returns one diagnostic for each mistake.
     pub fn shape(&self) -> Result<Option<Shape>, Vec<Diagnostic>> {
         let given = [&self.workers, &self.processes, &self.process];
-        if given.iter().all(|option| option.is_none()) && self.hostfile.is_none() {
+        if given.iter().all(|option| option.is_none()) {
             return Ok(None);
         }
         let mut wrong = Vec::new();
         let workers = count("--workers", &self.workers, &mut wrong).unwrap_or(1);
         let processes = count("--processes", &self.processes, &mut wrong).unwrap_or(1);
         let process = count("--process", &self.process, &mut wrong).unwrap_or(0);
-        let mut refuse = |message: String| wrong.push(Diagnostic::new(codes::MALFORMED_CLUSTER, message));
+        let mut refuse =
+            |message: String, help| wrong.push(Diagnostic::new(codes::MALFORMED_CLUSTER, message).help(help));
         if workers == 0 || processes == 0 {
-            refuse("`--workers` and `--processes` must be at least 1".to_string());
+            refuse("`--workers` and `--processes` must be at least 1".to_string(), "write 1, or leave the option out");
         } else if workers.saturating_mul(processes) > MOST_WORKERS {
-            refuse(format!("{processes} processes with {workers} workers exceed the limit of {MOST_WORKERS} workers"));
+            let message =
+                format!("`--processes {processes} --workers {workers}` exceeds the limit of {MOST_WORKERS} workers");
+            refuse(message, "use at most one worker for each processor");
         } else if process >= processes {
-            refuse(format!("there is no process {process}: the {processes} processes are numbered from 0"));
+            let message = format!("there is no process {process} with `--processes {processes}`");
+            refuse(message, "number the processes from 0, and give their count with `--processes`");
         }
         if !wrong.is_empty() {
             return Err(wrong);
@@ -96,10 +100,19 @@ impl ClusterOptions {
     }
 }
 
-/// Reads the addresses of the processes from a hostfile. Empty lines are ignored.
+/// Reads the file of an option, and returns its name and its text.
+fn read_option(file: &Path) -> Result<(String, String), Box<Diagnostic>> {
+    read_text(&Input::Path(file.to_path_buf())).map_err(|mut wrong| {
+        // The usual help is about the arguments that name a program.
+        wrong.help = vec!["name a readable text file".to_string()];
+        wrong
+    })
+}
+
+/// Reads the addresses of the processes from a hostfile. Empty lines and comments after `#` are ignored.
 fn hosts(file: &Path, processes: usize) -> Result<Vec<String>, Box<Diagnostic>> {
-    let (_, text) = read_text(&Input::Path(file.to_path_buf()))?;
-    let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
+    let (_, text) = read_option(file)?;
+    let lines = text.lines().filter_map(|line| line.split('#').next()).map(str::trim).filter(|line| !line.is_empty());
     let addresses: Vec<String> = lines.take(processes).map(str::to_string).collect();
     let found = addresses.len();
     if found < processes {
@@ -113,7 +126,7 @@ fn hosts(file: &Path, processes: usize) -> Result<Vec<String>, Box<Diagnostic>> 
 /// Reads the secret from a file, without the white space around it.
 fn secret(file: &Path) -> Result<String, Box<Diagnostic>> {
     const LEAST: usize = 16;
-    let (name, text) = read_text(&Input::Path(file.to_path_buf()))?;
+    let (name, text) = read_option(file)?;
     let secret = text.trim();
     if secret.len() < LEAST {
         let message = format!("expected a secret of at least {LEAST} characters in `{name}`, found {}", secret.len());
@@ -159,7 +172,8 @@ impl Crew {
                 let name = |&process: &usize| format!("process {process} at {}", addresses[process]);
                 let names = lost.iter().map(name).collect::<Vec<_>>().join(" and ");
                 let message = format!("lost the connection to {}", if lost.is_empty() { "a worker" } else { &names });
-                found.insert(0, Diagnostic::new(codes::PROCESSES_LOST, message).help("start all processes again"));
+                let help = "its output may say why it ended; remove the cause, and start all processes again";
+                found.insert(0, Diagnostic::new(codes::PROCESSES_LOST, message).help(help));
                 found
             }
         }
@@ -215,19 +229,21 @@ pub fn join(shape: &Shape, loaded: &Loaded, question: &str, budget: &Budget, ses
             super::console::write_stderr(&format!("watershed: {}\n", escape::line(line)));
         }
     };
-    let refuse = |session: &mut Session, message: String| {
-        session.report_placeless(&[Diagnostic::new(codes::NOT_CONNECTED, message)]);
+    let refuse = |session: &mut Session, message: String, help: &str| {
+        session.report_placeless(&[Diagnostic::new(codes::NOT_CONNECTED, message).help(help)]);
         Role::Ended(Exit::Wrong)
     };
-    let connections = match connect(&shape.addresses, greeting, shape.secret.as_bytes(), budget, &mut tell) {
+    // The search reports a lack of memory, once process 0 can hear of it.
+    let waiting = Budget { max_memory: usize::MAX, ..budget.clone() };
+    let connections = match connect(&shape.addresses, greeting, shape.secret.as_bytes(), &waiting, &mut tell) {
         Ok(connections) => connections,
         Err(Unconnected::Bound(Bound::Interrupt)) => return Role::Ended(Exit::Interrupted),
-        Err(error) => return refuse(session, error.to_string()),
+        Err(error) => return refuse(session, error.to_string(), error.help()),
     };
     let layout = Layout { workers: shape.workers, process: shape.process, connections };
     let workers = match Workers::start(budget, layout) {
         Ok(workers) => workers,
-        Err(error) => return refuse(session, format!("cannot start the workers: {error}")),
+        Err(error) => return refuse(session, format!("cannot start the workers: {error}"), "use fewer `--workers`"),
     };
     if shape.process == 0 {
         return Role::Answers(Crew::Workers(Box::new(workers), shape.addresses.clone()));

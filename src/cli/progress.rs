@@ -2,6 +2,7 @@
 
 use engine::explore::Progress;
 use indicatif::{HumanCount, ProgressBar, ProgressDrawTarget, ProgressStyle};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 /// A line that shows the progress of a search. Dropping it removes the line.
@@ -13,6 +14,14 @@ pub struct Watch {
 
 /// The time between two updates.
 const PAUSE: Duration = Duration::from_millis(200);
+
+/// The numbers of states and transitions in the latest update.
+static LATEST: [AtomicUsize; 2] = [const { AtomicUsize::new(0) }; 2];
+
+/// Returns the numbers of states and transitions that a search of this process has last reported.
+pub fn latest() -> [usize; 2] {
+    LATEST.each_ref().map(|count| count.load(Ordering::Relaxed))
+}
 
 impl Watch {
     /// Creates a progress line. It shows nothing if `visible` is false, or if standard error is not a terminal.
@@ -27,6 +36,8 @@ impl Watch {
 
     /// Updates the line.
     pub fn update(&mut self, progress: Progress) {
+        LATEST[0].store(progress.states, Ordering::Relaxed);
+        LATEST[1].store(progress.transitions, Ordering::Relaxed);
         if self.bar.is_hidden() || self.shown.elapsed() < PAUSE {
             return;
         }

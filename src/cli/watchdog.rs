@@ -10,11 +10,12 @@
 use crate::cli::console::Verbosity;
 use crate::cli::options::Format;
 use crate::cli::session::json_text;
-use crate::cli::{Exit, Meter, console, machine};
+use crate::cli::{Exit, Meter, console, machine, progress};
 use clap::ArgMatches;
 use engine::budget::Bound;
 use engine::checkpoint::Checkpoints;
 use questions::answer::{DiagnosticObject, Refusal, Statistics};
+use questions::instance::figures::Figures;
 use questions::sarif;
 use questions::view;
 use questions::view::advice;
@@ -198,11 +199,15 @@ impl Watchdog {
             // Remove the line that shows the progress of the search.
             console::write_stderr("\r\u{1b}[2K");
         }
+        let [states, transitions] = progress::latest();
         let statistics = Statistics {
+            states,
+            transitions,
             wall_seconds: self.started.elapsed().as_secs_f64(),
             peak_bytes: (self.meter.peak)(),
             ..Statistics::default()
         };
+        let figures = Figures { searches: (states > 0).into(), ..Figures::default() };
         let why = advice::meaning(bound);
         let known = headline.as_ref().filter(|_| *format == Format::Text);
         let text = match format {
@@ -220,13 +225,15 @@ impl Watchdog {
                 };
                 match self.verbosity {
                     Verbosity::Quiet => headline,
-                    _ => format!("{headline}{}\n", view::statistics(&statistics, None)),
+                    _ => format!("{headline}{}\n", view::statistics(&statistics, Some(&figures))),
                 }
             }
         };
-        if *draws && *format == Format::Text {
+        if *is_silent {
+            console::write_stderr(&format!("watershed: this process leaves the search, because {why}\n"));
+        } else if *draws && *format == Format::Text {
             console::write_stderr(&text);
-        } else if !is_silent {
+        } else {
             let _ = console::write_stdout(&text);
         }
         known.map(|(_, exit)| *exit)

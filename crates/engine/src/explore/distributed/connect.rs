@@ -93,6 +93,25 @@ pub enum Unconnected {
     Bound(#[from] Bound),
 }
 
+impl Unconnected {
+    /// Returns what the user can do about it.
+    pub fn help(&self) -> &'static str {
+        match self {
+            Unconnected::Listen { .. } => {
+                "in `--hostfile`, give this process an address of this machine with a free port"
+            }
+            Unconnected::Resolve { .. } => "write one address on each line of `--hostfile`, such as `machine:2101`",
+            Unconnected::Shape { .. } | Unconnected::Question { .. } => {
+                "start all processes with the same program and options, except `--process`"
+            }
+            Unconnected::Twice { .. } => "give each process its own number with `--process`",
+            Unconnected::Secret { .. } => "copy the same secret to all machines",
+            Unconnected::Random(_) => "allow this process to read random numbers, or search without `--processes`",
+            Unconnected::Bound(_) => "start all processes within `--timeout`, and check that they can reach each other",
+        }
+    }
+}
+
 const MAGIC: [u8; 8] = *b"wtrshd\0\x02";
 
 /// The length of a greeting in bytes, without and with its nonce.
