@@ -111,8 +111,12 @@ fn logs_of_random_runs_are_accepted_without_half_of_their_lines() {
         lines[at] = others.choose(&mut random).expect("at least the line itself").clone();
         if let (Outcome::Refused { logged, .. }, log) = answer(&lines, 20_000) {
             refused += 1;
-            if log[logged].line <= at {
-                wrong.push(format!("seed {seed}, {name}: line {} is refused before line {}", log[logged].line, at + 1));
+            if log[logged].line() <= at {
+                wrong.push(format!(
+                    "seed {seed}, {name}: line {} is refused before line {}",
+                    log[logged].line(),
+                    at + 1
+                ));
             }
         }
     }

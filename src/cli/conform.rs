@@ -125,7 +125,7 @@ fn failure_diagnostic(failure: &Failure, steps: &[LoggedStep], log_name: &str) -
             .help(format!("to replay it with the inputs of the log, add --instance {}", escape::shell(instance)));
     }
     finding.help(match failure.logged {
-        Some(logged) => format!("the last step is that of line {} of {log_name}", steps[logged].line),
+        Some(logged) => format!("the last step is that of line {} of {log_name}", steps[logged].line()),
         None => format!("no run was found that explains {log_name}, and this error may be the reason"),
     })
 }

@@ -65,7 +65,7 @@ fn explained(program: &Program, log: &[LoggedStep], options: Options) -> Option<
                     .collect();
                 for logged in [None, next[at]] {
                     let is_next =
-                        logged.is_none_or(|logged| !options.ordered || log[logged].first_line <= log[done].line);
+                        logged.is_none_or(|logged| !options.ordered || log[logged].first_line() <= log[done].line());
                     let received = logged.and_then(|logged| log[logged].received.as_ref());
                     if !is_next || (options.complete && received.is_none() && !arrives.is_empty()) {
                         continue;

@@ -114,10 +114,10 @@ impl ConformObject {
             refused: match result {
                 Outcome::Refused { logged, attempts, .. } | Outcome::Open { logged: Some(logged), attempts, .. } => {
                     Some(RefusedObject {
-                        line: case.steps[*logged].line,
+                        line: case.steps[*logged].line(),
                         text: case.lines(*logged).last().map(|(_, text)| text.to_string()).unwrap_or_default(),
                         attempts: attempts.iter().map(|found| attempt(case, *logged, found)).collect(),
-                        suspects: case.answer.suspects().iter().map(|&other| case.steps[other].line).collect(),
+                        suspects: case.answer.suspects().iter().map(|&other| case.steps[other].line()).collect(),
                         limit: case.answer.limit().map(|bound| format!("bound:{bound}")),
                     })
                 }
@@ -131,7 +131,7 @@ fn run(case: &ConformCase<'_>, run: &Explanation) -> ExplainingRunObject {
     ExplainingRunObject {
         schedule: run.schedule.show(case.program),
         instance: run.instance.clone(),
-        lines: run.logged.iter().map(|logged| logged.map(|logged| case.steps[logged].line)).collect(),
+        lines: run.logged.iter().map(|logged| logged.map(|logged| case.steps[logged].line())).collect(),
     }
 }
 

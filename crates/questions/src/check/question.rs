@@ -272,7 +272,7 @@ pub fn check_with(
     let may_stop = Cell::new(true);
     let (mut next_size, mut postponed, mut only_properties) = (PROVE_AFTER, 0, false);
     let mut watch_beside = |progress: Progress| {
-        // This work is due at fixed sizes, so a search that resumes from a checkpoint repeats exactly the same work.
+        // This work is due at fixed sizes, so a search that resumes from a checkpoint does what an unbroken one does.
         while progress.transitions >= next_size {
             if next_size >= LARGE && !sampler.is_done() {
                 if options.enough.is_some() {

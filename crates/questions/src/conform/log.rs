@@ -20,11 +20,7 @@ const MAX_DEPTH: usize = 16;
 /// What a log says about one step of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LoggedStep {
-    /// The number of the first line about the step, counted from 1.
-    pub first_line: usize,
-    /// The number of the last line about the step, counted from 1.
-    pub line: usize,
-    /// The number and the position of each line about the step.
+    /// The number, counted from 1, and the position of each line about the step. There is at least one.
     pub lines: Vec<(usize, Span)>,
     /// The node that took the step.
     pub node: NodeId,
@@ -39,6 +35,16 @@ pub struct LoggedStep {
 }
 
 impl LoggedStep {
+    /// Returns the number of the first line about the step.
+    pub fn first_line(&self) -> usize {
+        self.lines[0].0
+    }
+
+    /// Returns the number of the last line about the step. Answers name the step by this line.
+    pub fn line(&self) -> usize {
+        self.lines[self.lines.len() - 1].0
+    }
+
     /// Returns whether a step of a run is as the log says. The run must have the inputs.
     pub fn is_shown_by(&self, program: &Program, record: &StepRecord) -> bool {
         // Inputs that merge occur in the step only as their join.
@@ -193,7 +199,6 @@ impl Log {
                 && **name == line.step
             {
                 let before = &mut steps[*index];
-                step.first_line = before.first_line;
                 before.lines.append(&mut step.lines);
                 step.lines = std::mem::take(&mut before.lines);
                 step.input.append(&mut before.input);
@@ -209,7 +214,7 @@ impl Log {
             }
         }
         steps.iter_mut().flat_map(|step| &mut step.received).for_each(|received| received.sort());
-        steps.sort_by_key(|step| step.line);
+        steps.sort_by_key(|step| step.line());
         if reader.wrong.is_empty() { Ok(steps) } else { Err(reader.wrong) }
     }
 }
@@ -309,7 +314,7 @@ impl Reader<'_> {
         let received = received.as_ref().map(|_| arrived);
         let [input, holds] = [input, holds].map(BTreeSet::from_iter);
         let lines = vec![(line.number, line.span)];
-        LoggedStep { first_line: line.number, line: line.number, lines, node, input, received, sent, holds }
+        LoggedStep { lines, node, input, received, sent, holds }
     }
 
     /// Reports an input if it is not an event of the program.

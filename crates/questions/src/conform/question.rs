@@ -211,7 +211,7 @@ impl Case<'_> {
         let waits = attempts.first().is_some_and(|attempt| !attempt.absent.is_empty());
         let mut suspects = if needs_later_lines && waits { search.unexplained() } else { Vec::new() };
         suspects.retain(|&other| self.log[other].node != self.log[logged].node);
-        suspects.retain(|&other| !self.options.ordered || self.log[other].first_line < self.log[logged].line);
+        suspects.retain(|&other| !self.options.ordered || self.log[other].first_line() < self.log[logged].line());
         let limit = attempts.is_empty().then_some(Bound::Copies);
         Outcome::Refused { logged, attempts, suspects, limit }
     }

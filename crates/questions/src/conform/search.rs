@@ -168,7 +168,7 @@ impl<'a> Search<'a> {
             };
             of_node[step.node.0 as usize].push(index as u32);
             logged.push(Logged {
-                earlier: log.partition_point(|other| other.line < step.first_line) as u32,
+                earlier: log.partition_point(|other| other.line() < step.first_line()) as u32,
                 node: step.node.0 as usize,
                 input: numbers(&mut step.input.iter()),
                 received: step.received.as_ref().map(|received| numbers(&mut received.iter())),

@@ -87,7 +87,7 @@ pub fn headline(case: &ConformCase<'_>) -> Headline {
             Headline::new("accepted", Tone::Good, format!("a run of the program explains {steps}"))
         }
         Outcome::Refused { logged, limit, .. } => {
-            let (line, log) = (case.steps[*logged].line, case.log);
+            let (line, log) = (case.steps[*logged].line(), case.log);
             let lines = if limit.is_some() { "lines 1 to" } else { "line" };
             Headline::new("refused", Tone::Bad, format!("no run of the program explains {lines} {line} of {log}"))
         }
