@@ -11,7 +11,7 @@
   name: watershed test (SARIF)
   description: Check Dedalus programs against their expected answers, and write the results to watershed.sarif
   language: script
-  entry: packaging/report.py watershed.sarif
+  entry: tools/packaging/report.py watershed.sarif
   args: [.]
   files: \.ded$
   pass_filenames: false

@@ -48,9 +48,9 @@ install:
 dist:
 	@.ci/setup
 	python3 -m venv target/packaging
-	target/packaging/bin/pip install --quiet --disable-pip-version-check --requirement packaging/requirements.txt
+	target/packaging/bin/pip install --quiet --disable-pip-version-check --requirement tools/packaging/requirements.txt
 	WATERSHED_DIST=1 $(CARGO) build --locked --profile dist --target-dir target
-	PATH="$(CURDIR)/target/packaging/bin:$$PATH" python3 packaging/dist.py target/dist/watershed
+	PATH="$(CURDIR)/target/packaging/bin:$$PATH" python3 tools/packaging/dist.py target/dist/watershed
 
 crates:
 	@.ci/setup

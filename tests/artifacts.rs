@@ -13,8 +13,8 @@ fn directory() -> PathBuf {
 }
 
 fn artifacts() -> Vec<Artifact> {
-    let tool = watershed::cli::command();
-    let commands = watershed::cli::reproduce::answering(&tool);
+    let tool = watershed::commands::command();
+    let commands = watershed::commands::reproduce::answering(&tool);
     let names = find(&directory(), file_name(None)).expect("paper-artifacts");
     assert!(names.len() >= 5, "{names:?}");
     let read = |name: &String| {

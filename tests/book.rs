@@ -168,7 +168,7 @@ fn every_chapter_is_in_the_summary() {
 fn broken_pages_would_be_noticed() {
     let directory = directory();
     let page = directory.path().join("page.md");
-    let text = "# One, two\n\n[a](page.md#one-two) [b](#one) [c](none.md) [d](https://example.org/#x) `src/none.rs` `src/lib.rs`\n\n```text\n[e](none.md)\n```\n";
+    let text = "# One, two\n\n[a](page.md#one-two) [b](#one) [c](none.md) [d](https://example.org/#x) `src/none.rs` `src/cli/lib.rs`\n\n```text\n[e](none.md)\n```\n";
     fs::write(&page, text).expect("a page");
     let mistakes = links::mistakes(&page, &root());
     assert_eq!(mistakes.len(), 3, "{mistakes:?}");

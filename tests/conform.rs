@@ -6,20 +6,20 @@
 use crate::cli::invocation::{Output, watershed};
 use dedalus::program::{Fact, Kind, Order, Program, When, resolve};
 use dedalus::syntax::load::Input;
-use engine::budget::Budget;
 use questions::conform::Options;
 use questions::conform::log::{Log, LoggedStep};
 use questions::conform::question::{Outcome, conform};
-use questions::read::read;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
+use semantics::StepRecord;
+use semantics::budget::Budget;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
-use watershed::cli::test::walk;
-use witness::StepRecord;
+use verify::read::read;
+use watershed::commands::test::walk;
 use witness::run::{Policy, run};
 
 /// Returns a line for each step of a run. It has the messages that arrive, and some or all of the facts and

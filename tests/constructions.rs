@@ -5,15 +5,15 @@
 
 use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
-use engine::budget::{Bound, Budget};
-use questions::check::question::{Answer, Basis, Verdict};
-use questions::check::question::{Options, check};
-use questions::read::read;
 use rand::rngs::ChaCha8Rng;
 use rand::{Rng, RngExt, SeedableRng};
+use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::Path;
+use verify::question::{Answer, Basis, Verdict};
+use verify::question::{Options, check};
+use verify::read::read;
 
 fn answer(text: &str, budget: &Budget) -> Answer {
     let input = Input::Text { name: "construction.ded".to_string(), text: text.to_string() };

@@ -7,18 +7,18 @@ use analysis::{Analysis, Class};
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::Input;
-use engine::budget::Budget;
-use questions::check::question::{Verdict, check};
 use questions::coordinate::answer::named;
 use questions::coordinate::rewrite::{Acknowledge, Channels, Plan, rewrite};
 use questions::coordinate::{
     Aim, Answered, Coordinated, Failure, Measured, Outcome, Prices, coordinate, everything, full,
 };
-use questions::instance::Options;
-use questions::read::{read, read_trees};
 use rayon::prelude::*;
+use semantics::budget::Budget;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
+use verify::instance::Options;
+use verify::question::{Verdict, check};
+use verify::read::{read, read_trees};
 
 struct Subject {
     name: String,

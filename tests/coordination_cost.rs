@@ -1,4 +1,4 @@
-//! Checks the generated systems of `examples/coordination_cost.rs`. With seals or with a fixed order, all runs have the
+//! Checks the generated systems of `benchmarks/generators/bin/coordination_cost.rs`. With seals or with a fixed order, all runs have the
 //! same outcome. This coordination costs messages or rounds.
 
 #[path = "../benchmarks/generators/coordination.rs"]
@@ -10,10 +10,10 @@ use coordination::{Coordination, ad_reporting, word_count};
 use cost::cost;
 use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
-use engine::budget::Budget;
-use questions::check::question::Options;
-use questions::check::question::{Verdict, check};
-use questions::read::read;
+use semantics::budget::Budget;
+use verify::question::Options;
+use verify::question::{Verdict, check};
+use verify::read::read;
 
 /// `paper-artifacts/blazes-2014` contains the generated programs. `WATERSHED_BLESS=1` updates them.
 #[test]

@@ -4,15 +4,15 @@
 //! Also creates a table with the class, the verdict and the number of states and transitions of each program. The last
 //! two columns are for the search with reductions. `cargo test corpus:: -- --nocapture` prints it.
 
-use engine::budget::Budget;
 use engine::reduce::Reductions;
-use questions::instance::Options;
-use questions::instance::figures::Figures;
-use questions::instance::recheck::Rechecked;
 use rayon::prelude::*;
+use semantics::budget::Budget;
 use std::path::Path;
-use watershed::cli::test::examine::{Examined, examine};
-use watershed::cli::test::walk;
+use verify::instance::Options;
+use verify::instance::figures::Figures;
+use verify::instance::recheck::Rechecked;
+use watershed::commands::test::examine::{Examined, examine};
+use watershed::commands::test::walk;
 
 #[test]
 fn every_program_is_answered_as_it_expects() {

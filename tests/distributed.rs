@@ -10,7 +10,7 @@ use std::process::{Child, Command, Output, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 use tempfile::NamedTempFile;
-use watershed::cli::test::walk;
+use watershed::commands::test::walk;
 
 /// Returns the files of the corpus.
 fn corpus() -> Vec<PathBuf> {

@@ -3,15 +3,15 @@
 
 use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
-use engine::budget::Budget;
-use questions::check::instances::{Bounds, Subject};
 use questions::equiv::instances;
 use questions::equiv::question::{Comparison, Likeness, Side, align, compare};
-use questions::instance::Options;
-use questions::read::bare::Bare;
-use questions::read::read_bare;
+use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use verify::instance::Options;
+use verify::instances::{Bounds, Subject};
+use verify::read::bare::Bare;
+use verify::read::read_bare;
 
 /// The common part of all programs: two messages, each to all nodes or to one.
 const BASE: &str = "input e(v); event w, e; output kept; m(#S, X)@async :- w(X), node(S); k(X)@next :- m(X); k(X)@next :- k(X); kept(X)@next :- kept(X);";
@@ -199,8 +199,8 @@ mod values {
     use dedalus::syntax::ast::TermKind;
     use dedalus::syntax::unknowns::Valuation;
     use questions::equiv::valuations::{NoAnswer, Outcome, Pair, search};
-    use questions::read::read_open;
     use std::collections::BTreeMap;
+    use verify::read::read_open;
 
     /// These rules order values or compute with them, so they fail for symbols.
     const ORDERED: &[&str] = &["kept(X)@next :- m(X), X < 2;", "kept(X - 1)@next :- m(X), X > 1, X < 4;"];

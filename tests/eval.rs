@@ -7,14 +7,14 @@ pub mod random;
 mod text;
 
 use dedalus::program::NodeId;
-use engine::budget::Budget;
 use engine::eval::ground::Ground;
-use engine::eval::naive::Naive;
 use engine::eval::seminaive::SemiNaive;
-use engine::eval::{EvalError, LocalStep, Outcome};
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
 use random::{Choices, Fragment};
+use semantics::budget::Budget;
+use semantics::eval::naive::Naive;
+use semantics::eval::{EvalError, LocalStep, Outcome};
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
@@ -27,10 +27,10 @@ fn kind(outcome: &Result<Outcome, EvalError>, input: usize) -> &'static str {
         Ok(outcome) if !outcome.next.is_empty() || !outcome.sent.is_empty() => "keeps or sends",
         Ok(_) => "nothing",
         Err(EvalError::RuntimeError { error, .. }) => match error {
-            engine::eval::RuntimeError::DivisionByZero => "division by zero",
-            engine::eval::RuntimeError::ArithmeticOnSymbol => "arithmetic on a symbol",
-            engine::eval::RuntimeError::OrdersIntegerAndSymbol => "mixed order",
-            engine::eval::RuntimeError::IntegerBeyond64Bits => "beyond 64 bits",
+            semantics::eval::RuntimeError::DivisionByZero => "division by zero",
+            semantics::eval::RuntimeError::ArithmeticOnSymbol => "arithmetic on a symbol",
+            semantics::eval::RuntimeError::OrdersIntegerAndSymbol => "mixed order",
+            semantics::eval::RuntimeError::IntegerBeyond64Bits => "beyond 64 bits",
             other => panic!("plain programs cannot fail with {other:?}"),
         },
         Err(EvalError::TooManyFacts { .. }) => "too many facts",

@@ -1,6 +1,6 @@
 //! Runs the stored fuzzing corpus and some thousand mutants, with the mutator and the targets of `fuzz/`.
 
-#[path = "../fuzz/src/shared.rs"]
+#[path = "fuzz/shared.rs"]
 mod fuzz;
 
 use fuzz::mutate::{LONGEST_SEED, Mutator};
@@ -33,7 +33,7 @@ fn files(directory: &Path) -> Vec<PathBuf> {
 fn campaign(target: Target, name: &str, mutants: usize, max_states: usize) -> Trail {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut seeds: Vec<Vec<u8>> = Vec::new();
-    let mut directories = vec![root.join("fuzz/corpus").join(name)];
+    let mut directories = vec![root.join("tests/fuzz/corpus").join(name)];
     if target != Target::Replay {
         directories.extend(["papers", "counting"].map(|family| root.join("benchmarks/programs").join(family)));
     }

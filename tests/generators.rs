@@ -9,12 +9,12 @@ use dedalus::diagnostic::render::render;
 use dedalus::program::{Program, resolve};
 use dedalus::source::SourceMap;
 use dedalus::syntax::parser;
-use engine::budget::Budget;
 use engine::reduce::Reductions;
 use family::{Family, Receiver, Votes};
-use questions::check::question::{Answer, Options, check};
-use questions::instance;
+use semantics::budget::Budget;
 use std::path::Path;
+use verify::instance;
+use verify::question::{Answer, Options, check};
 
 fn resolved(text: &str) -> Program {
     let mut sources = SourceMap::new();

@@ -3,15 +3,15 @@
 
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::load::Input;
-use engine::budget::Budget;
-use questions::check::instances::{Bounds, Outcome, search};
-use questions::check::question::Verdict;
-use questions::check::question::{Options, check};
-use questions::read::bare::Bare;
-use questions::read::read_bare;
+use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
+use verify::instances::{Bounds, Outcome, search};
+use verify::question::Verdict;
+use verify::question::{Options, check};
+use verify::read::bare::Bare;
+use verify::read::read_bare;
 
 /// The EDB relations of a program. Each has a name, a number of columns, and whether its facts are events.
 type Schema = &'static [(&'static str, usize, bool)];

@@ -444,7 +444,7 @@ fn all_requests_are_answered_on_3000_rules() {
 #[test]
 fn tree_sitter_parses_all_programs() {
     let directory = tempfile::tempdir().expect("a directory");
-    let grammar = Path::new(env!("CARGO_MANIFEST_DIR")).join("editors/tree-sitter");
+    let grammar = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/editors/tree-sitter");
     for file in ["grammar.js", "tree-sitter.json"] {
         fs::copy(grammar.join(file), directory.path().join(file)).expect("a file can be copied");
     }
@@ -478,12 +478,12 @@ fn grammars_know_all_declarations() {
 /// Runs the tests of the extension for VS Code. They load it into a stand-in for VS Code, and use this binary.
 #[test]
 fn the_extension_starts() {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("editors/vscode");
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/editors/vscode");
     let mut npm = Command::new("npm");
     npm.arg("test").current_dir(&directory).env("WATERSHED", env!("CARGO_BIN_EXE_watershed"));
     let output = directory.join("node_modules").is_dir().then(|| npm.output().ok()).flatten();
     let Some(output) = output else {
-        eprintln!("skipped: no Node.js, or no packages in editors/vscode (run `npm install` there)");
+        eprintln!("skipped: no Node.js, or no packages in tools/editors/vscode (run `npm install` there)");
         return;
     };
     let said = String::from_utf8_lossy(&output.stdout);

@@ -11,9 +11,9 @@ use std::path::{Component, Path, PathBuf};
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const CONFLUENT: &str = "nodes a;\noutput p;\nq(#a);\np() :- q();\n";
 
-/// Runs `packaging/report.py` as on GitHub. Returns its output, its exit code, and the results in its report.
+/// Runs `tools/packaging/report.py` as on GitHub. Returns its output, its exit code, and the results in its report.
 fn report(directory: &Path, arguments: &str) -> (String, i32, Option<Vec<Value>>) {
-    let command = format!("GITHUB_ACTIONS=true '{ROOT}/packaging/report.py' report.sarif {arguments}");
+    let command = format!("GITHUB_ACTIONS=true '{ROOT}/tools/packaging/report.py' report.sarif {arguments}");
     let (printed, exit) = commands::run(&command, 0, directory);
     let results = fs::read(directory.join("report.sarif")).ok().map(|bytes| {
         let log: Value = serde_json::from_slice(&bytes).expect("a report in JSON");
@@ -48,7 +48,7 @@ fn only_a_passed_test_leaves_an_empty_report() {
 
 #[test]
 fn only_the_current_version_has_release_notes() {
-    let notes = |version| commands::run(&format!("packaging/release-notes.sh v{version}"), 0, Path::new(ROOT));
+    let notes = |version| commands::run(&format!("tools/packaging/release-notes.sh v{version}"), 0, Path::new(ROOT));
     let (printed, exit) = notes(env!("CARGO_PKG_VERSION"));
     assert_eq!(exit, 0, "{printed}");
     assert_eq!(notes("0.0.0").1, 1);
@@ -69,14 +69,14 @@ fn normalize(path: &Path) -> PathBuf {
 
 #[test]
 fn crates_embed_only_their_own_files() {
-    let search = r#"grep -rEo --include='*.rs' 'include_(str|bytes)!\("[^"]+' src crates/*/src"#;
+    let search = r#"grep -rEo --include='*.rs' 'include_(str|bytes)!\("[^"]+' src"#;
     let (found, exit) = commands::run(search, 0, Path::new(ROOT));
     assert_eq!(exit, 0, "{found}");
     for line in found.lines() {
         let (source, _) = line.split_once(':').expect("a file name");
         let (_, embedded) = line.split_once('"').expect("a path");
-        let packaged = source.split_once("/src/").map_or("src", |(folder, _)| folder);
+        let packaged = Path::new(source).iter().take(2).collect::<PathBuf>();
         let path = normalize(&Path::new(source).with_file_name(embedded));
-        assert!(path.starts_with(packaged), "{source} embeds {embedded}. Move or link this file into {packaged}");
+        assert!(path.starts_with(&packaged), "{source} embeds {embedded}. Move or link this file into {packaged:?}");
     }
 }

@@ -51,13 +51,13 @@ use dedalus::program::{LocatedFact, Order, Program};
 use engine::reduce;
 use generator::Fragment;
 use model::Model;
-use questions::check::question::Verdict;
-use questions::instance::{Divergence, Invariant};
-use questions::prove::datalog_model;
 use rayon::prelude::*;
+use semantics::replay::check_claim;
+use semantics::violation::check_violation;
 use std::collections::BTreeSet;
-use witness::replay::check_claim;
-use witness::violation::check_violation;
+use verify::datalog_model;
+use verify::instance::{Divergence, Invariant};
+use verify::question::Verdict;
 
 /// The maximum number of copies of a message that brute force counts. The first number is enough for most programs that
 /// do not resend messages. If it is not, the second one is tried.
@@ -300,14 +300,14 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
         }
     }
     let analysis = analysis::analyse(&program);
-    let options = questions::check::question::Options {
+    let options = verify::question::Options {
         theorems: false,
         outcome: true,
         instance: library::WHOLE,
         enough: None,
         ..Default::default()
     };
-    let answer = questions::check::question::check(&program, &analysis, &budget, options, &mut |_| ());
+    let answer = verify::question::check(&program, &analysis, &budget, options, &mut |_| ());
     let answer = answer.map_err(|failure| format!("a rule fails: {:?}", failure.error))?;
     let violated = found.invariants.iter().any(|i| matches!(i, Invariant::Violated(_)));
     let unknown = found.cut.is_some() || !found.undecided.is_empty() || found.invariants.contains(&Invariant::Unknown);
@@ -520,7 +520,7 @@ fn what_is_proved_of_guarded_programs_is_confluent() {
 #[cfg(feature = "z3")]
 #[test]
 fn a_planted_mistake_in_the_proofs_is_caught() {
-    for mutation in questions::prove::prover::Mutation::ALL {
+    for mutation in logic::prover::Mutation::ALL {
         assert!(meaning::is_caught(mutation), "{mutation:?} is not caught");
     }
 }

@@ -3,13 +3,13 @@
 use analysis::analyse;
 use dedalus::program::{NodeId, Program, resolve};
 use dedalus::syntax::load::{Input, load};
-use engine::budget::Budget;
 use questions::check::points::{Place, Points, points};
-use questions::check::question::{Answer, Options, check};
-use questions::check::question::{Basis, Scope, Verdict};
-use questions::instance;
+use semantics::budget::Budget;
+use semantics::replay::check_claim;
 use std::collections::BTreeSet;
-use witness::replay::check_claim;
+use verify::instance;
+use verify::question::{Answer, Options, check};
+use verify::question::{Basis, Scope, Verdict};
 
 struct Asked {
     program: Program,

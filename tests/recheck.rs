@@ -2,11 +2,11 @@
 
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::load::{Input, load};
-use engine::budget::Budget;
 use engine::reduce::{Mutation, Reductions};
-use questions::instance::recheck::Rechecked;
-use questions::instance::{Options, explore_instance};
+use semantics::budget::Budget;
 use std::panic::catch_unwind;
+use verify::instance::recheck::Rechecked;
+use verify::instance::{Options, explore_instance};
 
 fn program(text: &str) -> Program {
     let loaded = load(&[Input::Text { name: "test.ded".to_string(), text: text.to_string() }]);

@@ -8,14 +8,14 @@ mod facts;
 
 use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
-use engine::budget::Budget;
 use questions::equiv::question::Comparison;
-use questions::read::{Read, read_trees};
 use questions::reclaim::question::{Answer, Options, attempt};
 use questions::reclaim::relations::Relations;
 use questions::reclaim::storage::{Stored, stored};
 use questions::reclaim::uses::Mutation;
+use semantics::budget::Budget;
 use std::path::{Path, PathBuf};
+use verify::read::{Read, read_trees};
 
 // After the rewrite, `kvs.ded` has 185,212 states. That is too many for a test.
 const FOLDER: &str = "benchmarks/programs/reclamation";

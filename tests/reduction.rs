@@ -2,10 +2,10 @@
 
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::load::{Input, load};
-use engine::budget::Budget;
 use engine::reduce::{Mutation, Reductions};
-use questions::instance::verify::{Verified, verify};
-use questions::instance::{Findings, Options, explore_instance};
+use semantics::budget::Budget;
+use verify::instance::verify::{Verified, verify};
+use verify::instance::{Findings, Options, explore_instance};
 
 fn program(text: &str) -> Program {
     let loaded = load(&[Input::Text { name: "test.ded".to_string(), text: text.to_string() }]);
@@ -50,6 +50,25 @@ const REMEMBERS: &str = "output seen; seen(X) :- m(X); seen(X)@next :- seen(X);"
 /// A latch that remembers the first message.
 const FIRST: &str = "output first; first(X)@next :- m(X), notin taken(); first(X)@next :- first(X);
     taken()@next :- m(_); taken()@next :- taken();";
+
+/// A search must check its limits even if each level has only a few states.
+#[test]
+fn limits_are_checked_while_levels_are_narrow() {
+    let text = "nodes a, b;  output o;  start(#a)@2;  clock(#a, 0)@1;  clock(N + 1)@next :- clock(N);
+        hit(#b)@async :- start(#a);  o(#b) :- hit(#b);";
+    let input = dedalus::syntax::load::Input::Text { name: "test.ded".to_string(), text: text.to_string() };
+    let (program, _) = verify::read::read(&[input], &Default::default()).program.expect("a program");
+    let budget = Budget { max_states: 20_000, ..Budget::default() };
+    let counting = Default::default();
+    let mut system = engine::system::asynchronous::Asynchronous::new(&program, &budget, &counting, Reductions::NONE);
+    let (mut latest, mut longest) = (0, 0);
+    let found = search::explore::explore(&mut system, &budget, &mut |progress| {
+        longest = longest.max(progress.expanded - latest);
+        latest = progress.expanded;
+    });
+    longest = longest.max(found.graph.expanded() - latest);
+    assert!(longest <= 128, "{longest} states without a check");
+}
 
 #[test]
 fn forty_one_shot_messages_take_at_most_four_transitions_each() {
@@ -110,8 +129,8 @@ fn a_message_that_is_carried_for_one_step_is_delivered() {
     assert_eq!(explored(text).figures.eager_messages, 0);
     let program = program(text);
     let analysis = analysis::analyse(&program);
-    let options = questions::check::question::Options { theorems: false, instance, enough: None, ..Default::default() };
-    let answer = questions::check::question::check(&program, &analysis, &Budget::default(), options, &mut |_| ());
+    let options = verify::question::Options { theorems: false, instance, enough: None, ..Default::default() };
+    let answer = verify::question::check(&program, &analysis, &Budget::default(), options, &mut |_| ());
     assert!(answer.expect("no rule errs").witness.is_some());
 }
 
@@ -232,7 +251,7 @@ fn observers_see_the_order_of_steps_of_different_nodes() {
         blink()@next :- go(); o() :- blink();
         both() :- blink(#a), blink(#b);";
     let found = explored(text);
-    assert!(matches!(found.invariants[0], questions::instance::Invariant::Violated(_)));
+    assert!(matches!(found.invariants[0], verify::instance::Invariant::Violated(_)));
 }
 
 /// Returns a program with a race at each of n nodes: whether it waits for a step before its message arrives.
@@ -326,8 +345,8 @@ fn a_run_of_a_slice_goes_on_with_the_rest_of_the_program() {
         }
         let program = program(&text);
         let analysis = analysis::analyse(&program);
-        let options = questions::check::question::Options { theorems: false, ..Default::default() };
-        let answer = questions::check::question::check(&program, &analysis, &Budget::default(), options, &mut |_| ());
+        let options = verify::question::Options { theorems: false, ..Default::default() };
+        let answer = verify::question::check(&program, &analysis, &Budget::default(), options, &mut |_| ());
         let answer = answer.expect("no rule errs");
         assert!(answer.witness.is_some() && answer.findings.contested.len() == 1);
         answer.findings.figures.slices

@@ -141,7 +141,7 @@ proptest! {
     fn dependency_graphs_are_drawn(relations in 2usize..40, rules in proptest::collection::vec((0usize..100, 0usize..100, 0usize..3), 1..60)) {
         let text = tangled(relations, &rules);
         let input = dedalus::syntax::load::Input::Text { name: "a.ded".to_string(), text };
-        let read = questions::read::read(&[input], &Default::default());
+        let read = verify::read::read(&[input], &Default::default());
         let (program, analysis) = read.program.expect("a program");
         let draw = || report::svg::graph::part(&program, &analysis.dependencies).into_string();
         let drawn = draw();

@@ -8,20 +8,20 @@ use analysis::Class;
 use analysis::{Analysis, analyse};
 use dedalus::program::{Fact, InitialFact, Kind, Program, RelationId, Value, When, resolve};
 use dedalus::syntax::load::Input;
-use engine::budget::Budget;
-use questions::instance;
-use questions::instance::{Cut, explore_instance};
 use questions::prove::question::{Outcome, prove};
-use questions::read::read;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
+use semantics::budget::Budget;
+#[cfg(feature = "z3")]
+use semantics::replay::check_claim;
 use std::collections::BTreeSet;
 #[cfg(feature = "z3")]
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
-#[cfg(feature = "z3")]
-use witness::replay::check_claim;
+use verify::instance;
+use verify::instance::{Cut, explore_instance};
+use verify::read::read;
 
 /// The name of each data type, its file, and whether it is proved.
 const TYPES: [(&str, &str, bool); 24] = [

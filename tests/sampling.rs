@@ -3,14 +3,14 @@
 use crate::properties::generator;
 use dedalus::program::{Order, resolve};
 use dedalus::syntax::load::Input;
-use engine::budget::{Bound, Budget};
 use generator::Fragment;
-use questions::check::question::Options;
-use questions::check::question::{Answer, Basis, Verdict, check};
-use questions::instance::{Cut, Invariant};
-use questions::read::read;
+use semantics::budget::{Bound, Budget};
+use semantics::violation::check_violation;
 use std::sync::Arc;
-use witness::violation::check_violation;
+use verify::instance::{Cut, Invariant};
+use verify::question::Options;
+use verify::question::{Answer, Basis, Verdict, check};
+use verify::read::read;
 
 fn answer(text: &str, order: Order, budget: &Budget, enough: Option<usize>) -> Option<Answer> {
     let input = Input::Text { name: "test.ded".to_string(), text: text.to_string() };

@@ -4,12 +4,12 @@
 use analysis::Class;
 use dedalus::program::resolve::resolve;
 use dedalus::syntax::load::{Input, load};
-use engine::budget::Budget;
-use questions::instance;
-use questions::instance::explore_instance;
-use questions::prove::datalog_model;
+use semantics::budget::Budget;
 use std::fs;
 use std::path::{Path, PathBuf};
+use verify::datalog_model;
+use verify::instance;
+use verify::instance::explore_instance;
 
 fn programs(directory: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(directory).expect("the corpus is there") {
@@ -36,7 +36,7 @@ fn the_explored_model_is_the_datalog_model() {
         }
         let budget = Budget { max_states: 200_000, ..Budget::default() };
         let findings = explore_instance(&program, &budget, instance::Options::default(), &mut |_| {});
-        assert_eq!(findings.cut, None::<questions::instance::Cut>, "{}", file.display());
+        assert_eq!(findings.cut, None::<verify::instance::Cut>, "{}", file.display());
         assert_eq!((findings.contested, findings.undecided), (vec![], vec![]), "{}", file.display());
         let model = datalog_model::ultimate_model(&program, &budget).expect("in Dedalus+").expect("no rule errs");
         assert_eq!(findings.certain, Some(model.into_iter().collect()), "{}", file.display());

@@ -1,9 +1,9 @@
 //! Checks the theories for proofs: each has a model, and the arguments that rely on a theory follow from it.
 #![cfg(feature = "z3")]
 
-use engine::budget::Budget;
-use questions::prove::theory::{INTEGERS, SEMILATTICE, SETS, STEPS, VALUES, assertions};
-use questions::solver::smt::{Answer, WORK, satisfiable};
+use logic::solver::smt::{Answer, WORK, satisfiable};
+use logic::theory::{INTEGERS, SEMILATTICE, SETS, STEPS, VALUES, assertions};
+use semantics::budget::Budget;
 
 fn ask(theories: &[&str], more: &[&str]) -> Answer {
     let mut text = theories.join("\n");
@@ -62,7 +62,7 @@ fn division_truncates_and_the_remainder_follows_the_dividend() {
     }
 }
 
-/// Checks the lemma in `crates/questions/src/prove/joining.rs`: the base and the step of its induction, and its
+/// Checks the lemma in `src/logic/joining.rs`: the base and the step of its induction, and its
 /// consequences.
 #[test]
 fn deliveries_join_if_the_obligations_hold() {

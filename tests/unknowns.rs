@@ -6,16 +6,16 @@ use dedalus::program::resolve;
 use dedalus::syntax::ast::TermKind;
 use dedalus::syntax::load::Input;
 use dedalus::syntax::unknowns::Valuation;
-use engine::budget::Budget;
-use questions::check::question::{Basis, Scope, Verdict};
-use questions::check::question::{Options, check};
-use questions::check::valuations::{NoAnswer, Outcome, search};
-use questions::read::open::Open;
-use questions::read::read;
+use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
+use verify::question::{Basis, Scope, Verdict};
+use verify::question::{Options, check};
+use verify::read::open::Open;
+use verify::read::read;
+use verify::valuations::{NoAnswer, Outcome, search};
 
 fn open_text(text: &str) -> Open {
     let input = Input::Text { name: "p.ded".to_string(), text: text.to_string() };

@@ -19,7 +19,7 @@ use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::{Schedule, parse};
 use dedalus::source::SourceMap;
 use dedalus::syntax::parser;
-use engine::budget::Budget;
+use semantics::budget::Budget;
 
 /// Parses and resolves a text that must have no errors.
 fn program(text: &str) -> Program {

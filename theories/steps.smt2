@@ -1,5 +1,5 @@
 ; Local steps as a function of a state and of the delivered facts, with the obligations that make the order of
-; deliveries irrelevant (crates/questions/src/prove/joining.rs). Read sets.smt2 first.
+; deliveries irrelevant (src/logic/joining.rs). Read sets.smt2 first.
 
 (declare-sort State 0)
 (declare-sort Messages 0)

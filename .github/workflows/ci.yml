@@ -32,7 +32,7 @@ jobs:
       - name: Put the new binary on the path
         run: echo "$PWD/target/debug" >> "$GITHUB_PATH"
       - name: Test the Action
-        uses: ./
+        uses: ./tools/action
         with:
           paths: benchmarks/programs/papers
           upload: false

@@ -52,7 +52,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - run: packaging/release-notes.sh "$GITHUB_REF_NAME" > notes.md
+      - run: tools/packaging/release-notes.sh "$GITHUB_REF_NAME" > notes.md
       - uses: actions/download-artifact@v7
         with:
           path: dist

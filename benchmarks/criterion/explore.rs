@@ -7,14 +7,14 @@ mod reading;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use dedalus::program::{Fact, NodeId, Program, When};
-use engine::budget::Budget;
-use engine::eval::LocalStep;
-use engine::eval::naive::Naive;
 use engine::eval::seminaive::SemiNaive;
-use engine::explore::explore;
 use engine::reduce::Reductions;
 use engine::system::asynchronous::{Asynchronous, Counting};
 use family::Family;
+use search::explore::explore;
+use semantics::budget::Budget;
+use semantics::eval::LocalStep;
+use semantics::eval::naive::Naive;
 use std::collections::BTreeSet;
 
 /// Returns the last node of order-recording, and an input for one of its steps: its static facts, and half of the

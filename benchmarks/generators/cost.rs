@@ -3,7 +3,7 @@
 use dedalus::program::resolve;
 use dedalus::source::SourceMap;
 use dedalus::syntax::parser;
-use engine::budget::Budget;
+use semantics::budget::Budget;
 use witness::run::{End, Policy, run};
 
 /// What a run took until it fell quiet.

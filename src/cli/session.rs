@@ -1,11 +1,25 @@
 //! One invocation of the tool: its output options, the diagnostics so far, and the resources that it uses.
 
-use crate::cli::console::{Color, Verbosity, width, write_stderr, write_stdout};
-use crate::cli::options::{Format, ProgramOptions, ReadingOptions};
-use crate::cli::outputs::Output as OutputFile;
-use crate::cli::watchdog;
-use crate::cli::watchdog::{Output, Question, Watchdog};
-use crate::cli::{Exit, Meter, signals};
+pub mod checkpoint;
+pub mod cluster;
+pub mod console;
+pub mod list;
+pub mod machine;
+pub mod options;
+pub mod outputs;
+pub mod page;
+pub mod progress;
+pub mod quantity;
+pub mod signals;
+pub mod usage;
+pub mod watchdog;
+
+use crate::commands::{Exit, Meter};
+use crate::session::console::{Color, Verbosity, width, write_stderr, write_stdout};
+use crate::session::options::{Format, ProgramOptions, ReadingOptions};
+use crate::session::outputs::Output as OutputFile;
+use crate::session::watchdog::{Output, Question, Watchdog};
+
 use analysis::Analysis;
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -14,10 +28,6 @@ use dedalus::files;
 use dedalus::program::{Program, resolve};
 use dedalus::source::SourceMap;
 use questions::answer::{DiagnosticObject, Refusal, Statistics};
-use questions::instance::figures::Figures;
-use questions::read::bare::Bare;
-use questions::read::open::Open;
-use questions::read::{Read, read, read_bare, read_open};
 use questions::sarif;
 use report::document::Document;
 use report::style::Style;
@@ -28,6 +38,10 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
+use verify::instance::figures::Figures;
+use verify::read::bare::Bare;
+use verify::read::open::Open;
+use verify::read::{Read, read, read_bare, read_open};
 
 /// The state of one invocation.
 #[derive(Debug)]

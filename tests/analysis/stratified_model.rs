@@ -1,9 +1,9 @@
 //! The stratified model of a Dedalusˢ program (semantics §4).
 
 use crate::analysis::checked;
-use engine::budget::Budget;
-use engine::eval::{EvalError, RuntimeError};
-use questions::prove::datalog_model::stratified_model;
+use semantics::budget::Budget;
+use semantics::eval::{EvalError, RuntimeError};
+use verify::datalog_model::stratified_model;
 
 fn model(text: &str) -> Vec<String> {
     let checked = checked(text);

@@ -6,11 +6,11 @@ use super::{corpus, load_program, program};
 use crate::answer_sets::solver::Solver;
 use dedalus::program::{Program, Value};
 use dedalus::syntax::load::Input;
-use engine::budget::Budget;
 use questions::export::datalog::{Unsupported, to_datalog};
-use questions::prove::datalog_model::ultimate_model;
+use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
+use verify::datalog_model::ultimate_model;
 
 /// Converts Datalog from the syntax of Soufflé to that of clingo. Clingo has no declarations. It writes `not` for `!`
 /// and `#show` for `.output`, and needs names for the columns that an aggregate ranges over.

@@ -2,13 +2,13 @@
 //! exact buffers and the naive evaluator, and the other one the transition system that Watershed searches.
 
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, When};
-use engine::budget::Budget;
-use engine::eval::naive::Naive;
-use engine::eval::{LocalStep, Outcome};
 use engine::reduce::Reductions;
 use engine::system::asynchronous::{Asynchronous, Counting};
-use engine::system::{Effect, System};
 use questions::export::asp::{fact_term, value_term};
+use search::system::{Effect, System};
+use semantics::budget::Budget;
+use semantics::eval::naive::Naive;
+use semantics::eval::{LocalStep, Outcome};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A run as a set of the atoms `at(T,N,K)`, `delivered(T,F)` and `holds(T,F)`.

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use watershed::cli::test::walk;
+use watershed::commands::test::walk;
 
 /// Commands with limits. `F` stands for the program, and `W` for a witness file if `check` has written one.
 const COMMANDS: [&str; 11] = [

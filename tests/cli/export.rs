@@ -25,8 +25,8 @@ fn the_dependency_graph_is_that_of_classify() {
 #[cfg(feature = "z3")]
 #[test]
 fn obligations_are_questions_for_any_smt_solver() {
-    use engine::budget::Budget;
-    use questions::solver::smt::{Answer, WORK, satisfiable};
+    use logic::solver::smt::{Answer, WORK, satisfiable};
+    use semantics::budget::Budget;
     let answers = |file: &str| -> Vec<Answer> {
         let output = watershed(&["export", "--to", "smt2", &corpus(file)]);
         assert_eq!(output.code, Some(0), "{}", output.stderr);

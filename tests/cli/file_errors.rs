@@ -71,14 +71,17 @@ fn run(at: &Path, command: &str, log: Option<(&Path, usize)>) -> Output {
 /// Returns all places in the sources that call [`dedalus::files`], as `file:line`.
 fn call_sites() -> BTreeSet<String> {
     let mut sites = BTreeSet::new();
-    let mut open = vec![Path::new("src").to_path_buf(), Path::new("crates").to_path_buf()];
+    let mut open = vec![Path::new("src").to_path_buf()];
     while let Some(path) = open.pop() {
         // `tests/lsp.rs` tests the calls of the language server.
-        if path.ends_with("crates/editor") {
+        if path.ends_with("src/editor") {
             continue;
         }
         if path.is_dir() {
             open.extend(std::fs::read_dir(path).expect("a directory").map(|entry| entry.expect("an entry").path()));
+            continue;
+        }
+        if path.extension().is_none_or(|extension| extension != "rs") {
             continue;
         }
         let text = std::fs::read_to_string(&path).expect("a source");

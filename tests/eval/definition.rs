@@ -2,8 +2,8 @@
 
 use super::text::{first_error, first_step, given, node, program};
 use dedalus::program::{Fact, RuleId};
-use engine::eval::naive::{Naive, observe};
-use engine::eval::{EvalError, LocalStep, RuntimeError};
+use semantics::eval::naive::{Naive, observe};
+use semantics::eval::{EvalError, LocalStep, RuntimeError};
 use std::collections::BTreeSet;
 
 /// Checks the first step of node `n`: the facts that it derives, keeps and sends.

@@ -2,11 +2,11 @@
 
 use super::text::{given, node, program};
 use dedalus::program::{Fact, NodeId, Program, Value};
-use engine::budget::{Bound, Budget};
 use engine::eval::ground::{Ground, GroundStep};
 use engine::eval::seminaive::SemiNaive;
 use engine::eval::store::FactId;
-use engine::eval::{EvalError, LocalStep};
+use semantics::budget::{Bound, Budget};
+use semantics::eval::{EvalError, LocalStep};
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 

@@ -3,11 +3,11 @@
 use dedalus::program::resolve::{Options, resolve};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, When};
 use dedalus::syntax::load::{Input, load};
-use engine::budget::Budget;
 use engine::eval::ground::{Ground, GroundStep};
-use engine::eval::naive::Naive;
 use engine::eval::seminaive::SemiNaive;
-use engine::eval::{EvalError, LocalStep, Outcome};
+use semantics::budget::Budget;
+use semantics::eval::naive::Naive;
+use semantics::eval::{EvalError, LocalStep, Outcome};
 use std::collections::BTreeSet;
 
 const MAX_FACTS: usize = 200;

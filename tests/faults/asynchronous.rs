@@ -2,16 +2,16 @@
 
 use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
-use engine::budget::{Bound, Budget};
 use engine::reduce::Reductions;
 use questions::faults::asynchronous::{Answer, Question, investigate};
 use questions::faults::lossy::Lossy;
 use questions::faults::plan::{Fault, Tolerance};
 use questions::faults::{Verdict, VerdictRule};
-use questions::instance::Options;
-use questions::read::read_trees;
+use semantics::budget::{Bound, Budget};
+use semantics::outcome::check_outcome;
 use std::collections::BTreeSet;
-use witness::outcome::check_outcome;
+use verify::instance::Options;
+use verify::read::read_trees;
 
 fn corpus(name: &str) -> String {
     let path = format!("{}/benchmarks/programs/faults/{name}.ded", env!("CARGO_MANIFEST_DIR"));

@@ -4,13 +4,13 @@
 use crate::faults::random::{self, Choices, Fragment};
 use crate::faults::text::program;
 use dedalus::program::Program;
-use engine::budget::{Bound, Budget};
 use proptest::prelude::*;
 use questions::faults::brute::minimal_counterexamples;
 use questions::faults::global::Global;
 use questions::faults::{
     Answer, CrashMode, FaultSet, Judgement, Question, Specification, Verdict, VerdictRule, investigate, run,
 };
+use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 

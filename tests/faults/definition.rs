@@ -4,14 +4,14 @@
 use crate::faults::random::{self, Choices, Fragment};
 use crate::faults::text::{node, outcome, program, round, run_of, specification};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, When};
-use engine::budget::Budget;
-use engine::eval::naive::Naive;
-use engine::eval::{EvalError, LocalStep};
 use proptest::prelude::*;
 use questions::faults::brute::{fault_sets, minimal_counterexamples};
 use questions::faults::global::Global;
 use questions::faults::specification::Fault;
 use questions::faults::{Crash, CrashMode, FaultSet, Judgement, Omission, Specification, VerdictRule, run};
+use semantics::budget::Budget;
+use semantics::eval::naive::Naive;
+use semantics::eval::{EvalError, LocalStep};
 use std::collections::BTreeSet;
 
 /// One node sends its facts to its peers in every round.

@@ -5,13 +5,13 @@ use crate::faults::text::{outcome, round};
 use dedalus::program::resolve::Options;
 use dedalus::program::{NodeId, Program};
 use dedalus::syntax::load::Input;
-use engine::budget::Budget;
 use questions::faults::global::Global;
 use questions::faults::specification::Fault;
 use questions::faults::{Crash, CrashMode, FaultSet, Omission, Run, Specification, run};
-use questions::read::read;
+use semantics::budget::Budget;
 use std::fs;
 use std::path::Path;
+use verify::read::read;
 
 /// Reads a program for the nodes `a`, `b` and `c`.
 fn given(input: Input) -> Program {

@@ -5,9 +5,9 @@ use dedalus::program::resolve::Options;
 use dedalus::program::{NodeId, Program};
 use dedalus::source::SourceMap;
 use dedalus::syntax::parser;
-use engine::budget::Budget;
 use questions::faults::global::Global;
 use questions::faults::{CrashMode, FaultSet, Run, Specification, run};
+use semantics::budget::Budget;
 
 /// Reads a program that must have no errors.
 pub fn program(text: &str) -> Program {

@@ -3,13 +3,13 @@
 use crate::faults::random::{self, Choices, Fragment};
 use crate::faults::text::program;
 use dedalus::program::{Fact, Program};
-use engine::budget::Budget;
-use engine::eval::{EvalError, RuntimeError};
 use proptest::prelude::*;
 use questions::faults::circuit::Bounds;
 use questions::faults::global::Global;
 use questions::faults::unroll::unroll;
 use questions::faults::{CrashMode, FaultSet, Specification, run};
+use semantics::budget::Budget;
+use semantics::eval::{EvalError, RuntimeError};
 use std::collections::BTreeSet;
 
 /// Compares one run with the circuit. Also checks the bounds that the circuit gives if only some faults are known.

@@ -5,13 +5,13 @@ use crate::faults::random::{self, Choices, Fragment};
 use crate::faults::text::{node, program, run_of, specification};
 use dedalus::program::{Fact, Program, RelationId};
 use dedalus::source::SourceMap;
-use engine::budget::Budget;
 use proptest::prelude::*;
 use questions::faults::global::Global;
 use questions::faults::specification::Fault;
 use questions::faults::why::{Claim, How, When, Why, why};
 use questions::faults::{Crash, CrashMode, FaultSet, Omission, Run, Specification};
 use report::reasons::{of_rounds, tree};
+use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 

@@ -3,14 +3,14 @@
 
 use super::{graph_of, label};
 use dedalus::syntax::load::Input;
-use engine::budget::Budget;
-use questions::check::question::Options;
 use questions::flow::analyse;
 use questions::flow::contents::{Claim, Difference, Found};
 use questions::flow::question;
 use questions::flow::question::{Described, Examined, Read, Verdict, WhiteBox, examine};
+use semantics::budget::Budget;
+use semantics::replay::check_lasso;
 use std::path::PathBuf;
-use witness::replay::check_lasso;
+use verify::question::Options;
 
 fn read(input: &Input) -> Read {
     question::read(input, &[])

@@ -7,8 +7,7 @@ use std::path::Path;
 use super::commands::{Piece, pieces};
 
 /// The folders of the repository. If text in code style starts with one of them, it must name an existing file.
-const FOLDERS: [&str; 8] =
-    ["benchmarks/", "crates/", "docs/", "fuzz/", "paper-artifacts/", "src/", "tests/", "theories/"];
+const FOLDERS: [&str; 7] = ["benchmarks/", "docs/", "paper-artifacts/", "src/", "tests/", "theories/", "tools/"];
 
 /// Returns an error message for each wrong link and file name of a page.
 pub fn mistakes(page: &Path, root: &Path) -> Vec<String> {

@@ -18,9 +18,9 @@
 mod judge;
 
 use dedalus::program::{Fact, Kind, LocatedFact, NodeId, Order, Program, PropertyKind, RelationId, When};
-use engine::eval::LocalStep;
-use engine::eval::naive;
-use engine::eval::naive::Naive;
+use semantics::eval::LocalStep;
+use semantics::eval::naive;
+use semantics::eval::naive::Naive;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Stands for more copies than the limit.

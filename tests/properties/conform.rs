@@ -7,18 +7,18 @@ use super::model::Model;
 use crate::conform::{logged, steps};
 use dedalus::program::{Fact, Kind, LocatedFact, NodeId, Program, When};
 use dedalus::schedule::Delivered;
-use engine::budget::Budget;
-use engine::eval::LocalStep;
-use engine::eval::naive::Naive;
 use questions::conform::Options;
 use questions::conform::log::LoggedStep;
 use questions::conform::question::{Outcome, conform};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
+use semantics::StepRecord;
+use semantics::budget::Budget;
+use semantics::eval::LocalStep;
+use semantics::eval::naive::Naive;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use witness::StepRecord;
 use witness::run::{Policy, run};
 
 /// The maximum number of copies of a message that the plain search counts.

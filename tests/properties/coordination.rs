@@ -9,11 +9,11 @@ use super::{datalog, library};
 use analysis::{Class, analyse};
 use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
-use engine::budget::Budget;
 use questions::coordinate::{Failure, Outcome, Prices, coordinate, full};
-use questions::instance::Options;
-use questions::read::read_trees;
+use semantics::budget::Budget;
 use std::collections::BTreeSet;
+use verify::instance::Options;
+use verify::read::read_trees;
 
 fn budget(states: usize) -> Budget {
     Budget { max_states: states, max_transitions: 20 * states, max_facts: 20_000, ..library::budget() }
@@ -118,9 +118,8 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
             let again = library::program(&found.trial.text)?;
             let again_analysed = analyse(&again);
             let unreduced = Options { reductions: engine::reduce::Reductions::NONE, ..Options::default() };
-            let checking =
-                questions::check::question::Options { theorems: false, instance: unreduced, ..Default::default() };
-            let checked = questions::check::question::check(&again, &again_analysed, &budget, checking, &mut |_| ());
+            let checking = verify::question::Options { theorems: false, instance: unreduced, ..Default::default() };
+            let checked = verify::question::check(&again, &again_analysed, &budget, checking, &mut |_| ());
             match checked.map(|answer| answer.verdict.name()) {
                 Ok("confluent") => tally.count("the same without reductions"),
                 Ok("inconclusive") => tally.count("too large without reductions"),

@@ -10,8 +10,8 @@ use dedalus::program::{
     RuleKind, Term, Value, VariableId,
 };
 use dedalus::source::{FileId, Span};
-use engine::eval::LocalStep;
-use engine::eval::naive::Naive;
+use semantics::eval::LocalStep;
+use semantics::eval::naive::Naive;
 use std::collections::BTreeSet;
 
 /// Returns the Datalog model of the output relations. Returns `None` if a rule fails.

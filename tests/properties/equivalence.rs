@@ -7,17 +7,17 @@ use super::library;
 use super::model::Model;
 use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
-use engine::budget::Budget;
-use questions::check::instances::Subject;
 use questions::equiv::instances;
 use questions::equiv::question::{Likeness, Side, align, compare};
-use questions::instance::Options;
-use questions::read::{Read, read_bare};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
+use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::{Duration, Instant};
+use verify::instance::Options;
+use verify::instances::Subject;
+use verify::read::{Read, read_bare};
 
 /// The number of valuations or instances to try for each pair of programs.
 const TRIED: usize = 12;
@@ -69,8 +69,8 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
     use super::unknowns::{candidates, integral, opened, shown};
     use dedalus::syntax::unknowns::Valuation;
     use questions::equiv::valuations::{Pair, search};
-    use questions::read::read_open;
     use rand::seq::IndexedRandom;
+    use verify::read::read_open;
 
     let mut rng = rng(model);
     let model = opened(model, &mut rng);

@@ -10,12 +10,12 @@ use dedalus::program::{Fact, InitialFact, Kind, LocatedFact, NodeId, Program, Ru
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::parser;
-use engine::eval::LocalStep;
-use engine::eval::naive::Naive;
 use questions::faults::lossy::Lossy;
 use questions::faults::plan::{Plan, Tolerance};
-use questions::instance::explore_instance;
+use semantics::eval::LocalStep;
+use semantics::eval::naive::Naive;
 use std::collections::{BTreeMap, BTreeSet};
+use verify::instance::explore_instance;
 
 /// The maximum number of states for brute force.
 const STATES: usize = 3_000;
@@ -341,7 +341,7 @@ fn ends_of(original: &Program, text: &str) -> Result<Option<BTreeSet<Ultimate>>,
     program.outputs =
         ids.filter(|(_, relation)| !relation.builtin && shown(&relation.name)).map(|(id, _)| id).collect();
     program.properties.clear();
-    let options = questions::instance::Options { max_models: 10_000, every_model: true, ..Default::default() };
+    let options = verify::instance::Options { max_models: 10_000, every_model: true, ..Default::default() };
     let findings = explore_instance(&program, &library::budget(), options, &mut |_| ());
     if !findings.models_complete {
         return Ok(None);

@@ -7,7 +7,7 @@ use super::model::Model;
 use super::{Facts, TRANSITIONS_CUT, by_definition, library, random, reductions, relays, within};
 use dedalus::program::{LocatedFact, Order, Program};
 use engine::reduce::{Mutation, Reductions};
-use questions::instance::{Invariant, explore_instance};
+use verify::instance::{Invariant, explore_instance};
 
 /// Returns the program of a model, with ordered channels.
 fn ordered(model: &Model) -> Option<Program> {
@@ -120,7 +120,7 @@ fn on_ordered_channels_the_explorer_agrees_with_the_definition() {
 fn order_only_takes_runs_away(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Some(program) = ordered(model) else { return Ok(()) };
     let unordered = Program { order: Order::Any, ..program.clone() };
-    let options = questions::instance::Options { max_models: 64, ..Default::default() };
+    let options = verify::instance::Options { max_models: 64, ..Default::default() };
     let [fifo, any] =
         [&program, &unordered].map(|program| explore_instance(program, &library::budget(), options, &mut |_| ()));
     // The text of a schedule must contain everything that a replay needs.

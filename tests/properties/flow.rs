@@ -7,14 +7,14 @@ use super::model::Model;
 use analysis::analyse;
 use dedalus::program::{Program, RelationId};
 use dedalus::source::{FileId, Span};
-use engine::budget::Budget;
 use engine::reduce::Reductions;
-use questions::check::question::Options;
 use questions::flow::contents::{Asked, Found, contents};
 use questions::flow::graph::Gate;
 use questions::flow::read::program::{ComponentRules, Description};
 use questions::flow::{Coordination, Derived, Label, derive, infer};
-use questions::instance;
+use semantics::budget::Budget;
+use verify::instance;
+use verify::question::Options;
 
 /// The maximum number of transitions in one search.
 const TRANSITIONS: usize = 2_000;

@@ -6,18 +6,18 @@ use super::model::Model;
 use dedalus::program::rule::{AggregateFunction, Comparator};
 use dedalus::program::{Condition, HeadTerm, Kind, Program, Rule, Spelling, resolve};
 use dedalus::syntax::load::Input;
-use engine::budget::Budget;
-use questions::check::instances::{Bounds, search};
-use questions::check::question::Verdict;
-use questions::check::question::{Options, check};
-use questions::prove::prover::ProofLimits;
-use questions::prove::semantic;
-use questions::read::read_bare;
+use logic::prover::ProofLimits;
+use logic::semantic;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
+use semantics::budget::Budget;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::{Duration, Instant};
+use verify::instances::{Bounds, search};
+use verify::question::Verdict;
+use verify::question::{Options, check};
+use verify::read::read_bare;
 
 pub const BOUNDS: Bounds = Bounds { nodes: 2, values: 2, facts: 2, steps: 1 };
 /// The number of random instances of each program.

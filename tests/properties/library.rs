@@ -4,12 +4,12 @@ use super::model::Constant;
 use dedalus::program::{LocatedFact, Program, Value, resolve};
 use dedalus::syntax::load::{Input, Loaded, load};
 use dedalus::syntax::print::print;
-use engine::budget::Budget;
 use engine::reduce::Reductions;
-use questions::instance;
-use questions::instance::{Findings, Invariant, explore_instance};
-use questions::prove::laws;
+use logic::laws;
+use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
+use verify::instance;
+use verify::instance::{Findings, Invariant, explore_instance};
 
 /// A fact with the names of its relation, node and values.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -7,16 +7,16 @@ use super::campaign::Tally;
 use dedalus::program::resolve;
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::Input;
-use engine::budget::Budget;
 use questions::equiv::question::Comparison;
-use questions::read::{Read, read_trees};
 use questions::reclaim::question::{Answer, Options, attempt, recheck};
 use questions::reclaim::uses::Use;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
+use semantics::budget::Budget;
 use std::fmt::Write as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use verify::read::{Read, read_trees};
 
 /// The stores of a program, with their columns.
 const STORES: [(&str, &str); 5] = [("log", "X, Y"), ("item", "X, Y"), ("gone", "X"), ("done", "X"), ("pair", "X, Y")];

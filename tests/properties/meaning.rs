@@ -6,10 +6,10 @@ use super::library;
 use super::model::Model;
 use analysis::analyse;
 use dedalus::program::Program;
-use engine::budget::Budget;
-use questions::prove::prover::Mutation;
-use questions::prove::semantic;
-use questions::prove::semantic::Semantic;
+use logic::prover::Mutation;
+use logic::semantic;
+use logic::semantic::Semantic;
+use semantics::budget::Budget;
 
 fn attempt(program: &Program, mutation: Option<Mutation>) -> Option<Semantic> {
     let analysis = analyse(program);

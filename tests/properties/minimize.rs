@@ -8,9 +8,9 @@ use dedalus::program::Program;
 use dedalus::source::Span;
 use questions::check::minimize::Least;
 use questions::check::minimize::minimize;
-use questions::check::question::{Answer, Verdict};
-use questions::check::question::{Options, check};
 use std::collections::BTreeSet;
+use verify::question::{Answer, Verdict};
+use verify::question::{Options, check};
 
 /// The maximum number of facts of a program, because all subsets are tried.
 const MOST: usize = 6;

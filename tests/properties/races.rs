@@ -7,10 +7,10 @@ use super::{library, random};
 use analysis::analyse;
 use dedalus::program::{LocatedFact, RuleKind};
 use questions::check::points::{places, points, search};
-use questions::check::question::Verdict;
-use questions::check::question::{Options, check};
-use questions::instance;
 use std::collections::BTreeSet;
+use verify::instance;
+use verify::question::Verdict;
+use verify::question::{Options, check};
 use witness::run::{End, Policy, run};
 
 /// Compares the races of a random program with its answer.

@@ -5,11 +5,11 @@ use super::library;
 use super::model::Model;
 use dedalus::program::Program;
 use engine::reduce::{Mutation, Reductions};
-use questions::instance;
-use questions::instance::verify::{Verified, compare};
-use questions::instance::{Findings, Invariant, explore_instance};
-use witness::replay::check_claim;
-use witness::violation::check_violation;
+use semantics::replay::check_claim;
+use semantics::violation::check_violation;
+use verify::instance;
+use verify::instance::verify::{Verified, compare};
+use verify::instance::{Findings, Invariant, explore_instance};
 
 /// Searches a program with these reductions.
 pub fn explore(program: &Program, reductions: Reductions) -> Findings {

@@ -3,10 +3,10 @@
 use super::campaign::Tally;
 use super::{library, reductions, retries};
 use dedalus::program::{Order, Program};
-use engine::budget::Budget;
 use engine::reduce::{Condition, Mutation};
-use questions::instance::{Options, explore_instance};
 use rayon::prelude::*;
+use semantics::budget::Budget;
+use verify::instance::{Options, explore_instance};
 
 /// The conditions of the reduction ([`engine::reduce::once`]). Each has the seed of a program whose answer is wrong
 /// without it.

@@ -8,21 +8,21 @@ use super::restricted::{Extra, with};
 use super::{alike, apart, library, random, relays};
 use dedalus::program::{Order, Program, resolve};
 use dedalus::syntax::load::Input;
-use engine::budget::Budget;
-use engine::explore::{Exploration, Progress, Statistics, reference};
 use engine::reduce::Reductions;
 use engine::system::asynchronous::Asynchronous;
-use engine::threads::Threads;
-use questions::instance::searcher::{Alone, Searcher, Task};
-use questions::instance::{Findings, Invariant, Options, explore_instance_with};
-use questions::read::read;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
+use search::explore::{Exploration, Progress, Statistics, reference};
+use semantics::budget::Budget;
+use semantics::threads::Threads;
 use std::hash::BuildHasher;
 use std::num::NonZeroUsize;
 use std::path::Path;
-use watershed::cli::test::walk;
+use verify::instance::searcher::{Alone, Searcher, Task};
+use verify::instance::{Findings, Invariant, Options, explore_instance_with};
+use verify::read::read;
+use watershed::commands::test::walk;
 
 /// Records the searches of a searcher. `None` stands for the reference search.
 #[derive(Default)]
@@ -86,8 +86,8 @@ fn compare(program: &Program, budget: &Budget, options: Options, seed: u64, tall
     #[cfg(feature = "timely")]
     {
         let layout =
-            engine::explore::distributed::Layout { workers: workers.get(), process: 0, connections: vec![None] };
-        let mut crew = questions::instance::workers::Workers::start(budget, layout)?;
+            search::explore::distributed::Layout { workers: workers.get(), process: 0, connections: vec![None] };
+        let mut crew = verify::instance::workers::Workers::start(budget, layout)?;
         let mut distributed = Recorder { searcher: Some(&mut crew), ..Recorder::default() };
         let (_, found) = distributed.run(program, budget, options);
         tally.count_if(distributed.graphs.len() < reference.graphs.len(), "answered from an excerpt");

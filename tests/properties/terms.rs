@@ -4,10 +4,10 @@
 use super::library;
 use dedalus::program::Program;
 use engine::reduce::{Mutation, Reductions};
-use questions::check::question::{self, Options, check};
-use questions::instance::{self, Invariant, explore_instance};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
+use verify::instance::{self, Invariant, explore_instance};
+use verify::question::{self, Options, check};
 
 /// Returns a program. The same seed gives the same program.
 fn program(seed: u64) -> String {

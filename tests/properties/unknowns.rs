@@ -7,18 +7,18 @@ use dedalus::program::{Value, resolve};
 use dedalus::syntax::ast::TermKind;
 use dedalus::syntax::load::Input;
 use dedalus::syntax::unknowns::Valuation;
-use engine::budget::Budget;
-use questions::check::question::Verdict;
-use questions::check::question::{Options, check};
-use questions::check::valuations::{NoAnswer, search};
-use questions::read::open::Open;
-use questions::read::read;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
+use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::{Duration, Instant};
+use verify::question::Verdict;
+use verify::question::{Options, check};
+use verify::read::open::Open;
+use verify::read::read;
+use verify::valuations::{NoAnswer, search};
 
 /// The number of valuations to try for each program.
 const TRIED: usize = 15;

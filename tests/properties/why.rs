@@ -6,14 +6,14 @@ use super::library;
 use super::model::Model;
 use super::reductions;
 use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program, RelationId, Rule, RuleKind, Value, When};
-use engine::budget::Budget;
-use engine::eval::naive::Naive;
-use engine::eval::{LocalStep, Outcome};
 use engine::reduce::Reductions;
+use semantics::StepRecord;
+use semantics::budget::Budget;
+use semantics::eval::naive::Naive;
+use semantics::eval::{LocalStep, Outcome};
+use semantics::replay::check_claim;
 use std::collections::BTreeSet;
-use witness::StepRecord;
 use witness::provenance::Pattern;
-use witness::replay::check_claim;
 use witness::why::{Claim, How, Moments, Reason, Why, why_ultimate};
 
 /// Explains both runs of a divergence, and checks the explanations.

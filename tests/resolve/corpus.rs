@@ -3,8 +3,8 @@
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::resolve::{Options, resolve};
 use dedalus::syntax::load::{Input, load};
-use questions::read::read;
 use std::path::{Path, PathBuf};
+use verify::read::read;
 
 fn programs(directory: &Path, found: &mut Vec<PathBuf>) {
     for entry in std::fs::read_dir(directory).expect("a directory of the repository") {

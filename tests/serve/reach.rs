@@ -4,13 +4,13 @@ use dedalus::program::{Program, Property, PropertyKind, RelationId};
 use dedalus::schedule::Schedule;
 use dedalus::schedule::parse::parse;
 use dedalus::syntax::load::Input;
-use engine::budget::Budget;
 use explorer::reach::{Goal, Reach, reach};
-use questions::check::question::{Options, Verdict, check};
-use questions::read::read;
-use witness::Simulation;
+use semantics::Simulation;
+use semantics::budget::Budget;
+use semantics::violation::check_violation;
+use verify::question::{Options, Verdict, check};
+use verify::read::read;
 use witness::run::{Policy, run};
-use witness::violation::check_violation;
 
 fn limited(max_transitions: usize) -> Budget {
     Budget { max_transitions, ..Budget::default() }

@@ -3,9 +3,9 @@
 
 use super::{budget, program, schedule};
 use dedalus::program::{Order, Program};
-use witness::replay::{check_lasso, replay};
+use semantics::replay::{check_lasso, replay};
+use semantics::{Impossible, LassoError};
 use witness::run::{End, Policy, run};
-use witness::{Impossible, LassoError};
 
 fn ordered(text: &str) -> Program {
     Program { order: Order::Fifo, ..program(text) }

@@ -1,9 +1,9 @@
 use super::{MARRIAGE, ORDER, budget, fact, program, schedule};
 use dedalus::program::Program;
-use witness::check_lasso;
+use semantics::check_lasso;
+use semantics::replay::{ClaimError, LassoError};
+use semantics::violation::check_violation;
 use witness::file::{Claims, InvariantObject, WitnessFile, WitnessObject, read};
-use witness::replay::{ClaimError, LassoError};
-use witness::violation::check_violation;
 
 const LATE: &str = "n1 ; n1{i_do(#n1, bride)} ; n1{i_do(#n1, groom)} loop: n1";
 const TOGETHER: &str = "n1 ; n1{i_do(#n1, bride), i_do(#n1, groom)} loop: n1";

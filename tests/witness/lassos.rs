@@ -1,7 +1,7 @@
 use super::{MARRIAGE, ORDER, budget, fact, program, schedule};
 use dedalus::program::Program;
-use witness::replay::{ClaimError, check_claim};
-use witness::{LassoError, LassoRun, check_lasso};
+use semantics::replay::{ClaimError, check_claim};
+use semantics::{LassoError, LassoRun, check_lasso};
 
 fn check(program: &Program, text: &str) -> Result<LassoRun, LassoError> {
     check_lasso(program, &schedule(program, text), &budget())

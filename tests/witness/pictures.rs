@@ -3,7 +3,7 @@ use dedalus::program::Program;
 use dedalus::schedule::critical;
 use report::picture;
 use report::run::Recorded;
-use witness::check_lasso;
+use semantics::check_lasso;
 
 /// Draws one or two lassos.
 fn draw(p: &Program, texts: &[&str], contested: &str, width: usize) -> String {

@@ -6,13 +6,13 @@ use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::{Delivered, Schedule};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
+use semantics::replay::replay;
+use semantics::simulate::StepRecord;
+use semantics::{LassoError, check_lasso};
 use std::collections::{BTreeMap, VecDeque};
 use witness::file::{WitnessFile, WitnessObject, read};
-use witness::replay::replay;
 use witness::run::{End, Policy, run};
 use witness::shrink::{Claim, shrink_loop};
-use witness::simulate::StepRecord;
-use witness::{LassoError, check_lasso};
 
 /// Rules that can be combined in any way. They have messages that are sent once, in each step or in every second step,
 /// persistence, latches, timers, negation, aggregates, and messages to the sender itself or to all nodes.

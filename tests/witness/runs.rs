@@ -1,10 +1,10 @@
 use super::{MARRIAGE, ORDER, budget, program, schedule};
 use dedalus::program::Program;
-use engine::budget::{Bound, Budget};
+use semantics::budget::{Bound, Budget};
+use semantics::check_lasso;
+use semantics::simulate::StepRecord;
 use std::collections::BTreeSet;
-use witness::check_lasso;
 use witness::run::{Choice, Choices, Chooser, End, Policy, Refusal, Run, interact, run};
-use witness::simulate::StepRecord;
 
 fn model(p: &Program, run: &Run) -> Vec<String> {
     let End::Closed(lasso) = &run.end else { panic!("{:?}", run.end) };

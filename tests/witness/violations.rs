@@ -1,6 +1,6 @@
 use super::{budget, program, schedule};
-use witness::replay::{ClaimError, LassoError};
-use witness::violation::check_violation;
+use semantics::replay::{ClaimError, LassoError};
+use semantics::violation::check_violation;
 
 #[test]
 fn a_never_relation_is_violated_in_the_last_step() {

@@ -1,0 +1,105 @@
+//! Theorems that make every instance of a program confluent.
+//!
+//! **Theorem 1** (*Confluence analysis for distributed programs*): every Dedalus⁺ program is confluent. This tool
+//! relies on the following argument. Let I(x, t) be the input of step t of node x, and D(x, t) the facts of that step.
+//!
+//! 1. No fact has `@k`, so static(x) is the same at every step.
+//! 2. The relation of a delivered fact is the head of an async rule, so it has its exact persistence rule. So the fact
+//!    is in D from then on.
+//! 3. Positive rules are monotone. The relations that they negate or aggregate are EDB, and therefore static.
+//! 4. By induction on t, I(x, t) ⊆ I(x, t+1) and D(x, t) ⊆ D(x, t+1). So a fact that holds once holds forever, and each
+//!    derived fact is permanently true.
+//! 5. An async rule that has fired once fires at every later step with the same bindings. By fairness, its message
+//!    arrives.
+//! 6. So in every fair run, a node derives exactly the facts that follow if inductive and async rules are read as
+//!    deductive (Lemma 4). One direction follows by induction on the run, the other by induction on the derivation.
+//!    This set of facts does not depend on the run.
+//!
+//! The domain may be infinite, but each local step must end. So the theorem is not applied to programs in which one
+//! step may derive infinitely many facts; the search handles them. A rule fails with a runtime error in every fair run
+//! or in none, because its bindings consist of facts of that same set.
+//!
+//! **Temporal polarity**: [`super::polarity`] states and proves this theorem. It does not cover instances in which a
+//! rule fails with a runtime error.
+
+use crate::classify::{Class, Classification};
+use crate::infinite::{Counter, Extent};
+use crate::polarity::Polarity;
+use dedalus::program::Program;
+
+/// How it is known that a theorem applies.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Known {
+    /// The syntax of the rules is sufficient.
+    Form,
+    /// A solver proved conditions on the meaning of the rules.
+    Meaning,
+}
+
+/// A theorem that makes every instance of a program confluent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Theorem {
+    /// The name that reports use.
+    pub name: &'static str,
+    /// How it is known that it applies.
+    pub known: Known,
+    /// The publication or file that states the theorem.
+    pub source: &'static str,
+    /// An explanation for readers of a report.
+    pub argument: &'static str,
+}
+
+impl Theorem {
+    /// Returns the value of `basis` in reports: `theorem:<name>` or `proof:<name>`.
+    pub fn basis(&self) -> String {
+        match self.known {
+            Known::Form => format!("theorem:{}", self.name),
+            Known::Meaning => format!("proof:{}", self.name),
+        }
+    }
+}
+
+/// Theorem 1: every Dedalus⁺ program is confluent.
+pub const DEDALUS_PLUS: Theorem = Theorem {
+    name: "dedalus+",
+    known: Known::Form,
+    source: "Marczak et al., Confluence analysis for distributed programs (2012), Theorem 1",
+    argument: "No fact is given at a single step, every message relation is persisted, and only EDB relations are negated or \
+               aggregated over. So each node's facts only grow from step to step, whatever is delivered when. A message that is sent once \
+               is sent at every later step, so every fair run delivers it. Eventually, each node has exactly what the rules derive if \
+               `@next` and `@async` are read as plain deduction over all nodes at once (Lemma 4). That set does not depend on \
+               the order of messages.",
+};
+
+/// The theorem of [`super::polarity`].
+pub const TEMPORAL_POLARITY: Theorem = Theorem {
+    name: "temporal-polarity",
+    known: Known::Form,
+    source: "stated and proved in `src/analysis/polarity.rs`",
+    argument: "Each fact that is kept forever, or sent, appears in every fair run or in none. Its rules read only facts that \
+               grow, negated facts that shrink, facts that the step number determines, or a single message. So all fair runs reach the \
+               same facts that grow or shrink, and have the same other facts at the same steps. What the outputs derive from them is \
+               eventually the same. No output depends on values that are created without end.",
+};
+
+/// Returns the theorem that makes every instance of a program confluent, if there is one.
+///
+/// There is no such theorem for Dedalusˢ with the semantics of plain Dedalus: the marriage ceremony is in Dedalusˢ and
+/// is diffluent.
+pub fn applies(
+    program: &Program,
+    classification: &Classification,
+    polarity: &Polarity,
+    counters: &[Counter],
+) -> Option<Theorem> {
+    // Both theorems require that each local step ends.
+    if counters.iter().any(|counter| counter.extent == Extent::OneStep) {
+        None
+    } else if classification.class == Class::DedalusPlus {
+        Some(DEDALUS_PLUS)
+    } else if polarity.is_confluent(program) {
+        Some(TEMPORAL_POLARITY)
+    } else {
+        None
+    }
+}

@@ -1,0 +1,30 @@
+//! Links the binaries with the Z3 library, if the feature `z3` is enabled.
+
+use std::path::Path;
+
+fn main() {
+    println!("cargo::rerun-if-changed=src/cli/build.rs");
+    if std::env::var_os("CARGO_FEATURE_Z3").is_none() {
+        return;
+    }
+    println!("cargo::rerun-if-env-changed=Z3_LIBRARY_PATH_OVERRIDE");
+    // Without this variable, `z3-sys` and the linker use the library of the system.
+    let Ok(folder) = std::env::var("Z3_LIBRARY_PATH_OVERRIDE") else { return };
+    println!("cargo::rerun-if-changed={folder}");
+    if !["so", "a", "dylib"].iter().any(|suffix| Path::new(&folder).join(format!("libz3.{suffix}")).exists()) {
+        println!(
+            "cargo::error=there is no libz3 in {folder}: run `make setup`, or build without Z3: \
+             `--no-default-features --features timely`"
+        );
+        return;
+    }
+    // An installed binary finds the library beside itself, where `make install` puts it, and needs no clone.
+    let beside =
+        if std::env::var("CARGO_CFG_TARGET_OS").is_ok_and(|os| os == "macos") { "@loader_path" } else { "$ORIGIN" };
+    println!("cargo::rustc-link-arg=-Wl,-rpath,{beside}/../lib/watershed");
+    // A published binary must not load libraries from the build folder: on another machine, anyone may own this path.
+    println!("cargo::rerun-if-env-changed=WATERSHED_DIST");
+    if std::env::var_os("WATERSHED_DIST").is_none() {
+        println!("cargo::rustc-link-arg=-Wl,-rpath,{folder}");
+    }
+}

@@ -1,0 +1,153 @@
+//! `watershed conform`: is there a run of the program that explains what a real system logged?
+
+use crate::commands::Exit;
+use crate::session::Session;
+use crate::session::console::Verbosity;
+use crate::session::options::{Format, FormatOptions, LimitOptions, ProgramOptions};
+use crate::session::progress::Watch;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::escape;
+use dedalus::program::{Order, Program};
+use dedalus::syntax::load::{Input, read_text};
+use questions::answer::ConformObject;
+use questions::conform::Options;
+use questions::conform::log::{Log, LoggedStep};
+use questions::conform::question::{Failure, Outcome, conform};
+use questions::conform::view::{ConformCase, document};
+use questions::sarif;
+use semantics::budget::Bound;
+use std::ffi::OsString;
+
+/// The arguments of `watershed conform`.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "A line of the log is a JSON object for one step of a node:\n  \
+    {\"node\": \"a\", \"received\": \"m(#a, 1)\", \"holds\": [\"seen(1)\"], \"sent\": [\"ack(#b, 1)\"]}\n\n\
+    Examples:\n  \
+    watershed conform program.ded log.ndjson\n  \
+    watershed conform --complete program.ded log.ndjson")]
+pub struct Arguments {
+    #[command(flatten)]
+    program: ProgramOptions,
+    /// The log, with one JSON object in each line; `-` reads standard input
+    #[arg(required = true, value_name = "LOG")]
+    log: OsString,
+    #[command(flatten)]
+    format: FormatOptions,
+    #[command(flatten)]
+    limits: LimitOptions,
+    /// The log has every message that arrived. This makes the search much faster
+    #[arg(long, help_heading = None)]
+    complete: bool,
+    /// The lines of all nodes are in the order of time. Otherwise, only the lines of each node are
+    #[arg(long, help_heading = None)]
+    ordered: bool,
+}
+
+/// Runs `watershed conform`.
+pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
+    let format = arguments.format.format;
+    let names = arguments.program.names();
+    if arguments.log == "-" && arguments.program.files.iter().any(|file| file == "-") {
+        let message = "`-` stands for both the program and the log, but there is only one standard input";
+        session.report_placeless(&[Diagnostic::new(codes::USAGE, message).help("name a file for one of them")]);
+        return session.refuse("conform", names, format);
+    }
+    let limits = arguments.limits.limits().map_err(|wrong| session.report_placeless(&wrong));
+    let log = read_log(&arguments.log, session);
+    let (Ok(limits), Some((log_name, log))) = (limits, log) else { return session.refuse("conform", names, format) };
+    let budget = limits.budget(session);
+    let mut options = arguments.program.clone();
+    options.reading.symbols = log.symbols();
+    let Some(loaded) = session.load_instance(&options) else { return session.refuse("conform", names, format) };
+    let program = &loaded.program;
+    if let Some(finding) = unsupported(program) {
+        session.report_placeless(&[finding]);
+        return session.refuse("conform", names, format);
+    }
+    let steps = match log.steps(program) {
+        Ok(steps) => steps,
+        Err(wrong) => {
+            session.report(&log.sources, &wrong);
+            return session.refuse("conform", names, format);
+        }
+    };
+    if steps.is_empty() {
+        let finding = Diagnostic::new(codes::EMPTY_LOG, "the log is empty, so every program explains it");
+        session.report_placeless(&[finding.help("check that your system writes its log to this file")]);
+    }
+    let which = Options { ordered: arguments.ordered, complete: arguments.complete };
+    let mut watch = Watch::new(session.verbosity > Verbosity::Quiet);
+    let answer = conform(program, &steps, log.has_inputs(), which, &budget, &mut |progress| watch.update(progress));
+    drop(watch);
+    let answer = match answer {
+        Ok(answer) => answer,
+        Err(failure) => {
+            session.report(&loaded.sources, &[failure_diagnostic(&failure, &steps, &log_name)]);
+            return session.refuse("conform", names, format);
+        }
+    };
+    if let Some(instance) = answer.run().and_then(|run| run.instance.clone()) {
+        options.reading.instance = Some(instance);
+        options.reading.nodes = None;
+    }
+    let case = ConformCase {
+        files: &names,
+        log: &log_name,
+        sources: &log.sources,
+        shell_words: &options.shell_words(),
+        program,
+        options: which,
+        steps: &steps,
+        answer: &answer,
+    };
+    let exit = match answer.result {
+        Outcome::Accepted(_) => Exit::Yes,
+        Outcome::Refused { .. } => Exit::No,
+        Outcome::Open { bound: Bound::Interrupt, .. } => Exit::Interrupted,
+        Outcome::Open { .. } => Exit::Inconclusive,
+    };
+    let statistics = session.statistics(&answer.figures);
+    match format {
+        Format::Json => {
+            let diagnostics = session.diagnostics.clone();
+            session.print_json(&ConformObject::new(&case, diagnostics, statistics), exit)
+        }
+        Format::Sarif => session.print_json(&sarif::log(&session.diagnostics, Vec::new()), exit),
+        Format::Text => session.print(&session.text(&document(&case, &statistics)), exit),
+    }
+}
+
+/// Returns the diagnostic for a rule that fails, with what `replay` needs to repeat the error.
+fn failure_diagnostic(failure: &Failure, steps: &[LoggedStep], log_name: &str) -> Diagnostic {
+    let mut finding = super::check::runtime_error_diagnostic(&failure.program, &failure.report);
+    if let Some(instance) = &failure.instance {
+        finding = finding
+            .help(format!("to replay it with the inputs of the log, add --instance {}", escape::shell(instance)));
+    }
+    finding.help(match failure.logged {
+        Some(logged) => format!("the last step is that of line {} of {log_name}", steps[logged].line()),
+        None => format!("no run was found that explains {log_name}, and this error may be the reason"),
+    })
+}
+
+/// Reads the log. If it cannot be read, reports that and returns `None`.
+fn read_log(argument: &OsString, session: &mut Session) -> Option<(String, Log)> {
+    let (name, text) =
+        read_text(&Input::from_argument(argument)).map_err(|wrong| session.report_placeless(&[*wrong])).ok()?;
+    let log = Log::read(&name, &text).map_err(|(sources, wrong)| session.report(&sources, &wrong)).ok()?;
+    Some((name, log))
+}
+
+/// Returns an error if the program restricts the order of messages.
+fn unsupported(program: &Program) -> Option<Diagnostic> {
+    if program.order != Order::Any {
+        let message = "`conform` does not support ordered channels (`fifo`)";
+        let help = "use `--network any`: then messages can overtake each other, which explains more logs";
+        return Some(Diagnostic::new(codes::LOG_ORDER, message).help(help));
+    }
+    let message = "`conform` does not support `drift`";
+    program.delivery.drift.map(|_| {
+        Diagnostic::new(codes::LOG_ORDER, message)
+            .help("remove the declaration: then nodes can be any number of steps apart")
+    })
+}

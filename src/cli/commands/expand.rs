@@ -1,0 +1,56 @@
+//! `watershed expand`: prints the plain program that shorthands stand for.
+
+use crate::commands::Exit;
+use crate::session::Session;
+use crate::session::options::{ProgramOptions, ResourceOptions};
+use dedalus::program::Program;
+use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind, Name};
+use dedalus::syntax::expand::promises;
+use dedalus::syntax::print::print;
+use verify::read::read_trees;
+
+/// The arguments of `watershed expand`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct Arguments {
+    #[command(flatten)]
+    program: ProgramOptions,
+    #[command(flatten)]
+    resources: ResourceOptions,
+}
+
+/// Runs `watershed expand`. All files become one program without includes.
+pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
+    if arguments.resources.budget(session).is_none() {
+        return Exit::Wrong;
+    }
+    let (read, trees) = read_trees(&arguments.program.inputs(), &arguments.program.reading.resolving());
+    // Unknown inputs are printed as they are.
+    let program = read.program.map(|(program, _)| program).or(read.open.map(|open| open.program));
+    let Some(program) = program else {
+        session.report(&read.sources, &read.diagnostics);
+        return Exit::Wrong;
+    };
+    let mut items = outputs(&program, &trees);
+    let is_input = |name: &str| program.relation_named(name).is_some_and(|id| program.relation(id).is_edb());
+    items.extend(
+        promises::written_out(&trees, is_input).into_iter().filter(|item| !matches!(item.kind, ItemKind::Include(_))),
+    );
+    let closing_comments = trees.into_iter().flat_map(|tree| tree.closing_comments).collect();
+    session.print_exactly(&print(&Ast { items, closing_comments, ..Ast::default() }), Exit::Yes)
+}
+
+/// Declares the outputs if the plain program would have others without a declaration.
+fn outputs(program: &Program, trees: &[Ast]) -> Vec<Item> {
+    let has_helpers = program.properties.iter().any(|property| property.promise.is_some())
+        || trees.iter().any(|tree| !tree.helpers.is_empty());
+    if program.outputs_declared || !program.asks_for_outcome() || !has_helpers || program.outputs.is_empty() {
+        return Vec::new();
+    }
+    let names = program.outputs.iter().map(|&output| {
+        let relation = program.relation(output);
+        Name { text: relation.name.clone(), span: relation.span }
+    });
+    let span = program.relation(program.outputs[0]).span;
+    let kind = ItemKind::Declaration(Declaration::Output(names.collect()));
+    vec![Item { kind, span, leading: Vec::new(), trailing: Vec::new(), spaced: false }]
+}

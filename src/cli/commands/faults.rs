@@ -1,0 +1,466 @@
+//! `watershed faults`: lineage-driven fault injection in synchronous rounds, and, with `--async`, faults together with
+//! every message order.
+
+mod asynchronous;
+
+use crate::commands::Exit;
+use crate::session::options::{Format, LimitOptions, Limits, ProgramOptions, count};
+use crate::session::page::{PageFormat, PageOptions};
+use crate::session::{Session, json_text, no_nodes};
+use clap::ValueEnum;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::{Expr, Fact, HeadTerm, NegatedTerm, Program, Rule, Spelling, Term, Value, resolve};
+use dedalus::schedule::parse::parse_global_fact;
+use dedalus::source::SourceMap;
+use dedalus::syntax::ast::Ast;
+use questions::answer::{FaultsObject, WhyObject};
+use questions::faults::judge::Tuple;
+use questions::faults::view;
+use questions::faults::view::FaultsCase;
+use questions::faults::why::{Why, why};
+use questions::faults::{
+    Answer, CrashMode, Failure, FaultSet, PATIENCE, Question, Specification, Sweep, Verdict, VerdictRule, investigate,
+    sweep,
+};
+use questions::sarif;
+use report::formats::Drawable;
+use report::terminal;
+use semantics::budget::{Bound, Budget};
+use semantics::eval::EvalError;
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use verify::instance::figures::Figures;
+use verify::read::{read_bare, read_trees};
+
+/// The default of `--eot` for a sweep.
+const SWEPT_ROUNDS: u64 = 10;
+
+/// The arguments of `watershed faults`.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Specification: rules for `pre` say what is promised, and rules for `post` what is kept. Each \
+    fact of\n`pre` in the last round needs the same fact in `post`:\n  \
+    pre(#client, X) :- acknowledged(#client, X);\n  \
+    post(#client, X) :- stored(#a, X), stored(#b, X);\n\n\
+    Examples:\n  \
+    watershed faults --eot 6 --eff 4 --crashes 1 program.ded\n  \
+    watershed faults --sweep program.ded\n  \
+    watershed faults --async --omissions 2 program.ded\n\n\
+    `watershed check --omissions 1 --crashes 1` checks `never`, `finally` and the outcome with faults.")]
+pub struct Arguments {
+    #[command(flatten)]
+    program: ProgramOptions,
+    /// Check asynchronous runs instead of synchronous rounds: a few faults together with every message order. The
+    /// outcome of a run is what becomes permanently true
+    #[arg(long = "async", conflicts_with_all = ["eot", "eff", "sweep", "why"])]
+    asynchronous: bool,
+    /// Maximum number of omissions with `--async`. An omission loses all messages that one node sends to another in one
+    /// local step [default: 1]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    omissions: Option<String>,
+    /// Maximum number of restarts with `--async`. A restart loses the state of a node between two local steps [default:
+    /// 0]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    restarts: Option<String>,
+    /// Maximum number of duplications with `--async`. A duplication delivers all messages that one node sends to
+    /// another in one local step twice [default: 0]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    duplications: Option<String>,
+    /// Save a run that violates the specification to this file, such as `bad.json`, and the program with the faults of
+    /// the run to `bad.faults.ded`. Needs `--async`
+    #[arg(long, value_name = "FILE")]
+    witness: Option<PathBuf>,
+    /// Nodes that can fail with `--async`, such as `a,b` [default: all nodes]
+    #[arg(long, value_name = "NODES")]
+    faulty: Option<String>,
+    /// Number of rounds (EOT, end of time). The specification is checked in the last round [default: 3; 10 with
+    /// `--sweep`]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    eot: Option<String>,
+    /// Lose only messages that are sent before this round (EFF, end of finite failures) [default: 2; EOT - 1 with
+    /// `--sweep`]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    eff: Option<String>,
+    /// Maximum number of nodes that crash [default: 0]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    crashes: Option<String>,
+    /// Effect of a crash
+    #[arg(long, value_enum, default_value_t = Crash::Sends)]
+    crash: Crash,
+    /// Condition under which a run is a counterexample
+    #[arg(long, value_enum, default_value_t = Judging::Invariant)]
+    verdict: Judging,
+    /// Try more and more rounds, losses and crashes until there is a counterexample: EOT from 1, for each EOT the EFF
+    /// from 0 to EOT - 1, for each EFF the crashes from 0. `--eot`, `--eff` and `--crashes` set the largest numbers
+    #[arg(long)]
+    sweep: bool,
+    /// Find all minimal counterexamples
+    #[arg(long)]
+    all: bool,
+    /// Explain why this fact is in the outcome or not, in a counterexample that loses it, or else in the run without
+    /// faults
+    #[arg(long, value_name = "FACT")]
+    why: Option<String>,
+    #[command(flatten)]
+    page: PageOptions,
+    #[command(flatten)]
+    limits: LimitOptions,
+}
+
+/// The effect of a crash (`--crash`).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Crash {
+    /// The messages of the node to other nodes are lost, but the node continues to compute
+    Sends,
+    /// The node takes no further step
+    Stop,
+}
+
+/// The condition under which a run is a counterexample (`--verdict`).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Judging {
+    /// A `pre` tuple has no equal `post` tuple
+    Invariant,
+    /// A `post` tuple of the run without faults is missing, although its `pre` tuple holds
+    Baseline,
+}
+
+/// Runs `watershed faults`.
+pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
+    if arguments.asynchronous {
+        return asynchronous::run(arguments, session);
+    }
+    let format = arguments.page.plain();
+    let names = arguments.program.names();
+    let mut wrong = Vec::new();
+    let specification = specification(arguments, &mut wrong);
+    wrong.extend(needs_async(arguments));
+    let limits = arguments.limits.limits().map_err(|more| wrong.extend(more));
+    session.report_placeless(&wrong);
+    let (Some(specification), Ok(limits), true) = (specification, limits, wrong.is_empty()) else {
+        return session.refuse("faults", names, format);
+    };
+    let budget = limits.budget(session);
+    let options = resolve::Options { synchronous: true, ..session.resolving(&arguments.program.reading) };
+    let Some((sources, program, _)) = read_as(arguments, &options, session) else {
+        return session.refuse("faults", names, format);
+    };
+    let mut unfit = unfit(&program, options.nodes.is_some());
+    unfit.extend(restricted(&program));
+    session.report_placeless(&unfit);
+    if unfit.iter().any(Diagnostic::is_error) {
+        return session.refuse("faults", names, format);
+    }
+    let asked = match (arguments.why.as_deref()).map(|text| parse_global_fact(&program, "--why", text)).transpose() {
+        Ok(asked) => asked,
+        Err((text, mistakes)) => {
+            session.report(&text, &mistakes);
+            return session.refuse("faults", names, format);
+        }
+    };
+    let rule = rule(arguments);
+    let most = if arguments.all { most(&limits) } else { 1 };
+    let question = Question { specification, rule, most, patience: PATIENCE };
+    let answered = if arguments.sweep {
+        sweep(&program, &question, &budget).map(|swept| (swept.question, swept.answer.clone(), Some(swept)))
+    } else {
+        investigate(&program, &question, &budget).map(|answer| (question, answer, None))
+    };
+    match answered {
+        Ok((question, answer, sweep)) => {
+            let page = arguments.page.format == PageFormat::Html;
+            let asked = asked.or_else(|| missing(&answer).filter(|_| page));
+            let why = asked.and_then(|fact| explained(&program, &question, &answer, fact, &budget, session));
+            conclude(arguments, &program, &sources, &Found { question, answer, sweep, why }, session)
+        }
+        Err(failure) => {
+            session.report(&sources, &[runtime_error_diagnostic(&program, &failure)]);
+            session.refuse("faults", names, format)
+        }
+    }
+}
+
+/// Returns the diagnostic for a program that limits what a step can receive. A synchronous round delivers all messages of
+/// the round before.
+fn restricted(program: &Program) -> Option<Diagnostic> {
+    let message = "synchronous rounds deliver all messages of a round together, so they do not support `serial`";
+    let finding = Diagnostic::new(codes::FAULT_PARAMETERS, message);
+    (!program.delivery.serial.is_empty())
+        .then(|| finding.help("`check --omissions 1` supports it: write the specification as `finally` properties"))
+}
+
+/// Returns a diagnostic for the first option that has an effect only with `--async`.
+fn needs_async(arguments: &Arguments) -> Option<Diagnostic> {
+    let options = [
+        ("--omissions", arguments.omissions.is_some()),
+        ("--restarts", arguments.restarts.is_some()),
+        ("--duplications", arguments.duplications.is_some()),
+        ("--faulty", arguments.faulty.is_some()),
+        ("--witness", arguments.witness.is_some()),
+    ];
+    let (option, _) = options.into_iter().find(|(_, is_given)| *is_given)?;
+    let message = format!("`{option}` needs `--async`");
+    Some(Diagnostic::new(codes::FAULT_PARAMETERS, message).help(
+        "add `--async`, and remove `--eot`, `--eff` and `--sweep`; or limit the faults of synchronous rounds with `--eff` \
+         and `--crashes`",
+    ))
+}
+
+fn rule(arguments: &Arguments) -> VerdictRule {
+    match arguments.verdict {
+        Judging::Invariant => VerdictRule::Invariant,
+        Judging::Baseline => VerdictRule::Baseline,
+    }
+}
+
+/// Reads the program, with the instance that `--instance` gives.
+fn read_as(
+    arguments: &Arguments,
+    options: &resolve::Options,
+    session: &mut Session,
+) -> Option<(SourceMap, Program, Vec<Ast>)> {
+    let inputs = arguments.program.inputs();
+    let (read, trees) = match &arguments.program.reading.instance {
+        None => read_trees(&inputs, options),
+        Some(instance) => {
+            let (read, bare) = read_bare(&inputs, options);
+            session.report(&read.sources, &read.diagnostics);
+            bare?.trees_with(instance)
+        }
+    };
+    session.report(&read.sources, &read.diagnostics);
+    let (program, _) = read.program.filter(|_| session.spares_sources(&read.sources))?;
+    Some((read.sources, program, trees))
+}
+
+fn most(limits: &Limits) -> usize {
+    limits.instance().max_models
+}
+
+fn specification(arguments: &Arguments, wrong: &mut Vec<Diagnostic>) -> Option<Specification> {
+    let (rounds, losing) = if arguments.sweep { (SWEPT_ROUNDS, u64::MAX) } else { (3, 2) };
+    let eot = count("--eot", &arguments.eot, wrong).map_or(rounds, |eot| eot as u64);
+    let eff = count("--eff", &arguments.eff, wrong).map_or(eot.min(losing), |eff| eff as u64);
+    let crashes = count("--crashes", &arguments.crashes, wrong).unwrap_or(0);
+    let misfit = if eot == 0 {
+        Some("`--eot 0` allows no rounds".to_string())
+    } else if eff > eot {
+        Some(format!("messages may be lost before round {eff} (`--eff`), but the last round is {eot} (`--eot`)"))
+    } else {
+        None
+    };
+    if let Some(message) = misfit {
+        wrong.push(
+            Diagnostic::new(codes::FAULT_PARAMETERS, message)
+                .help("use at least one round, and an EFF that is at most EOT: `--eot 6 --eff 4 --crashes 1`"),
+        );
+        return None;
+    }
+    let crash_mode = match arguments.crash {
+        Crash::Sends => CrashMode::LosesSends,
+        Crash::Stop => CrashMode::Stops,
+    };
+    Some(Specification { eot, eff, crashes, crash_mode })
+}
+
+/// Returns what prevents a check of the program.
+fn unfit(program: &Program, nodes_given: bool) -> Vec<Diagnostic> {
+    let mut found = Vec::new();
+    if program.nodes.is_empty() {
+        found.push(no_nodes());
+    }
+    let missing: Vec<&str> =
+        ["pre", "post"].into_iter().filter(|name| program.relation_named(name).is_none()).collect();
+    if !missing.is_empty() {
+        let names = missing.iter().map(|name| format!("`{name}`")).collect::<Vec<_>>().join(" and ");
+        found.push(
+            Diagnostic::new(codes::NOTHING_PROMISED, format!("the program has no relation {names}"))
+                .help("define both: in the last round, each tuple of `pre` must also be a tuple of `post`")
+                .help("to check `never`, `finally` or the outcome, run `watershed check --omissions 1 --crashes 1`"),
+        );
+    }
+    if nodes_given && program.spelling == Spelling::FirstColumn {
+        let known = mentioned(program);
+        for &node in program.nodes.iter().filter(|node| !known.contains(node)) {
+            let message = format!("`--nodes` names {}, but no fact or rule mentions it", program.show_value(node));
+            found.push(
+                Diagnostic::new(codes::UNMENTIONED_NODE, message)
+                    .help("check the spelling, or give this node facts: without any, it cannot send or receive"),
+            );
+        }
+    }
+    found
+}
+
+/// Returns all constants in the facts and rules of a program.
+fn mentioned(program: &Program) -> BTreeSet<Value> {
+    let mut values: BTreeSet<Value> = BTreeSet::new();
+    for initial in &program.facts {
+        values.insert(program.node_value(initial.node));
+        values.extend(initial.fact.values.iter().copied());
+    }
+    let constant = |term: &Term| if let Term::Constant(value) = term { Some(*value) } else { None };
+    let of_expr = |expr: &Expr| if let Expr::Constant(value) = expr { Some(*value) } else { None };
+    let rules: Vec<&Rule> = program.rules.iter().chain(&program.synchronous).chain(&program.observers).collect();
+    for rule in rules {
+        values.extend(rule.location.as_ref().and_then(constant));
+        values.extend(rule.positive.iter().flat_map(|atom| &atom.terms).filter_map(constant));
+        values.extend(rule.negative.iter().flat_map(|atom| &atom.terms).filter_map(|term| match term {
+            NegatedTerm::Expr(expr) => of_expr(expr),
+            NegatedTerm::Existential(_) => None,
+        }));
+        values.extend(rule.head.terms.iter().filter_map(|term| match term {
+            HeadTerm::Expr(expr) => of_expr(expr),
+            HeadTerm::Aggregate(_) => None,
+        }));
+        if let dedalus::program::Destination::At(expr) = &rule.head.destination {
+            values.extend(of_expr(expr));
+        }
+    }
+    values
+}
+
+/// Returns the diagnostic for a rule that fails with a runtime error in some run.
+pub fn runtime_error_diagnostic(program: &Program, failure: &Failure) -> Diagnostic {
+    let EvalError::RuntimeError { error, .. } = failure.error.error else {
+        unreachable!("internal error: a limit that is reported as the error of a rule")
+    };
+    let (code, what) = (super::check::runtime_error_code(error), error.to_string());
+    let round = failure.error.round;
+    let faults = view::fault_list(program, &failure.faults);
+    let how = if faults.is_empty() { "without any fault".to_string() } else { format!("after {}", faults.join(", ")) };
+    let message = format!("a rule {what} in round {round} {how}");
+    match failure.error.rule {
+        Some(span) => Diagnostic::at(code, span, message, what.clone()),
+        None => Diagnostic::new(code, message),
+    }
+}
+
+/// The result of a search or a sweep.
+struct Found {
+    question: Question,
+    answer: Answer,
+    sweep: Option<Sweep>,
+    why: Option<Explained>,
+}
+
+/// The explanation for `--why`.
+struct Explained {
+    fact: Fact,
+    /// The name of the run in the report: `failure-free` or `counterexample`.
+    run: &'static str,
+    why: Why,
+}
+
+/// Explains a fact in a counterexample that loses it, or else in the failure-free run. Returns `None` if there is no
+/// run or no time.
+fn explained(
+    program: &Program,
+    question: &Question,
+    answer: &Answer,
+    fact: Fact,
+    budget: &Budget,
+    session: &mut Session,
+) -> Option<Explained> {
+    let free = (&answer.failure_free, &FaultSet::none());
+    if free.0.rounds.is_empty() {
+        return None;
+    }
+    let losing = answer.counterexamples.iter().find(|found| {
+        let is_lost = Some(fact.relation) == answer.judgement.post && found.lost.contains(&fact.values);
+        !found.faults.is_empty() && (is_lost || free.0.outcome.contains(&fact) && !found.run.outcome.contains(&fact))
+    });
+    if losing.is_none() && !free.0.outcome.contains(&fact) {
+        let message = format!("{} is not in the outcome, even without faults", program.show_global_fact(&fact));
+        session.report_placeless(&[Diagnostic::new(codes::WHY_NOT, message)
+            .help("the answer explains why no rule derives it without faults; it may need more rounds (`--eot`)")]);
+    }
+    let (run, of) = losing.map_or(("failure-free", free), |found| ("counterexample", (&found.run, &found.faults)));
+    let why = why(program, &question.specification, of, &fact, budget).ok()?;
+    Some(Explained { fact, run, why })
+}
+
+/// Returns the first `post` tuple that a counterexample loses.
+fn missing(answer: &Answer) -> Option<Fact> {
+    let values = answer.counterexamples.first()?.lost.first()?.clone();
+    Some(Fact { relation: answer.judgement.post?, values })
+}
+
+fn conclude(
+    arguments: &Arguments,
+    program: &Program,
+    sources: &SourceMap,
+    found: &Found,
+    session: &mut Session,
+) -> Exit {
+    let Found { question, answer, sweep, why } = found;
+    session.report_placeless(&findings(program, question, answer));
+    let exit = match answer.verdict {
+        Verdict::Certified => Exit::Yes,
+        Verdict::Counterexample => Exit::No,
+        Verdict::Inconclusive(Bound::Interrupt) => Exit::Interrupted,
+        Verdict::Vacuous | Verdict::Inconclusive(_) => Exit::Inconclusive,
+    };
+    let headline = terminal::headline(&view::headline(program, question, answer), session.style());
+    let runs: Vec<Drawable<'_>> = view::runs(program, question, answer).into_iter().map(Drawable::Rounds).collect();
+    if let Some(drawn) = arguments.page.drawn(program, &runs) {
+        return arguments.page.show_drawn(drawn, &headline, exit, session);
+    }
+    let text = match arguments.page.plain() {
+        Format::Json => {
+            let statistics = session.statistics(&Figures::default());
+            let diagnostics = session.diagnostics.clone();
+            let names = arguments.program.names();
+            let object = FaultsObject::new(program, names, question, answer, diagnostics, statistics);
+            let why = why.as_ref().map(|Explained { fact, run, why }| {
+                WhyObject::new(program, sources, program.show_global_fact(fact), run, why)
+            });
+            json_text(&FaultsObject { why, ..object.with_sweep(sweep.as_ref()) })
+        }
+        Format::Sarif => json_text(&sarif::log(&session.diagnostics, sarif::of_faults(program, question, answer))),
+        Format::Text => {
+            let fact = why.as_ref().map(|why| program.show_global_fact(&why.fact));
+            let why = why.as_ref().zip(fact.as_deref());
+            let why = why.map(|(why, fact)| (fact, why.run == "counterexample", &why.why));
+            let document =
+                view::document(&FaultsCase { sources, program, question, answer, sweep: sweep.as_ref(), why });
+            arguments.page.write(document, "faults", &arguments.program.names(), sources, session)
+        }
+    };
+    arguments.page.deliver(&text, &headline, exit, session)
+}
+
+/// Returns the warnings about the failure-free run.
+fn findings(program: &Program, question: &Question, answer: &Answer) -> Vec<Diagnostic> {
+    let mut found = Vec::new();
+    let judgement = &answer.judgement;
+    if answer.verdict == Verdict::Vacuous {
+        let which = match (judgement.promised().is_empty(), judgement.fulfilled().is_empty()) {
+            (true, true) => "neither a `pre` nor a `post` tuple",
+            (true, _) => "no `pre` tuple",
+            _ => "no `post` tuple",
+        };
+        let eot = question.specification.eot;
+        found.push(
+            Diagnostic::new(codes::VACUOUS, format!("the failure-free run has {which} in round {eot}"))
+                .help("allow more rounds (`--eot`), or check the rules for `pre` and `post`"),
+        );
+    } else if !judgement.promised().is_subset(judgement.fulfilled()) {
+        // The first value of a tuple is its location.
+        let is_elsewhere = |tuple: &Tuple| {
+            let others = judgement.fulfilled().iter().filter(|other| other.len() == tuple.len());
+            others.into_iter().any(|other| other.get(1..) == tuple.get(1..) && other.first() != tuple.first())
+        };
+        let missing = judgement.promised().difference(judgement.fulfilled());
+        let consequence = match question.rule {
+            VerdictRule::Invariant if program.spelling == Spelling::Hash && missing.clone().any(is_elsewhere) => {
+                "the same `pre` and `post` tuple hold at different nodes: give both rules the same location, such as \
+                 `pre(#client, X)` and `post(#client, X)`"
+            }
+            VerdictRule::Invariant => "every set of faults is a counterexample: allow more rounds (`--eot`)",
+            VerdictRule::Baseline => "`--verdict baseline` ignores these tuples",
+        };
+        let message = "the failure-free run has `pre` tuples that are not `post` tuples";
+        found.push(Diagnostic::new(codes::BAD_WITHOUT_FAULTS, message).help(consequence));
+    }
+    found
+}

@@ -1,0 +1,405 @@
+//! `watershed replay`: a run from a witness file or a schedule, step by step, with the reference evaluator.
+//!
+//! A step that is impossible and a text that is not a schedule are errors (exit code 2). If the schedule is possible
+//! but does not prove what the file claims, the check fails (exit code 1).
+
+use crate::commands::Exit;
+use crate::session::options::{Format, LimitOptions, ProgramOptions};
+use crate::session::page::PageOptions;
+use crate::session::{Loaded, Session, json_text};
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::{Fact, LocatedFact, Program};
+use dedalus::schedule::{Schedule, critical, parse};
+use dedalus::syntax::load::{Input, read_text};
+use questions::answer::{ReplayObject, ReplayedRun, SCHEMA, nodes, outputs};
+use questions::sarif;
+use questions::view;
+use questions::view::advice;
+use questions::view::runs::{Requested, document};
+use report::document::{Headline, Row};
+use report::formats::Drawable;
+use report::run::Recorded;
+use report::style::Tone;
+use report::terminal;
+use report::words::{listed, shown};
+use semantics::StepRecord;
+use semantics::budget::{Bound, Budget};
+use semantics::outcome::check_outcome;
+use semantics::replay::{ClaimError, ImpossibleStep, LassoError, LassoRun, check_claim, check_lasso, replay};
+use semantics::violation::check_violation;
+use std::collections::BTreeSet;
+use std::ffi::OsString;
+use std::path::Path;
+use verify::instance::figures::Figures;
+use witness::file;
+use witness::file::restrictions::Restrictions;
+use witness::file::{Claims, StepObject, read};
+
+/// The arguments of `watershed replay`.
+#[derive(Debug, clap::Args)]
+pub struct Arguments {
+    #[command(flatten)]
+    program: ProgramOptions,
+    #[command(flatten)]
+    page: PageOptions,
+    #[command(flatten)]
+    limits: LimitOptions,
+    /// Replay this witness file, or this schedule, such as `n1 ; s{m(#s, a)} loop: n1 ; s`
+    #[arg(long, help_heading = None, value_name = "FILE|STRING", allow_hyphen_values = true)]
+    schedule: OsString,
+}
+
+/// The argument of `--schedule`.
+enum Given {
+    /// A witness file.
+    Claims(Claims),
+    /// A schedule.
+    Schedule(Schedule),
+}
+
+/// A schedule and the result of its replay.
+struct Replayed {
+    /// What the schedule is supposed to prove, in words.
+    claim: String,
+    schedule: Schedule,
+    records: Vec<StepRecord>,
+    stem: usize,
+    fact: Option<LocatedFact>,
+    /// The run, if it is fair.
+    lasso: Option<LassoRun>,
+    /// The facts that violate a property, or the property if it is violated because there is no fact.
+    violations: Vec<String>,
+    /// Why the schedule does not prove the claim.
+    failure: Option<Diagnostic>,
+}
+
+/// Why a replay has no result.
+enum Stop {
+    Wrong(Box<Diagnostic>),
+    Bound(Bound),
+}
+
+/// Runs `watershed replay`.
+pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
+    let format = arguments.page.plain();
+    let names = arguments.program.names();
+    let limits = match arguments.limits.limits() {
+        Ok(limits) => limits,
+        Err(wrong) => {
+            session.report_placeless(&wrong);
+            return session.refuse("replay", names, format);
+        }
+    };
+    let budget = limits.budget(session);
+    let Some(mut loaded) = session.load_instance(&with_instance(arguments)) else {
+        return session.refuse("replay", names, format);
+    };
+    let Some(given) = given(arguments, &mut loaded.program, session) else {
+        return session.refuse("replay", names, format);
+    };
+    let replayed = match given {
+        Given::Schedule(schedule) => alone(&loaded.program, &schedule, &budget).map(|replayed| vec![replayed]),
+        Given::Claims(claims) => claimed(&loaded.program, &claims, &budget),
+    };
+    match replayed {
+        Ok(replayed) => conclude(arguments, &loaded, &replayed, None, session),
+        Err(Stop::Bound(bound)) => conclude(arguments, &loaded, &[], Some(bound), session),
+        Err(Stop::Wrong(finding)) => {
+            session.report(&loaded.sources, &[*finding]);
+            session.refuse("replay", names, format)
+        }
+    }
+}
+
+/// Returns the program with the instance or the values from the witness file, unless `--instance` or `--valuation` is
+/// given.
+fn with_instance(arguments: &Arguments) -> ProgramOptions {
+    let mut program = arguments.program.clone();
+    let path = Path::new(&arguments.schedule);
+    if program.reading.instance.is_none()
+        && program.reading.valuation.is_none()
+        && path.is_file()
+        && let Ok((_, text)) = read_text(&Input::Path(path.to_path_buf()))
+    {
+        let given = file::given(&text);
+        program.reading.instance = given.instance;
+        program.reading.valuation = given.valuation;
+    }
+    program
+}
+
+/// Reads the argument of `--schedule`: a witness file if a file with this name exists, or else a schedule.
+///
+/// Without options, the restrictions on deliveries and steps are those of the witness file.
+fn given(arguments: &Arguments, program: &mut Program, session: &mut Session) -> Option<Given> {
+    let (argument, reading) = (&arguments.schedule, &arguments.program.reading);
+    let path = Path::new(argument);
+    let name = argument.to_string_lossy();
+    if path.exists() || argument == "-" {
+        let text = match read_text(&Input::from_argument(argument)) {
+            Ok((_, text)) => text,
+            Err(wrong) => {
+                session.report_placeless(&[*wrong]);
+                return None;
+            }
+        };
+        // A witness file has a JSON object. Any other file has a schedule as text.
+        if text.trim_start().starts_with('{') {
+            let restrictions = Restrictions::read(&text);
+            if reading.delivery.is_none() && reading.drift.is_none() && reading.network.is_none() {
+                session.report_placeless(ignored(&restrictions, program).as_slice());
+            }
+            if reading.delivery.is_none() && reading.drift.is_none() {
+                restrictions.apply(program);
+            }
+            let order = reading.network.or_else(|| restrictions.order());
+            if let Some(order) = order.filter(|&order| order != program.order) {
+                program.order = order;
+                program.delivery.connections.clear();
+            }
+            return match read(program, &name, &text) {
+                Ok(claims) => Some(Given::Claims(claims)),
+                Err((sources, diagnostics)) => {
+                    session.report(&sources, &diagnostics);
+                    None
+                }
+            };
+        }
+        return schedule(program, &name, &text, session);
+    }
+    if name.ends_with(".json") {
+        let message = format!("there is no witness file `{name}`");
+        session.report_placeless(&[Diagnostic::new(codes::CANNOT_READ, message)]);
+        return None;
+    }
+    schedule(program, "<schedule>", &name, session)
+}
+
+/// Warns if the runs of a witness file were found without restrictions that the program declares.
+fn ignored(restrictions: &Restrictions, program: &Program) -> Option<Diagnostic> {
+    let declared = restrictions.ignored(program);
+    let names: Vec<String> = declared.iter().map(|name| format!("`{name}`")).collect();
+    let message = format!("this file has runs without {}, which the program declares", names.join(" and "));
+    let options = declared.iter().map(|name| match *name {
+        "serial" => "`--delivery one`",
+        "drift" => "`--drift N`",
+        _ => "`--network fifo`",
+    });
+    let help = format!("to see whether the program allows them, replay with {}", options.collect::<Vec<_>>().join(" "));
+    (!names.is_empty()).then(|| Diagnostic::new(codes::OTHER_RESTRICTIONS, message).help(help))
+}
+
+fn schedule(program: &Program, name: &str, text: &str, session: &mut Session) -> Option<Given> {
+    match parse::parse(program, name, text) {
+        Ok(schedule) if schedule.steps().next().is_none() => {
+            let message = format!("expected a schedule in `{name}`, found no step");
+            session.report_placeless(&[Diagnostic::new(codes::EMPTY_SCHEDULE, message)
+                .help("a step names a node and the messages that it receives: `n1 ; s{m(#s, a)}`")]);
+            None
+        }
+        Ok(schedule) => Some(Given::Schedule(schedule)),
+        Err((sources, diagnostics)) => {
+            session.report(&sources, &diagnostics);
+            None
+        }
+    }
+}
+
+/// Replays a schedule without a claim. It must be possible and, if it has a loop, a fair run.
+fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<Replayed, Stop> {
+    let records = replay(program, schedule, budget).map_err(|step| stop(program, &step))?;
+    let mut violations = Vec::new();
+    let whole = Schedule { stem: schedule.steps().cloned().collect(), cycle: Vec::new() };
+    for property in &program.properties {
+        let shown = if property.kind.is_eventual() { schedule } else { &whole };
+        match check_violation(program, shown, property, budget) {
+            Ok(violation) if violation.facts.is_empty() => violations.push(program.show_property(property)),
+            Ok(violation) => violations.extend(violation.facts),
+            Err(_) => {}
+        }
+    }
+    let replayed = |claim: &str| Replayed {
+        claim: claim.to_string(),
+        schedule: schedule.clone(),
+        stem: schedule.stem.len(),
+        records: records.clone(),
+        fact: None,
+        lasso: None,
+        violations: violations.clone(),
+        failure: None,
+    };
+    if schedule.cycle.is_empty() {
+        return Ok(replayed("a possible run"));
+    }
+    match check_lasso(program, schedule, budget) {
+        Ok(lasso) => Ok(Replayed { lasso: Some(lasso), ..replayed("a fair run") }),
+        Err(LassoError::Impossible(step)) => Err(stop(program, &step)),
+        Err(error) => Ok(Replayed { failure: Some(error.diagnostic(program)), ..replayed("a fair run") }),
+    }
+}
+
+/// Replays all schedules of a witness file and checks what the file claims about them.
+fn claimed(program: &Program, claims: &Claims, budget: &Budget) -> Result<Vec<Replayed>, Stop> {
+    let mut all = Vec::new();
+    if let Some(witness) = &claims.witness {
+        let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
+        for (holds, schedule) in &witness.schedules {
+            let becomes = if *holds { "becomes" } else { "does not become" };
+            let claim = format!("a fair run in which {fact} {becomes} permanently true");
+            let replayed = alone(program, schedule, budget)?;
+            let result = check_claim(program, schedule, &witness.fact, *holds, budget);
+            let failure = failure(program, result.err())?.map(|finding| {
+                finding.about(program.relation(witness.fact.fact.relation).span, "the claim is about this")
+            });
+            all.push(Replayed { claim, fact: Some(witness.fact.clone()), failure, ..replayed });
+        }
+    }
+    for (property, schedule) in &claims.violations {
+        let claim = format!("a run that violates `{}`", program.show_property(property));
+        let replayed = alone(program, schedule, budget)?;
+        let result = check_violation(program, schedule, property, budget);
+        let failure =
+            failure(program, result.err())?.map(|finding| finding.about(property.span, "the claim is about this"));
+        all.push(Replayed { claim, failure, ..replayed });
+    }
+    if let Some((claim, schedule)) = &claims.outcome {
+        let of = |facts: &BTreeSet<Fact>| {
+            let facts: Vec<String> = facts.iter().map(|fact| program.show_global_fact(fact)).collect();
+            listed(&facts, 4)
+        };
+        let said = format!("a fair run whose outcome has {} and not {}", of(&claim.holds), of(&claim.lacks));
+        let replayed = alone(program, schedule, budget)?;
+        let result = check_outcome(program, schedule, claim, budget);
+        let failure = failure(program, result.err())?;
+        all.push(Replayed { claim: said, failure, ..replayed });
+    }
+    Ok(all)
+}
+
+fn failure(program: &Program, error: Option<ClaimError>) -> Result<Option<Diagnostic>, Stop> {
+    match error {
+        Some(error) => match error.impossible() {
+            Some(step) => Err(stop(program, step)),
+            None => Ok(Some(error.diagnostic(program))),
+        },
+        None => Ok(None),
+    }
+}
+
+/// Returns why a step is impossible: a limit was reached, or the schedule or the program has a mistake.
+fn stop(program: &Program, step: &ImpossibleStep) -> Stop {
+    step.why.bound().map_or_else(|| Stop::Wrong(Box::new(step.diagnostic(program))), Stop::Bound)
+}
+
+/// Prints which claims are true, or the limit that ended the replay.
+fn conclude(
+    arguments: &Arguments,
+    loaded: &Loaded,
+    replayed: &[Replayed],
+    bound: Option<Bound>,
+    session: &mut Session,
+) -> Exit {
+    let program = &loaded.program;
+    let failures: Vec<Diagnostic> = replayed.iter().filter_map(|run| run.failure.clone()).collect();
+    session.report(&loaded.sources, &failures);
+    let (exit, verdict) = match bound {
+        Some(Bound::Interrupt) => (Exit::Interrupted, "inconclusive"),
+        Some(_) => (Exit::Inconclusive, "inconclusive"),
+        None if failures.is_empty() => (Exit::Yes, "reproduced"),
+        None => (Exit::No, "not-reproduced"),
+    };
+    let (tone, what) = match (bound, exit) {
+        (Some(bound), _) => (Tone::Open, format!("the replay did not finish, because {}", advice::meaning(bound))),
+        (None, exit) => {
+            let claims: Vec<String> = replayed.iter().map(|run| run.claim.clone()).collect();
+            (if exit == Exit::Yes { Tone::Good } else { Tone::Bad }, listed(&claims, 4))
+        }
+    };
+    let first_line = Headline::new(verdict, tone, what);
+    let headline = terminal::headline(&first_line, session.style());
+    if let Some(drawn) =
+        arguments.page.drawn(program, &shown_runs(replayed).into_iter().map(Drawable::Run).collect::<Vec<_>>())
+    {
+        return arguments.page.show_drawn(drawn, &headline, exit, session);
+    }
+    let text = match arguments.page.plain() {
+        Format::Json => json_text(&ReplayObject {
+            schema: SCHEMA,
+            command: "replay",
+            program: arguments.program.names(),
+            class: loaded.analysis.classification.class.name(),
+            verdict,
+            basis: bound.map_or_else(|| "explored".to_string(), |bound| format!("bound:{bound}")),
+            nodes: nodes(program),
+            outputs: outputs(program),
+            diagnostics: session.diagnostics.clone(),
+            statistics: session.statistics(&Figures::default()),
+            network: program.order.name(),
+            runs: replayed.iter().map(|run| object(program, run)).collect(),
+        }),
+        Format::Sarif => json_text(&sarif::log(&session.diagnostics, bound.map(sarif::of_bound).into_iter().collect())),
+        Format::Text => {
+            let mut rows = Vec::new();
+            for run in replayed {
+                if !run.violations.is_empty() {
+                    let what = "violates a property";
+                    rows.push(Row::new("violated", view::facts(run.violations.clone(), what)));
+                }
+                if let Some(lasso) = &run.lasso {
+                    let model = shown(program, &lasso.ultimate_model(program));
+                    rows.push(Row::new("outcome", view::facts(model, "permanently true at the end of this run")));
+                }
+            }
+            rows.extend(failures.iter().map(|failure| Row::new("failed", failure.message.as_str())));
+            rows.extend(view::network(program));
+            let requested = Requested {
+                headline: first_line,
+                runs: shown_runs(replayed),
+                rows,
+                commands: Vec::new(),
+                program,
+                sources: &loaded.sources,
+                analysis: &loaded.analysis,
+            };
+            let page = &arguments.page;
+            let document = document(&requested, page.is_page());
+            page.write(document, "replay", &arguments.program.names(), &loaded.sources, session)
+        }
+    };
+    arguments.page.deliver(&text, &headline, exit, session)
+}
+
+/// Returns the runs to show. For two runs about the same fact, also sets the step at which they first differ.
+fn shown_runs(replayed: &[Replayed]) -> Vec<Recorded<'_>> {
+    let differs_at = match replayed {
+        [first, second] if first.fact.is_some() && first.fact == second.fact => {
+            Some(critical(&first.schedule, &second.schedule))
+        }
+        _ => None,
+    };
+    let title = |run: &Replayed| if replayed.len() > 1 { run.claim.clone() } else { String::new() };
+    replayed
+        .iter()
+        .map(|run| Recorded {
+            title: title(run),
+            records: &run.records,
+            stem: run.stem,
+            fact: run.fact.as_ref(),
+            differs_at,
+            violated: &[],
+        })
+        .collect()
+}
+
+fn object(program: &Program, run: &Replayed) -> ReplayedRun {
+    let steps = |records: &[StepRecord]| records.iter().map(|record| StepObject::new(program, record)).collect();
+    let (stem, cycle) = run.records.split_at(run.stem);
+    ReplayedRun {
+        claim: run.claim.clone(),
+        reproduced: run.failure.is_none(),
+        stem: steps(stem),
+        cycle: steps(cycle),
+        ultimate_model: run.lasso.as_ref().map(|lasso| shown(program, &lasso.ultimate_model(program))),
+        violations: run.violations.clone(),
+    }
+}

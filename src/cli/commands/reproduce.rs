@@ -1,0 +1,267 @@
+//! `watershed reproduce`: published results of papers compared with the results of this executable.
+
+use crate::commands::Exit;
+use crate::session::Session;
+use crate::session::console::Verbosity;
+use crate::session::options;
+use crate::session::options::Format;
+use clap::{Args, ValueEnum};
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::files;
+use dedalus::program::resolve::nearest;
+use dedalus::source::SourceMap;
+use dedalus::syntax::load::{Input, read_text};
+use questions::answer::ReproduceObject;
+use questions::reproduce::reproduced::Reproduced;
+use questions::reproduce::view;
+use questions::reproduce::{Artifact, Executable, Verdict, file_name, find, read, run_figure, run_rows};
+use report::terminal;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use verify::instance::figures::Figures;
+
+/// The arguments of `watershed reproduce`.
+#[derive(Debug, Clone, Args)]
+pub struct Arguments {
+    /// Names of the artifacts to reproduce; by default, all of them
+    #[arg(value_name = "NAME")]
+    names: Vec<String>,
+    /// Directory with one folder for each artifact
+    #[arg(long, value_name = "DIR", default_value = "./paper-artifacts")]
+    artifacts: PathBuf,
+    /// Run the authors' own programs, in this clone of their repository
+    #[arg(long, value_name = "DIR")]
+    programs: Option<PathBuf>,
+    /// Also check our own expectations, which no paper states
+    #[arg(long)]
+    own: bool,
+    /// List the artifacts, without running anything
+    #[arg(long)]
+    list: bool,
+    /// Update `results.md` and the figures of each artifact
+    #[arg(long, conflicts_with_all = ["list", "programs"])]
+    write: bool,
+    /// Maximum time in seconds for one row [default: 120]
+    #[arg(long, value_name = "SECONDS")]
+    timeout: Option<String>,
+    /// Number of rows to run at the same time [default: 2]
+    #[arg(long, value_name = "N")]
+    threads: Option<String>,
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Form::Text)]
+    format: Form,
+}
+
+/// The output format of `reproduce`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Form {
+    /// Text for people.
+    Text,
+    /// One JSON object.
+    Json,
+}
+
+/// Runs `watershed reproduce`.
+pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
+    let format = if arguments.format == Form::Json { Format::Json } else { Format::Text };
+    let mut wrong = Vec::new();
+    let timeout = options::seconds("--timeout", &arguments.timeout, &mut wrong).unwrap_or(Duration::from_secs(120));
+    let at_a_time = options::count("--threads", &arguments.threads, &mut wrong).unwrap_or(2);
+    let names = if wrong.is_empty() { names(arguments) } else { Err(wrong) };
+    let names = match names {
+        Ok(names) => names,
+        Err(findings) => {
+            session.report_placeless(&findings);
+            return session.refuse("reproduce", Vec::new(), format);
+        }
+    };
+    let file = match std::env::current_exe() {
+        Ok(file) => file,
+        Err(error) => {
+            let message = format!("cannot find the file of this executable: {error}");
+            session.report_placeless(&[Diagnostic::new(codes::CANNOT_READ, message)]);
+            return session.refuse("reproduce", Vec::new(), format);
+        }
+    };
+    let tool = super::command();
+    let commands = answering(&tool);
+    let threaded: Vec<&str> = (tool.get_subcommands())
+        .filter(|command| command.get_arguments().any(|argument| argument.get_long() == Some("threads")))
+        .map(clap::Command::get_name)
+        .collect();
+    let Some(artifacts) = load(&names, arguments, &commands, session) else {
+        return session.refuse("reproduce", Vec::new(), format);
+    };
+    if arguments.list {
+        return list(&artifacts, arguments.format, session);
+    }
+    let interrupted = session.interrupted.clone();
+    let executable = Executable { file: &file, threaded: &threaded, timeout, at_a_time, interrupted: &interrupted };
+    let speaks = arguments.format == Form::Text;
+    let mut all: Vec<Reproduced> = Vec::new();
+    let mut stopped = false;
+    for artifact in artifacts {
+        let Some(judged) = run_rows(&artifact, &executable, |row| arguments.own || row.is_published()) else {
+            stopped = true;
+            break;
+        };
+        let reproduced = Reproduced { artifact, judged };
+        if reproduced.rows().next().is_none() {
+            continue;
+        }
+        if speaks && session.verbosity > Verbosity::Quiet {
+            let page = terminal::parts(&[view::artifact(&reproduced)], session.style(), false);
+            if session.print(&page, Exit::Yes) != Exit::Yes {
+                return Exit::Wrong;
+            }
+        }
+        // A clone of the authors' programs has no generated files.
+        if arguments.programs.is_none() {
+            keep(&reproduced, arguments, &executable, session);
+        }
+        all.push(reproduced);
+        stopped = interrupted.load(Ordering::Relaxed);
+        if stopped {
+            break;
+        }
+    }
+    let found = |code: codes::Code| session.diagnostics.iter().any(|finding| finding.code == code.0);
+    let exit = match view::verdict(&all) {
+        _ if stopped => Exit::Interrupted,
+        _ if found(codes::CANNOT_WRITE) => Exit::Wrong,
+        // A chart may lack a value because a row disagrees.
+        Verdict::Disagree => Exit::No,
+        _ if found(codes::NO_PICTURE) => Exit::Wrong,
+        Verdict::Agree => Exit::Yes,
+        Verdict::NotYet => Exit::Inconclusive,
+    };
+    if !speaks {
+        let statistics = session.statistics(&Figures::default());
+        let object = ReproduceObject::new(&all, stopped, session.diagnostics.clone(), statistics);
+        return session.print_json(&object, exit);
+    }
+    let text = session.text(&view::summary(&all, stopped));
+    session.print(&text, exit)
+}
+
+/// Returns the commands that a row may run: those that print a JSON object, except `reproduce`.
+pub fn answering(tool: &clap::Command) -> Vec<&str> {
+    let prints = |command: &&clap::Command| command.get_arguments().any(|option| option.get_long() == Some("format"));
+    tool.get_subcommands().filter(prints).map(clap::Command::get_name).filter(|&name| name != "reproduce").collect()
+}
+
+/// Returns the names of the requested artifacts, sorted and without duplicates.
+fn names(arguments: &Arguments) -> Result<Vec<String>, Vec<Diagnostic>> {
+    let directory = arguments.artifacts.display();
+    let file = file_name(arguments.programs.as_deref());
+    let known = find(&arguments.artifacts, file).map_err(|error| {
+        let message = format!("cannot read the artifact directory `{directory}`: {error}");
+        vec![no_artifacts(message)]
+    })?;
+    if known.is_empty() {
+        return Err(vec![no_artifacts(format!(
+            "`{directory}` has no artifact, that is, no folder with a file `{file}`"
+        ))]);
+    }
+    let unknown: Vec<Diagnostic> = (arguments.names.iter())
+        .filter(|name| !known.contains(name))
+        .map(|name| {
+            let with = if arguments.programs.is_some() { " with programs of its authors" } else { "" };
+            let message = format!("`{directory}` has no artifact `{name}`{with}");
+            let near = nearest(name, known.iter().map(String::as_str))
+                .or_else(|| known.iter().map(String::as_str).find(|known| known.starts_with(name.as_str())));
+            let help = near.map_or_else(
+                || format!("expected one of: {}", known.join(", ")),
+                |near| format!("did you mean `{near}`?"),
+            );
+            Diagnostic::new(codes::UNKNOWN_ARTIFACT, message).help(help)
+        })
+        .collect();
+    if !unknown.is_empty() {
+        return Err(unknown);
+    }
+    Ok(known.into_iter().filter(|name| arguments.names.is_empty() || arguments.names.contains(name)).collect())
+}
+
+fn no_artifacts(message: String) -> Diagnostic {
+    Diagnostic::new(codes::NO_ARTIFACTS, message)
+        .help("artifacts are part of the source code of watershed: use `--artifacts path/to/paper-artifacts`")
+}
+
+/// Reads the artifacts. If one of them has errors, reports all errors and returns `None`.
+fn load(names: &[String], arguments: &Arguments, commands: &[&str], session: &mut Session) -> Option<Vec<Artifact>> {
+    let (mut sources, mut findings, mut artifacts) = (SourceMap::new(), Vec::new(), Vec::new());
+    for name in names {
+        match read(&arguments.artifacts, name, arguments.programs.as_deref(), commands, &mut sources) {
+            Ok(artifact) => artifacts.push(artifact),
+            Err(wrong) => findings.extend(wrong),
+        }
+    }
+    session.report(&sources, &findings);
+    findings.is_empty().then_some(artifacts)
+}
+
+fn list(artifacts: &[Artifact], form: Form, session: &mut Session) -> Exit {
+    if form == Form::Json {
+        let statistics = session.statistics(&Figures::default());
+        let object = ReproduceObject::listed(artifacts, session.diagnostics.clone(), statistics);
+        return session.print_json(&object, Exit::Yes);
+    }
+    let width = artifacts.iter().map(|artifact| artifact.name.len()).max().unwrap_or(0);
+    let line = |artifact: &Artifact| {
+        let published = artifact.rows.iter().filter(|row| row.is_published()).count();
+        let own = artifact.rows.len() - published;
+        format!("{:<width$}  {published:>3} published  {own:>3} own  {}\n", artifact.name, artifact.paper)
+    };
+    let page: String = artifacts.iter().map(line).collect();
+    session.print(&page, Exit::Yes)
+}
+
+/// Writes the generated files, or warns if the existing files differ from them. Does nothing after an interruption.
+fn keep(reproduced: &Reproduced, arguments: &Arguments, executable: &Executable<'_>, session: &mut Session) {
+    let folder = &reproduced.artifact.folder;
+    let (mut files, mut undrawn) = (Vec::new(), Vec::new());
+    let drawn = reproduced.artifact.figures.iter().map(|figure| {
+        let picture = run_figure(folder, &figure.command, executable);
+        (figure.file.as_str(), picture)
+    });
+    for (file, text) in reproduced.files().into_iter().chain(drawn) {
+        match text {
+            Ok(text) => files.push((file, text)),
+            Err(reason) => undrawn.push((file, reason)),
+        }
+    }
+    if executable.interrupted.load(Ordering::Relaxed) {
+        return;
+    }
+    for (file, reason) in undrawn {
+        let message = format!("cannot draw `{}`: {reason}", folder.join(file).display());
+        session.report_placeless(&[Diagnostic::new(codes::NO_PICTURE, message)]);
+    }
+    for (file, text) in files {
+        let path = folder.join(file);
+        if read_text(&Input::Path(path.clone())).is_ok_and(|(_, kept)| kept == text) {
+            continue;
+        }
+        if arguments.write {
+            write_below(&path, &text, session);
+        } else {
+            let message = format!("`{}` differs from the results found now", path.display());
+            let own = if arguments.own { " --own" } else { "" };
+            let help = format!("`watershed reproduce {}{own} --write` updates it", reproduced.artifact.name);
+            session.report_placeless(&[Diagnostic::new(codes::RESULTS_DIFFER, message).help(help)]);
+        }
+    }
+}
+
+fn write_below(path: &Path, text: &str, session: &mut Session) {
+    if let Some(parent) = path.parent()
+        && let Err(error) = files::create_directory(parent)
+    {
+        let message = format!("cannot write `{}`: {error}", path.display());
+        session.report_placeless(&[Diagnostic::new(codes::CANNOT_WRITE, message)]);
+        return;
+    }
+    session.write_file(path, text);
+}

@@ -1,0 +1,114 @@
+//! `watershed serve`: a local web page on which the user edits a program and steps through its runs.
+
+pub(super) mod answer;
+
+use crate::commands::Exit;
+use crate::session::Session;
+use crate::session::options::ResourceOptions;
+use crate::session::quantity;
+use clap::Args;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::syntax::load::{Input, load};
+use explorer::page::EXAMPLE;
+use explorer::server::Server;
+use std::ffi::OsString;
+use std::io::{self, IsTerminal as _};
+use std::net::{Ipv4Addr, TcpListener};
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+
+/// The arguments of `watershed serve`.
+#[derive(Debug, Clone, Args)]
+pub struct Arguments {
+    /// The program to start with. The file never changes [default: an example]
+    #[arg(value_name = "FILE")]
+    file: Option<OsString>,
+    /// Allow the file to include files below this directory. Can be repeated
+    #[arg(long, value_name = "DIR")]
+    include: Vec<PathBuf>,
+    /// Listen on this port of 127.0.0.1. With 0, the system chooses a free port
+    #[arg(long, default_value_t = 3330)]
+    port: u16,
+    /// Print the address, but do not open a browser
+    #[arg(long)]
+    no_open: bool,
+    /// Maximum memory for each request, such as `3GiB` or `500M`
+    #[arg(long, value_name = "BYTES", default_value = "1GiB", allow_hyphen_values = true, help_heading = "Limits")]
+    max_memory: String,
+    /// Maximum time in seconds for each request
+    #[arg(long, value_name = "SECONDS", default_value = "20", allow_hyphen_values = true, help_heading = "Limits")]
+    timeout: String,
+    /// Answer one request from standard input. The server starts such a process for each request
+    #[arg(long, hide = true)]
+    pub(super) answer: bool,
+}
+
+/// Runs `watershed serve` until a signal ends it.
+pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
+    let Arguments { max_memory, timeout, port, .. } = arguments;
+    let resources = ResourceOptions { max_memory: Some(max_memory.clone()), timeout: Some(timeout.clone()) };
+    let Some(budget) = resources.budget(session) else { return Exit::Wrong };
+    let limits = [format!("--max-memory={max_memory}"), format!("--timeout={timeout}")];
+    if arguments.answer {
+        return answer::run(&limits, &budget, session);
+    }
+    let Some(files) = texts(arguments, session) else { return Exit::Wrong };
+    serve(arguments, &files, &limits, session).unwrap_or_else(|error| {
+        let finding = Diagnostic::new(codes::CANNOT_SERVE, format!("cannot serve on 127.0.0.1:{port}: {error}"));
+        session.report_placeless(&[finding.help("use another port, or `--port 0` for any free port")]);
+        Exit::Wrong
+    })
+}
+
+/// Returns the names and texts of the file and its includes. The page shows mistakes in the texts.
+fn texts(arguments: &Arguments, session: &mut Session) -> Option<Vec<(String, String)>> {
+    let Some(file) = &arguments.file else { return Some(vec![("example.ded".to_string(), EXAMPLE.to_string())]) };
+    let mut inputs = vec![Input::from_argument(file)];
+    inputs.extend(arguments.include.iter().cloned().map(Input::Includes));
+    let loaded = load(&inputs);
+    let texts: Vec<_> = loaded.sources.files().map(|(_, file)| (file.name.clone(), file.text.to_string())).collect();
+    let unread =
+        [codes::INCLUDE_NOT_FOUND, codes::INCLUDE_REFUSED, codes::CANNOT_READ, codes::IS_DIRECTORY, codes::NOT_UTF8];
+    if texts.is_empty() || loaded.diagnostics.iter().any(|finding| unread.contains(&finding.code)) {
+        session.report(&loaded.sources, &loaded.diagnostics);
+        return None;
+    }
+    Some(texts)
+}
+
+fn serve(
+    arguments: &Arguments,
+    files: &[(String, String)],
+    limits: &[String],
+    session: &mut Session,
+) -> io::Result<Exit> {
+    let words = ["serve", "--answer", "--color=never"].into_iter().chain(limits.iter().map(String::as_str));
+    let server = Server {
+        start: serde_json::json!({ "files": files }).to_string(),
+        executable: std::env::current_exe()?,
+        arguments: words.map(OsString::from).collect(),
+        timeout: quantity::seconds(&arguments.timeout).unwrap_or_default(),
+    };
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, arguments.port))?;
+    let address = format!("http://{}/", listener.local_addr()?);
+    let exit = session.print(&format!("{address}\n"), Exit::Yes);
+    if exit == Exit::Yes {
+        session.print_aside("Open this address in your browser. Ctrl-C stops the server.\n");
+        if !arguments.no_open && io::stdout().is_terminal() {
+            open(&address);
+        }
+        server.serve(&listener);
+    }
+    Ok(exit)
+}
+
+/// Tries to open a browser. If there is none, the user still has the printed address.
+fn open(address: &str) {
+    let mut command = Command::new(match std::env::consts::OS {
+        "macos" => "open",
+        "windows" => "explorer",
+        _ => "xdg-open",
+    });
+    command.arg(address).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    let _ = std::thread::Builder::new().spawn(move || command.status());
+}

@@ -1,0 +1,108 @@
+//! Answers one request of the page. A verdict takes the same path as in `watershed check`.
+
+use crate::commands::{Exit, check};
+use crate::session::{Session, json_text};
+use clap::Parser;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::escape;
+use dedalus::schedule::{Schedule, critical};
+use dedalus::syntax::load::Input;
+use explorer::walk::{Walk, walk};
+use questions::answer::Statistics;
+use questions::check::{Case, view};
+use report::style::Tone;
+use semantics::budget::Budget;
+use serde::Deserialize;
+use serde_json::json;
+use std::collections::BTreeMap;
+use verify::valuations::Searched;
+
+/// The options of `check` that a request can have. None of them names a file or raises a limit.
+const OPTIONS: [&str; 7] = ["network", "delivery", "valuation", "omissions", "crashes", "restarts", "duplications"];
+
+#[derive(Deserialize)]
+struct Request {
+    /// The names and texts of the files. The first file can include the others.
+    files: Vec<(String, String)>,
+    options: BTreeMap<String, String>,
+    /// The run to show. Without it, the request is for the verdict.
+    walk: Option<Walk>,
+}
+
+#[derive(Parser)]
+struct Check {
+    #[command(flatten)]
+    arguments: check::Arguments,
+}
+
+/// Reads a request from standard input, and prints the answer. `limits` are the options that `budget` was made from.
+pub fn run(limits: &[String], budget: &Budget, session: &mut Session) -> Exit {
+    let mut view = None;
+    match read(limits) {
+        Err(reason) => {
+            session.report_placeless(&[Diagnostic::new(codes::BAD_REQUEST, format!("invalid request: {reason}"))]);
+        }
+        Ok((arguments, None)) => match check::run(&arguments, session) {
+            Exit::Wrong => {}
+            exit => return exit,
+        },
+        Ok((arguments, Some(request))) => {
+            let options = arguments.question.faults.apply(&arguments.program);
+            let options = options.map_err(|wrong| session.report_placeless(&wrong)).ok();
+            let loaded = options.and_then(|options| session.load_instance(&options));
+            view = loaded.map(|loaded| walk(&loaded.program, &loaded.sources, &request, budget));
+        }
+    }
+    let exit = if view.is_some() { Exit::Yes } else { Exit::Wrong };
+    session.print_json(&json!({ "diagnostics": session.diagnostics, "view": view }), exit)
+}
+
+/// Reads a request, and returns its program and options as arguments of `check`.
+fn read(limits: &[String]) -> Result<(check::Arguments, Option<Walk>), String> {
+    let request: Request = serde_json::from_reader(std::io::stdin().lock()).map_err(|error| error.to_string())?;
+    let mut files = request.files.into_iter();
+    let (name, text) = files.next().ok_or("there is no program")?;
+    let mut words = [&["check".to_string(), "--format=html".to_string()], limits].concat();
+    for (option, value) in &request.options {
+        if !OPTIONS.contains(&option.as_str()) {
+            return Err(format!("the page has no option `{option}`"));
+        }
+        words.push(format!("--{option}={value}"));
+    }
+    words.extend(["--".to_string(), name.clone()]);
+    let Check { mut arguments } = Check::try_parse_from(words).map_err(|error| error.kind().to_string())?;
+    arguments.program.reading.served = Some(Input::Isolated { name, text, others: files.collect() });
+    arguments.question.is_served = true;
+    Ok((arguments, request.walk))
+}
+
+/// Returns the answer to a request for the verdict. `report` is the web page of `check`.
+pub fn verdict(case: &Case<'_>, statistics: &Statistics, report: &str, session: &Session) -> String {
+    let run = |label: String, schedule: &Schedule, at: Option<usize>| json!({ "label": label, "schedule": schedule.show(case.program), "at": at });
+    let mut runs = Vec::new();
+    for found in &case.answer.violations {
+        let label = format!("Load the run that violates `{}`", case.program.show_property(&found.property));
+        runs.push(run(label, &found.schedule, None));
+    }
+    if let Some([first, second]) = case.answer.witness.as_ref().map(|witness| &witness.schedules)
+        && runs.is_empty()
+    {
+        let at = Some(critical(first, second) + 1);
+        runs.extend([run("Load run 1".to_string(), first, at), run("Load run 2".to_string(), second, at)]);
+    }
+    let document = view::document(case, statistics, false);
+    let verdict = json!({
+        "headline": escape::line(&format!("{}: {}", document.headline.verdict, document.headline.meaning)),
+        "tone": match document.headline.tone {
+            Tone::Good => "good",
+            Tone::Bad => "bad",
+            _ => "open",
+        },
+        "summary": document.summary.iter().map(|sentence| escape::line(&sentence.plain(8))).collect::<Vec<_>>(),
+        "statistics": document.statistics,
+        "runs": runs,
+        "valuation": case.valuations.and_then(Searched::valuation),
+        "report": report,
+    });
+    json_text(&json!({ "diagnostics": session.diagnostics, "verdict": verdict }))
+}

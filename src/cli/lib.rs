@@ -1,0 +1,32 @@
+//! Watershed checks whether a distributed program reaches the same outcome no matter when its messages arrive.
+//!
+//! Programs are written in Dedalus: Datalog rules, with `@async` to send a fact to a node and `@next` to keep a fact
+//! for the next step. Here, two clients write to a register, and the last write wins:
+//!
+//! ```
+//! use watershed::{Verdict, check};
+//!
+//! let answer = check(
+//!     "nodes c1, c2, reg;
+//!      output value;
+//!      client(#c1, red)@1;
+//!      client(#c2, blue)@1;
+//!      write(#reg, V)@async :- client(#C, V);
+//!      overwritten() :- write(_);
+//!      value(V)@next :- write(V);
+//!      value(V)@next :- value(V), notin overwritten();",
+//! )?;
+//! assert_eq!(answer.verdict, Verdict::Diffluent);
+//! assert_eq!(answer.contested, ["value(#reg, blue)", "value(#reg, red)"]);
+//! println!("{answer}"); // two runs with different outcomes
+//! # Ok::<(), watershed::Error>(())
+//! ```
+
+#[doc(hidden)]
+pub mod commands;
+mod library;
+#[doc(hidden)]
+pub mod session;
+
+pub use library::{Answer, Error, check, explore};
+pub use verify::question::{Scope, Verdict};

@@ -1,0 +1,129 @@
+//! The functions for other programs.
+
+use analysis::Analysis;
+use dedalus::diagnostic::render::render;
+use dedalus::program::{Program, resolve};
+use dedalus::source::SourceMap;
+use dedalus::syntax::load::Input;
+use questions::answer::Statistics;
+use questions::check::{Case, view};
+use report::style::Style;
+use report::terminal;
+use report::words::shown;
+use semantics::budget::Budget;
+use std::fmt;
+use verify::question::{Options, Scope, Verdict, check as search};
+use verify::read::{Read, read};
+
+/// The answer to a question about a program.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Answer {
+    /// Whether the outcome depends on when messages arrive.
+    pub verdict: Verdict,
+    /// Whether the verdict holds for every network and every input, or only for those in the program.
+    pub scope: Scope,
+    /// The reason for the verdict: `theorem:…`, `proof:…`, `explored`, `runs`, or `bound:…` with the limit that was
+    /// reached.
+    pub basis: String,
+    /// The facts that become permanently true in some fair runs, but not in others. Sorted.
+    pub contested: Vec<String>,
+    /// The facts that become permanently true in every fair run, if they are known. Sorted.
+    pub certain: Option<Vec<String>>,
+    /// The schedules that prove the verdict: one for each violated invariant, then two with different outcomes.
+    /// `watershed replay` runs them.
+    pub schedules: Vec<String>,
+    text: String,
+}
+
+impl fmt::Display for Answer {
+    /// Writes the text that `watershed check` prints.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+/// The reason why a question has no answer. A limit is not an error: it gives the verdict `inconclusive`.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Error {
+    /// The text is not a valid program.
+    #[error("{text}")]
+    InvalidProgram {
+        /// The codes of the errors, such as `E0201`.
+        codes: Vec<String>,
+        /// The errors with their places, as the command prints them.
+        text: String,
+    },
+    /// A rule fails in a reachable step, for example with a division by zero.
+    #[error("a rule fails in the last step of this schedule: {schedule}")]
+    RuntimeError {
+        /// A schedule that leads to the failure.
+        schedule: String,
+    },
+}
+
+/// Checks whether the outcome of a program depends on when messages arrive. `text` is the text of the program.
+///
+/// The search has the same limits as the command `watershed check` without options, but no time limit.
+///
+/// # Errors
+/// Returns an error if the text is not a valid program, or if a rule fails in a reachable step.
+pub fn check(text: &str) -> Result<Answer, Error> {
+    ask("check", text)
+}
+
+/// Finds all outcomes of a program by exhaustive search, without theorems.
+///
+/// # Errors
+/// Returns the same errors as [`check`].
+pub fn explore(text: &str) -> Result<Answer, Error> {
+    ask("explore", text)
+}
+
+fn ask(command: &str, text: &str) -> Result<Answer, Error> {
+    let (sources, program, analysis) = load(text)?;
+    let theorems = command == "check";
+    let enough = if theorems { Options::default().enough } else { None };
+    let options = Options { theorems, proofs: theorems, enough, ..Options::default() };
+    let found = search(&program, &analysis, &Budget::default(), options, &mut |_| {})
+        .map_err(|failure| Error::RuntimeError { schedule: failure.schedule.show(&program) })?;
+    let files = ["program.ded".to_string()];
+    let case = Case {
+        command,
+        files: &files,
+        shell_words: &files,
+        sources: &sources,
+        program: &program,
+        analysis: &analysis,
+        answer: &found,
+        explained: None,
+        points: None,
+        race: None,
+        fewer: None,
+        idle: &[],
+        instances: None,
+        instance: None,
+        valuations: None,
+    };
+    let pair = found.witness.iter().flat_map(|witness| &witness.schedules);
+    let schedules = found.violations.iter().map(|violation| &violation.schedule).chain(pair);
+    Ok(Answer {
+        verdict: found.verdict,
+        scope: found.scope,
+        basis: found.basis.to_string(),
+        contested: shown(&program, &found.findings.contested),
+        certain: found.findings.certain.as_ref().map(|certain| shown(&program, certain)),
+        schedules: schedules.map(|schedule| schedule.show(&program)).collect(),
+        text: terminal::print(&view::document(&case, &Statistics::default(), false), Style::plain(), false),
+    })
+}
+
+fn load(text: &str) -> Result<(SourceMap, Program, Analysis), Error> {
+    let input = Input::Text { name: "program.ded".to_string(), text: text.to_string() };
+    let Read { sources, program, diagnostics, .. } = read(&[input], &resolve::Options::default());
+    if let Some((program, analysis)) = program {
+        return Ok((sources, program, analysis));
+    }
+    let errors: Vec<_> = diagnostics.into_iter().filter(|finding| finding.is_error()).collect();
+    let codes = errors.iter().map(|error| error.code.0.to_string()).collect();
+    Err(Error::InvalidProgram { codes, text: render(&sources, &errors, false) })
+}

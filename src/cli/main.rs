@@ -1,0 +1,12 @@
+//! The `watershed` command. It counts allocated memory and passes the arguments to the library.
+
+#![forbid(unsafe_code)]
+
+use std::process::ExitCode;
+use watershed::commands::{self, Meter};
+
+fn main() -> ExitCode {
+    std::panic::set_hook(Box::new(commands::panic_report));
+    let meter = Meter { allocated: allocator::allocated, peak: allocator::peak };
+    ExitCode::from(commands::main(std::env::args_os().collect(), meter).code())
+}

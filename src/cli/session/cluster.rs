@@ -1,0 +1,291 @@
+//! Searches that several processes share, on one machine or on several (docs/machines.md).
+//!
+//! The options `--workers`, `--processes`, `--process` and `--hostfile` correspond to the options `-w`, `-n`, `-p` and
+//! `-h` of timely. All processes are started with the same program and options. Process 0 prints the answer. The other
+//! processes work for it, print nothing on standard output, and end with its exit code.
+
+use crate::commands::Exit;
+use crate::session::options::count;
+use crate::session::{Loaded, Session};
+use dedalus::diagnostic::{Diagnostic, codes};
+#[cfg(feature = "timely")]
+use dedalus::escape;
+use dedalus::syntax::load::{Input, read_text};
+use engine::system::asynchronous::Asynchronous;
+use search::explore::{Exploration, Progress};
+use semantics::budget::Budget;
+use std::path::{Path, PathBuf};
+use verify::instance::searcher::{Alone, Searcher, Task};
+
+/// Options that distribute a search among processes and machines.
+#[derive(Debug, Clone, Default, clap::Args)]
+#[command(next_help_heading = "Distributed search")]
+pub struct ClusterOptions {
+    /// Number of workers in each process [default: 1]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    workers: Option<String>,
+    /// Number of processes that share the search. Start each with the same program and options [default: 1]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    processes: Option<String>,
+    /// Number of this process, counted from 0. Process 0 prints the answer [default: 0]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    process: Option<String>,
+    /// Read the addresses of the processes from this file, one `machine:port` on each line [default: localhost:2101,
+    /// localhost:2102, …]
+    #[arg(long, value_name = "FILE", requires = "processes")]
+    hostfile: Option<PathBuf>,
+    /// Accept only processes that know the secret in this file, which has at least 16 characters. Connections are not
+    /// encrypted
+    #[arg(long, value_name = "FILE", requires = "processes")]
+    secret_file: Option<PathBuf>,
+}
+
+/// The processes and workers that share a search.
+#[derive(Debug, Clone)]
+pub struct Shape {
+    /// The number of workers in each process.
+    pub workers: usize,
+    /// The number of this process, counted from 0.
+    pub process: usize,
+    /// The address of each process.
+    pub addresses: Vec<String>,
+    /// The secret that all processes share. Empty if there is none.
+    pub secret: String,
+}
+
+/// The maximum number of workers in all processes together.
+const MOST_WORKERS: usize = 1 << 12;
+
+/// The maximum number of messages about connections to other processes.
+#[cfg(feature = "timely")]
+const MOST_LINES: usize = 10;
+
+/// The port of process 0 if there is no `--hostfile`. Timely uses the same port.
+const FIRST_PORT: usize = 2101;
+
+impl ClusterOptions {
+    /// Parses the options. Returns `None` if none of them is given.
+    ///
+    /// # Errors
+    /// Returns one diagnostic for each mistake.
+    pub fn shape(&self) -> Result<Option<Shape>, Vec<Diagnostic>> {
+        let given = [&self.workers, &self.processes, &self.process];
+        if given.iter().all(|option| option.is_none()) {
+            return Ok(None);
+        }
+        let mut wrong = Vec::new();
+        let workers = count("--workers", &self.workers, &mut wrong).unwrap_or(1);
+        let processes = count("--processes", &self.processes, &mut wrong).unwrap_or(1);
+        let process = count("--process", &self.process, &mut wrong).unwrap_or(0);
+        let mut refuse =
+            |message: String, help| wrong.push(Diagnostic::new(codes::MALFORMED_CLUSTER, message).help(help));
+        if workers == 0 || processes == 0 {
+            refuse("`--workers` and `--processes` must be at least 1".to_string(), "write 1, or leave the option out");
+        } else if workers.saturating_mul(processes) > MOST_WORKERS {
+            let message =
+                format!("`--processes {processes} --workers {workers}` exceeds the limit of {MOST_WORKERS} workers");
+            refuse(message, "use at most one worker for each processor");
+        } else if process >= processes {
+            let message = format!("there is no process {process} with `--processes {processes}`");
+            refuse(message, "number the processes from 0, and give their count with `--processes`");
+        }
+        if !wrong.is_empty() {
+            return Err(wrong);
+        }
+        let local = || (0..processes).map(|process| format!("localhost:{}", FIRST_PORT + process)).collect();
+        let addresses = self.hostfile.as_ref().map_or_else(|| Ok(local()), |file| hosts(file, processes));
+        let secret = self.secret_file.as_ref().map_or_else(|| Ok(String::new()), |file| secret(file));
+        let shape = |(addresses, secret)| Some(Shape { workers, process, addresses, secret });
+        addresses.and_then(|addresses| Ok((addresses, secret?))).map(shape).map_err(|wrong| vec![*wrong])
+    }
+}
+
+/// Reads the file of an option, and returns its name and its text.
+fn read_option(file: &Path) -> Result<(String, String), Box<Diagnostic>> {
+    read_text(&Input::Path(file.to_path_buf())).map_err(|mut wrong| {
+        // The usual help is about the arguments that name a program.
+        wrong.help = vec!["name a readable text file".to_string()];
+        wrong
+    })
+}
+
+/// Reads the addresses of the processes from a hostfile. Empty lines and comments after `#` are ignored.
+fn hosts(file: &Path, processes: usize) -> Result<Vec<String>, Box<Diagnostic>> {
+    let (_, text) = read_option(file)?;
+    let lines = text.lines().filter_map(|line| line.split('#').next()).map(str::trim).filter(|line| !line.is_empty());
+    let addresses: Vec<String> = lines.take(processes).map(str::to_string).collect();
+    let found = addresses.len();
+    if found < processes {
+        let message = format!("`{}` has {found} addresses for {processes} processes", file.display());
+        let finding = Diagnostic::new(codes::MALFORMED_CLUSTER, message);
+        return Err(Box::new(finding.help("write one address on each line, such as `machine:2101`")));
+    }
+    Ok(addresses)
+}
+
+/// Reads the secret from a file, without the white space around it.
+fn secret(file: &Path) -> Result<String, Box<Diagnostic>> {
+    const LEAST: usize = 16;
+    let (name, text) = read_option(file)?;
+    let secret = text.trim();
+    if secret.len() < LEAST {
+        let message = format!("expected a secret of at least {LEAST} characters in `{name}`, found {}", secret.len());
+        return Err(Box::new(
+            Diagnostic::new(codes::MALFORMED_CLUSTER, message).help("create one: `head -c 32 /dev/urandom | base64`"),
+        ));
+    }
+    Ok(secret.to_string())
+}
+
+/// The workers that search for the answer of this process.
+#[derive(Debug)]
+pub enum Crew {
+    /// This process searches alone.
+    Alone(Alone),
+    /// The workers of a timely computation share the search. The list has the address of each process.
+    #[cfg(feature = "timely")]
+    Workers(Box<verify::instance::workers::Workers>, Vec<String>),
+}
+
+/// The role of this process in a distributed search.
+#[derive(Debug)]
+pub enum Role {
+    /// The process prints the answer.
+    Answers(Crew),
+    /// The process is finished: it worked for process 0, or could not connect.
+    Ended(Exit),
+}
+
+impl Crew {
+    /// Says whether a process was lost, whether the others could not help, and whether the answer relies on fingerprints.
+    pub fn diagnostics(&self) -> Vec<Diagnostic> {
+        match self {
+            Crew::Alone(_) => Vec::new(),
+            #[cfg(feature = "timely")]
+            Crew::Workers(workers, addresses) => {
+                let alone = "process 0 searched alone, because the facts of this program cannot be listed in advance";
+                let together = "states were compared by fingerprints; the probability of missing one is below 1e-19";
+                let mut found = Vec::new();
+                found.extend(workers.searched_alone.then(|| Diagnostic::new(codes::NOT_DISTRIBUTED, alone)));
+                found.extend(workers.searched_together.then(|| Diagnostic::new(codes::FINGERPRINTS, together)));
+                let Some(lost) = workers.cluster.lost() else { return found };
+                let name = |&process: &usize| format!("process {process} at {}", addresses[process]);
+                let names = lost.iter().map(name).collect::<Vec<_>>().join(" and ");
+                let message = format!("lost the connection to {}", if lost.is_empty() { "a worker" } else { &names });
+                let help = "its output may say why it ended; remove the cause, and start all processes again";
+                found.insert(0, Diagnostic::new(codes::PROCESSES_LOST, message).help(help));
+                found
+            }
+        }
+    }
+
+    /// Ends the other processes with the exit code of this process.
+    pub fn finish(self, exit: Exit) -> Exit {
+        match self {
+            Crew::Alone(_) => {}
+            #[cfg(feature = "timely")]
+            Crew::Workers(workers, _) => workers.cluster.finish(exit.code()),
+        }
+        exit
+    }
+}
+
+impl Searcher for Crew {
+    fn explore(
+        &mut self,
+        system: &mut Asynchronous<'_>,
+        task: Task<'_>,
+        budget: &Budget,
+        watch: &mut dyn FnMut(Progress),
+    ) -> Exploration {
+        match self {
+            Crew::Alone(alone) => alone.explore(system, task, budget, watch),
+            #[cfg(feature = "timely")]
+            Crew::Workers(workers, _) => workers.explore(system, task, budget, watch),
+        }
+    }
+}
+
+/// Connects this process to the other processes. `question` identifies what all of them must search for.
+///
+/// In all processes except process 0, this function returns only when process 0 is finished.
+#[cfg(feature = "timely")]
+pub fn join(shape: &Shape, loaded: &Loaded, question: &str, budget: &Budget, session: &mut Session) -> Role {
+    use search::explore::distributed::connect::{Greeting, Unconnected, connect};
+    use search::explore::distributed::{Layout, Left};
+    use semantics::budget::Bound;
+    use verify::instance::workers::Workers;
+    let number = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
+    let greeting = Greeting {
+        process: number(shape.process),
+        processes: number(shape.addresses.len()),
+        workers: number(shape.workers),
+        question: fingerprint(loaded, question),
+    };
+    let quiet = session.verbosity == super::console::Verbosity::Quiet;
+    let mut told = std::collections::BTreeSet::new();
+    let mut tell = |line: &str| {
+        if !quiet && told.len() < MOST_LINES && told.insert(line.to_string()) {
+            super::console::write_stderr(&format!("watershed: {}\n", escape::line(line)));
+        }
+    };
+    let refuse = |session: &mut Session, message: String, help: &str| {
+        session.report_placeless(&[Diagnostic::new(codes::NOT_CONNECTED, message).help(help)]);
+        Role::Ended(Exit::Wrong)
+    };
+    // The search reports a lack of memory, once process 0 can hear of it.
+    let waiting = Budget { max_memory: usize::MAX, ..budget.clone() };
+    let connections = match connect(&shape.addresses, greeting, shape.secret.as_bytes(), &waiting, &mut tell) {
+        Ok(connections) => connections,
+        Err(Unconnected::Bound(Bound::Interrupt)) => return Role::Ended(Exit::Interrupted),
+        Err(error) => return refuse(session, error.to_string(), error.help()),
+    };
+    let layout = Layout { workers: shape.workers, process: shape.process, connections };
+    let workers = match Workers::start(budget, layout) {
+        Ok(workers) => workers,
+        Err(error) => return refuse(session, format!("cannot start the workers: {error}"), "use fewer `--workers`"),
+    };
+    if shape.process == 0 {
+        return Role::Answers(Crew::Workers(Box::new(workers), shape.addresses.clone()));
+    }
+    // Process 0 may have started later, and must not lose this process before its own time is over.
+    session.output().deadline = budget.deadline.and_then(|deadline| deadline.checked_add(session.started.elapsed()));
+    Role::Ended(match workers.cluster.work(budget) {
+        Ok(code) => Exit::from_code(code),
+        Err(Left::Interrupted) => Exit::Interrupted,
+        Err(Left::Lost) => {
+            let message = "the connection to process 0 or to another process was lost";
+            session.report_placeless(&[
+                Diagnostic::new(codes::PROCESS_ZERO_LOST, message).help("start all processes again")
+            ]);
+            Exit::Wrong
+        }
+    })
+}
+
+/// Reports that this build of watershed cannot distribute a search.
+#[cfg(not(feature = "timely"))]
+pub fn join(_: &Shape, _: &Loaded, _: &str, _: &Budget, session: &mut Session) -> Role {
+    let message = "this build of watershed cannot distribute a search, because it lacks the feature `timely`";
+    let finding = Diagnostic::new(codes::MALFORMED_CLUSTER, message);
+    session.report_placeless(&[finding.help("build with default features, or remove `--workers` and `--processes`")]);
+    Role::Ended(Exit::Wrong)
+}
+
+/// Returns a hash of the program, the network, the outputs, the question and the version of watershed.
+///
+/// Processes compare it to detect that they were started with different arguments.
+#[cfg(feature = "timely")]
+fn fingerprint(loaded: &Loaded, question: &str) -> u64 {
+    let Loaded { sources, program, .. } = loaded;
+    let shown = format!("{} {question} {:?} {:?}", env!("CARGO_PKG_VERSION"), program.nodes, program.outputs);
+    let texts = sources.files().map(|(_, file)| file.text.as_str());
+    let mut fingerprint = 0xcbf2_9ce4_8422_2325_u64;
+    for text in std::iter::once(shown.as_str()).chain(texts) {
+        // 0xff is not a byte of UTF-8 text, so it separates the texts.
+        for byte in text.bytes().chain([0xff]) {
+            fingerprint = (fingerprint ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3);
+        }
+    }
+    fingerprint
+}

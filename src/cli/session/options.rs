@@ -1,0 +1,441 @@
+//! Options that several commands share (docs/interface.md, *Commands*).
+
+use crate::session::Session;
+use crate::session::{list, machine, quantity};
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::{Args, ValueEnum};
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::escape;
+use dedalus::program::{Order, resolve};
+use dedalus::syntax::load::Input;
+use engine::reduce::Reductions;
+use semantics::budget::Budget;
+use semantics::threads::Threads;
+use std::ffi::OsString;
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+use verify::instance;
+
+/// Options that name a program and change how it is read.
+#[derive(Debug, Clone, Args)]
+pub struct ProgramOptions {
+    /// Files that make up one program; `-` reads standard input
+    #[arg(required = true, value_name = "FILE")]
+    pub files: Vec<OsString>,
+    #[command(flatten)]
+    /// Options that change how the program is read.
+    pub reading: ReadingOptions,
+}
+
+/// Options that change how a program is read.
+#[derive(Debug, Clone, Args)]
+pub struct ReadingOptions {
+    /// Replace the network of the program by these nodes, such as `a,b,c`
+    #[arg(long, value_name = "NODES")]
+    pub nodes: Option<String>,
+    /// Compare the facts of these relations instead of the declared outputs, such as `r,s`
+    #[arg(long, value_name = "RELATIONS")]
+    pub output: Option<String>,
+    /// Replace the network and the input facts of the program, such as `nodes a, b; r(#a, 1);`
+    #[arg(long, value_name = "TEXT")]
+    pub instance: Option<String>,
+    /// Give values to the unknown inputs of the program, such as `?v == 1, p(#a), notin q(#a)`
+    #[arg(long, value_name = "TEXT", conflicts_with = "instance")]
+    pub valuation: Option<String>,
+    /// Allow the program to include files below this directory, as well as files below the directory of the first file.
+    /// Can be repeated
+    #[arg(long, value_name = "DIR")]
+    pub include: Vec<PathBuf>,
+    /// Deliver messages in `any` order, or in `fifo` order: messages from one node to another arrive in the order in
+    /// which they were sent [default: as the program declares, or any]
+    #[arg(long, value_name = "ORDER", value_parser = order())]
+    pub network: Option<Order>,
+    /// Deliver `any` number of messages in a step, or `one` message at most [default: as the program declares]
+    #[arg(long, value_name = "MESSAGES", value_parser = ["any", "one"])]
+    pub delivery: Option<String>,
+    /// Let no node take more than this number of steps more than another
+    #[arg(long, value_name = "STEPS", value_parser = clap::value_parser!(u32).range(1..65536))]
+    pub drift: Option<u32>,
+    /// The faults that runs can have. Only some commands have options for them.
+    #[arg(skip)]
+    pub faults: resolve::Faults,
+    /// Additional symbols, which another file of the command has.
+    #[arg(skip)]
+    pub symbols: Vec<String>,
+    /// The program on the page of `serve`. It is read instead of the files.
+    #[arg(skip)]
+    pub served: Option<Input>,
+}
+
+/// Options that limit the faults of a run.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Faults")]
+pub struct FaultOptions {
+    /// Maximum number of omissions. An omission loses all messages that one node sends another in one step [default: 0]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    omissions: Option<String>,
+    /// Maximum number of crashes. A crashed node takes no further step [default: 0]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    crashes: Option<String>,
+    /// Maximum number of restarts. A node that restarts keeps only `durable` relations [default: 0]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    restarts: Option<String>,
+    /// Maximum number of duplications. A duplication doubles all messages that one node sends another in one step
+    /// [default: 0]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    duplications: Option<String>,
+    /// Nodes that can fail, such as `a,b` [default: all nodes]
+    #[arg(long, value_name = "NODES")]
+    faulty: Option<String>,
+}
+
+impl FaultOptions {
+    /// Returns the program with these limits on faults.
+    ///
+    /// # Errors
+    /// Returns a diagnostic for each invalid number.
+    pub fn apply(&self, program: &ProgramOptions) -> Result<ProgramOptions, Vec<Diagnostic>> {
+        let mut wrong = Vec::new();
+        let mut limit = |option, text| {
+            let number = count(option, text, &mut wrong).unwrap_or(0);
+            u32::try_from(number).unwrap_or(u32::MAX).min(MOST_FAULTS)
+        };
+        let faults = resolve::Faults {
+            omissions: limit("--omissions", &self.omissions),
+            crashes: limit("--crashes", &self.crashes),
+            restarts: limit("--restarts", &self.restarts),
+            duplications: limit("--duplications", &self.duplications),
+            nodes: faulty_nodes(&self.faulty),
+        };
+        if self.faulty.is_some() && faults.omissions + faults.crashes + faults.restarts + faults.duplications == 0 {
+            let message = "`--faulty` says which nodes can fail, but no option allows faults";
+            wrong.push(Diagnostic::new(codes::FAULT_PARAMETERS, message).help("add for example `--crashes 1`"));
+        }
+        let reading = ReadingOptions { faults, ..program.reading.clone() };
+        if wrong.is_empty() { Ok(ProgramOptions { reading, ..program.clone() }) } else { Err(wrong) }
+    }
+}
+
+/// Returns the names after `--faulty`.
+pub fn faulty_nodes(text: &Option<String>) -> Option<Vec<String>> {
+    text.as_ref().map(|text| list::items(text).into_iter().map(str::to_string).collect())
+}
+
+/// The maximum number of faults of one kind. No search gets that far.
+const MOST_FAULTS: u32 = 1 << 16;
+
+fn order() -> impl TypedValueParser<Value = Order> {
+    PossibleValuesParser::new(Order::ALL.map(Order::name)).map(|name| Order::named(&name).unwrap_or_default())
+}
+
+impl ProgramOptions {
+    /// Returns the files and directories to load.
+    pub fn inputs(&self) -> Vec<Input> {
+        if let Some(served) = &self.reading.served {
+            return vec![served.clone()];
+        }
+        let includes = self.reading.include.iter().cloned().map(Input::Includes);
+        self.files.iter().map(Input::from_argument).chain(includes).collect()
+    }
+
+    /// Returns the names of the files, as the user wrote them.
+    pub fn names(&self) -> Vec<String> {
+        let name = |file: &OsString| {
+            if file == "-" { "<stdin>".to_string() } else { file.to_string_lossy().into_owned() }
+        };
+        self.files.iter().map(name).collect()
+    }
+
+    /// Returns the arguments that pass the same program to another command, quoted for a shell.
+    pub fn shell_words(&self) -> Vec<String> {
+        let mut words: Vec<String> = self.files.iter().map(|file| escape::shell(&file.to_string_lossy())).collect();
+        for (option, value) in [
+            ("--instance", &self.reading.instance),
+            ("--valuation", &self.reading.valuation),
+            ("--nodes", &self.reading.nodes),
+            ("--output", &self.reading.output),
+        ] {
+            if let Some(value) = value {
+                words.extend([option.to_string(), escape::shell(value)]);
+            }
+        }
+        for directory in &self.reading.include {
+            words.extend(["--include".to_string(), escape::shell(&directory.to_string_lossy())]);
+        }
+        if let Some(order) = self.reading.network {
+            words.extend(["--network".to_string(), order.name().to_string()]);
+        }
+        if let Some(delivery) = &self.reading.delivery {
+            words.extend(["--delivery".to_string(), delivery.clone()]);
+        }
+        if let Some(drift) = self.reading.drift {
+            words.extend(["--drift".to_string(), drift.to_string()]);
+        }
+        words
+    }
+}
+
+impl ReadingOptions {
+    /// Returns the options in the form that the resolver takes.
+    pub fn resolving(&self) -> resolve::Options {
+        let list = |text: &Option<String>| {
+            text.as_ref().map(|text| list::items(text).into_iter().map(str::to_string).collect::<Vec<_>>())
+        };
+        resolve::Options {
+            nodes: list(&self.nodes),
+            outputs: list(&self.output),
+            symbols: self.symbols.clone(),
+            order: self.network,
+            serial: self.delivery.as_ref().map(|delivery| delivery == "one"),
+            drift: self.drift,
+            faults: self.faults.clone(),
+            synchronous: false,
+            plain: false,
+        }
+    }
+}
+
+/// The output format of a command.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Format {
+    /// Text for people.
+    Text,
+    /// One JSON object.
+    Json,
+    /// SARIF 2.1.0, for code scanning tools.
+    Sarif,
+}
+
+/// The output format of a command whose answer includes a graph.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum GraphFormat {
+    /// Text for people.
+    Text,
+    /// One JSON object.
+    Json,
+    /// SARIF 2.1.0, for code scanning tools.
+    Sarif,
+    /// The graph, for Graphviz.
+    Dot,
+}
+
+impl GraphFormat {
+    /// Returns the format of an answer without a graph, such as a list of errors.
+    pub fn plain(self) -> Format {
+        match self {
+            GraphFormat::Json => Format::Json,
+            GraphFormat::Sarif => Format::Sarif,
+            GraphFormat::Text | GraphFormat::Dot => Format::Text,
+        }
+    }
+}
+
+/// The option `--format`.
+#[derive(Debug, Clone, Args)]
+pub struct FormatOptions {
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Text)]
+    pub format: Format,
+}
+
+/// Options that limit the memory and time of a command.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Limits")]
+pub struct ResourceOptions {
+    /// Maximum memory, such as `3GiB` or `500M` [default: three quarters of the memory of the machine or container]
+    #[arg(long, value_name = "BYTES", allow_hyphen_values = true)]
+    pub max_memory: Option<String>,
+    /// Maximum time in seconds, such as `90` or `0.5` [default: no limit]
+    #[arg(long, value_name = "SECONDS", allow_hyphen_values = true)]
+    pub timeout: Option<String>,
+}
+
+impl ResourceOptions {
+    /// Returns a budget with these limits. If a limit is invalid, reports that and returns `None`.
+    pub fn budget(&self, session: &mut Session) -> Option<Budget> {
+        let mut wrong = Vec::new();
+        let limits = self.limits(&mut wrong);
+        session.report_placeless(&wrong);
+        wrong.is_empty().then(|| limits.budget(session))
+    }
+
+    fn limits(&self, wrong: &mut Vec<Diagnostic>) -> Limits {
+        Limits {
+            max_memory: read("--max-memory", &self.max_memory, SIZE, quantity::bytes, wrong),
+            timeout: seconds("--timeout", &self.timeout, wrong),
+            ..Limits::default()
+        }
+    }
+}
+
+/// Options that limit a search.
+///
+/// The values are strings here. [`LimitOptions::limits`] parses them, so that an invalid number is an ordinary
+/// diagnostic.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Limits")]
+pub struct LimitOptions {
+    /// Maximum number of states to explore [default: no limit]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    pub max_states: Option<String>,
+    /// Maximum number of transitions to explore [default: no limit]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    pub max_transitions: Option<String>,
+    /// Maximum number of facts in one local step [default: 1000000]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    pub max_facts: Option<String>,
+    #[command(flatten)]
+    /// Options that limit memory and time.
+    pub resources: ResourceOptions,
+    /// Maximum number of outcomes or counterexamples to list [default: 1000]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    pub max_models: Option<String>,
+    /// Number of threads for the search. The answer does not depend on it [default: one for each processor]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    pub threads: Option<String>,
+    /// Explore every choice in every state: use no reductions
+    #[arg(long, help_heading = "Search")]
+    pub no_reduction: bool,
+    /// Use only these reductions, such as `eager,symmetry`. If a name is wrong, all are listed [default: all]
+    #[arg(long, value_name = "NAMES", allow_hyphen_values = true, help_heading = "Search")]
+    pub reduce: Option<String>,
+}
+
+/// The parsed values of [`LimitOptions`].
+#[derive(Debug, Clone, Default)]
+pub struct Limits {
+    max_states: Option<usize>,
+    max_transitions: Option<usize>,
+    max_facts: Option<usize>,
+    max_memory: Option<usize>,
+    timeout: Option<Duration>,
+    max_models: Option<usize>,
+    reductions: Reductions,
+    threads: Option<NonZeroUsize>,
+}
+
+impl LimitOptions {
+    /// Parses the options.
+    ///
+    /// # Errors
+    /// Returns one diagnostic for each invalid option.
+    pub fn limits(&self) -> Result<Limits, Vec<Diagnostic>> {
+        let mut wrong = Vec::new();
+        let limits = Limits {
+            max_states: count("--max-states", &self.max_states, &mut wrong),
+            max_transitions: count("--max-transitions", &self.max_transitions, &mut wrong),
+            max_facts: count("--max-facts", &self.max_facts, &mut wrong),
+            max_models: count("--max-models", &self.max_models, &mut wrong),
+            reductions: self.reductions(&mut wrong),
+            threads: threads(&self.threads, &mut wrong),
+            ..self.resources.limits(&mut wrong)
+        };
+        if wrong.is_empty() { Ok(limits) } else { Err(wrong) }
+    }
+
+    fn reductions(&self, wrong: &mut Vec<Diagnostic>) -> Reductions {
+        let Some(text) = self.reduce.as_ref().filter(|_| !self.no_reduction) else {
+            return if self.no_reduction { Reductions::NONE } else { Reductions::ALL };
+        };
+        let expected = format!("one of the reductions {}", Reductions::names().collect::<Vec<_>>().join(", "));
+        list::items(text).into_iter().fold(Reductions::NONE, |sum, name| match Reductions::only(name) {
+            Some(reduction) => sum.and(reduction),
+            None => {
+                wrong.push(malformed("--reduce", name, &expected));
+                sum
+            }
+        })
+    }
+}
+
+const NUMBER: &str = "a whole number";
+const SIZE: &str = "a size, such as `3GiB`, `500M` or a number of bytes";
+const TIME: &str = "a number of seconds, such as `90` or `0.5`";
+
+/// Parses the whole number after `option`. If it is invalid, adds a diagnostic to `wrong`.
+pub fn count(option: &str, text: &Option<String>, wrong: &mut Vec<Diagnostic>) -> Option<usize> {
+    let parse = |text: &str| quantity::number(text).map(|n| usize::try_from(n).unwrap_or(usize::MAX));
+    read(option, text, NUMBER, parse, wrong)
+}
+
+/// Parses the number of seconds after `option`. If it is invalid, adds a diagnostic to `wrong`.
+pub fn seconds(option: &str, text: &Option<String>, wrong: &mut Vec<Diagnostic>) -> Option<Duration> {
+    read(option, text, TIME, quantity::seconds, wrong)
+}
+
+/// The maximum number of threads. More threads would only wait for each other.
+const MOST_THREADS: usize = 1 << 10;
+
+fn threads(text: &Option<String>, wrong: &mut Vec<Diagnostic>) -> Option<NonZeroUsize> {
+    let count = count("--threads", text, wrong)?;
+    if count == 0 {
+        wrong.push(malformed("--threads", "0", "at least 1"));
+    }
+    NonZeroUsize::new(count.min(MOST_THREADS))
+}
+
+fn read<T>(
+    option: &str,
+    text: &Option<String>,
+    expected: &str,
+    parse: impl Fn(&str) -> Option<T>,
+    wrong: &mut Vec<Diagnostic>,
+) -> Option<T> {
+    let text = text.as_ref()?;
+    let value = parse(text);
+    if value.is_none() {
+        wrong.push(malformed(option, text, expected));
+    }
+    value
+}
+
+fn malformed(option: &str, text: &str, expected: &str) -> Diagnostic {
+    Diagnostic::new(codes::MALFORMED_LIMIT, format!("expected {expected} after `{option}`, found `{text}`"))
+}
+
+impl Limits {
+    /// Returns the same limits with a default for `--max-transitions`.
+    pub fn with_transitions(self, transitions: usize) -> Self {
+        Limits { max_transitions: self.max_transitions.or(Some(transitions)), ..self }
+    }
+
+    /// Returns a budget whose time starts with the command. The watchdog enforces it.
+    pub fn budget(&self, session: &Session) -> Budget {
+        self.budget_from(session.started, session)
+    }
+
+    /// Returns a budget whose time starts at `start`. The watchdog enforces it.
+    pub fn budget_from(&self, start: Instant, session: &Session) -> Budget {
+        let unlimited = Budget::default();
+        // A time that the clock cannot represent is no limit.
+        let deadline = self.timeout.and_then(|timeout| start.checked_add(timeout));
+        let max_memory = self.max_memory.or_else(|| machine::memory().map(|all| all / 4 * 3)).unwrap_or(usize::MAX);
+        let mut output = session.output();
+        (output.deadline, output.max_memory) = (deadline, Some(max_memory));
+        Budget {
+            max_states: self.max_states.unwrap_or(unlimited.max_states),
+            max_transitions: self.max_transitions.unwrap_or(unlimited.max_transitions),
+            max_facts: self.max_facts.unwrap_or(unlimited.max_facts),
+            // `memory` does not count the executable, Z3 and the gaps between allocations. The rest is for these.
+            max_memory: max_memory / 8 * 7,
+            deadline,
+            interrupted: session.interrupted.clone(),
+            enough: Default::default(),
+            memory: session.meter.allocated,
+            threads: Threads::new(self.threads.unwrap_or_else(Threads::available)),
+            checkpoints: None,
+        }
+    }
+
+    /// Returns the options for the search of an instance.
+    pub fn instance(&self) -> instance::Options {
+        let unlimited = instance::Options::default();
+        instance::Options {
+            max_models: self.max_models.unwrap_or(unlimited.max_models),
+            reductions: self.reductions,
+            every_model: false,
+            recheck: false,
+        }
+    }
+}

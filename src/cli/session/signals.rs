@@ -1,0 +1,25 @@
+//! Ctrl-C and termination signals: the first one asks a command to stop and report. If it does not, the watchdog ends it.
+//!
+//! Programs such as `timeout` send a signal to the process and to its group, so two signals can arrive at once. The second
+//! one ends the process only if the watchdog is already waiting for a file.
+
+use crate::commands::Exit;
+use signal_hook::consts::{SIGINT, SIGTERM};
+use signal_hook::flag;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+/// Sets `interrupted` at a signal. If `ending` is already true, a signal ends the process.
+///
+/// If the system refuses a handler, signals end the process as usual.
+pub fn listen(interrupted: &Arc<AtomicBool>, ending: &Arc<AtomicBool>) {
+    #[cfg(unix)]
+    const SIGNALS: [i32; 3] = [SIGINT, SIGTERM, signal_hook::consts::SIGHUP];
+    #[cfg(not(unix))]
+    const SIGNALS: [i32; 2] = [SIGINT, SIGTERM];
+    for signal in SIGNALS {
+        let code = i32::from(Exit::Interrupted.code());
+        let _ = flag::register_conditional_shutdown(signal, code, ending.clone())
+            .and_then(|_| flag::register(signal, interrupted.clone()));
+    }
+}

@@ -1,0 +1,447 @@
+//! Buffers: the messages in flight to one node, and the ways to deliver some of them (semantics §2, §3).
+//!
+//! A buffer is a multiset of facts. Each distinct buffer is stored once and identified by a number. A step may
+//! deliver any sub-multiset. Copies are counted exactly, with one exception: messages that were found to be *pumped*.
+//! A message is pumped if some loop returns to the same local states with more copies of it in flight. For pumped
+//! messages, all counts above a cap K become ω ([`OMEGA`]).
+//!
+//! **Why this is an over-approximation.** Let α replace each count above K by ω, for pumped messages only. Every
+//! transition of the exact system from a buffer b to a buffer b' is also a transition from α(b) to α(b') here:
+//!
+//! - Sending adds one copy: ω stays ω, and K + 1 becomes ω.
+//! - A delivery of some of n > K copies leaves any number from 0 to n − 1. Under α, that is a number from 0 to K, or
+//!   ω. This system offers all of these.
+//!
+//! So this system contains every exact run, with the same local steps. A message is in flight here exactly if it is
+//! in flight in the exact run. Conversely, a run of this system that never reaches ω is a run of the exact system,
+//! step by step.
+//!
+//! Some messages are delivered at most once ([`crate::reduce::once`]). Then the buffer has a mark instead of a count,
+//! and drops further copies.
+
+pub mod fifo;
+pub mod traffic;
+
+use rustc_hash::FxHashSet;
+use search::system::{Copies, OMEGA, Stop};
+use search::words::{SharedSlices, Slices, growth_of, number};
+use semantics::budget::{Bound, Budget};
+use semantics::checkpoint::{Reader, Writer};
+use std::io;
+
+/// The maximum number of deliveries to list for one buffer. If a buffer allows more, the search ends with
+/// [`Bound::Transitions`], unless a reduction removes some of them.
+pub const MOST_DELIVERIES: u64 = 1 << 20;
+
+/// The mark of a message that is delivered at most once, and was delivered. It stands in place of the number of copies.
+const DELIVERED: Copies = OMEGA - 1;
+
+/// All buffers that the search has met. Facts are numbers here; the caller knows their meaning. Clones share
+/// the numbers of buffers, but not those of sets of delivered facts.
+#[derive(Debug, Clone)]
+pub struct Buffers {
+    /// For each buffer, alternating facts and numbers of copies or marks, sorted by fact.
+    slices: SharedSlices,
+    inboxes: Slices,
+    /// All deliveries listed so far, and the range of each buffer in this list, by kind of node. A range is `None`
+    /// until it is needed.
+    deliveries: Vec<Delivery>,
+    listed: Vec<Vec<Option<(usize, usize)>>>,
+    /// Whether at most one copy is delivered at a time, by kind of node.
+    serial: Vec<bool>,
+    /// The messages that are delivered at most once, by kind of node.
+    once: Vec<FxHashSet<u32>>,
+    cap: Copies,
+    budget: Budget,
+    /// The maximum number of deliveries that are listed for a buffer. At first, this is [`MOST_DELIVERIES`].
+    pub(crate) max_deliveries: u64,
+}
+
+/// How the copies of a message are counted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Count {
+    /// All copies are counted.
+    Exact,
+    /// Copies are counted up to the cap. A larger count becomes ω. This is for pumped messages.
+    UpToCap,
+    /// Copies are not counted. Whenever the addressee takes a step, all copies are delivered.
+    Presence,
+}
+
+/// One way to deliver messages from a buffer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Delivery {
+    /// The number of the set of delivered facts.
+    pub inbox: u32,
+    /// The number of the buffer after the delivery.
+    pub rest: u32,
+}
+
+/// The number of the empty buffer.
+pub const EMPTY: u32 = 0;
+
+impl Buffers {
+    /// Creates a collection that contains only the empty buffer. Pumped messages are counted up to `cap`.
+    pub fn new(cap: Copies, budget: &Budget) -> Self {
+        let mut buffers = Buffers {
+            slices: SharedSlices::new(&[], &budget.threads),
+            inboxes: Slices::default(),
+            deliveries: Vec::new(),
+            listed: Vec::new(),
+            serial: Vec::new(),
+            once: Vec::new(),
+            cap,
+            budget: budget.clone(),
+            max_deliveries: MOST_DELIVERIES,
+        };
+        buffers.inboxes.intern(&[]);
+        buffers
+    }
+
+    /// Delivers at most one copy at a time to these kinds of node.
+    pub fn with_serial(self, serial: Vec<bool>) -> Self {
+        Buffers { serial, ..self }
+    }
+
+    /// Delivers these messages at most once to these kinds of node. Their copies must be counted with
+    /// [`Count::Presence`].
+    pub fn with_once(self, once: Vec<FxHashSet<u32>>) -> Self {
+        Buffers { once, ..self }
+    }
+
+    /// Returns the facts in a buffer and their numbers of copies, sorted by fact.
+    pub fn contents(&self, buffer: u32) -> impl Iterator<Item = (u32, Copies)> + '_ {
+        self.marked_contents(buffer).filter(|&(_, copies)| copies != DELIVERED)
+    }
+
+    /// Returns the facts in a buffer, sorted, with their numbers of copies, and also those that were delivered, with
+    /// their marks.
+    pub fn marked_contents(&self, buffer: u32) -> impl Iterator<Item = (u32, Copies)> + '_ {
+        self.slices.get(buffer).chunks_exact(2).map(|pair| (pair[0], pair[1]))
+    }
+
+    /// Whether the message was delivered, and further copies are dropped.
+    pub fn is_delivered(&self, buffer: u32, fact: u32) -> bool {
+        self.marked_contents(buffer).any(|marked| marked == (fact, DELIVERED))
+    }
+
+    /// Returns the number of the buffer with these marked contents: alternating facts and numbers of copies or marks,
+    /// sorted by fact.
+    pub fn number_of(&mut self, contents: &[u32]) -> u32 {
+        self.slices.intern(contents)
+    }
+
+    /// The greatest count in a buffer, apart from ω.
+    pub fn most(&self, buffer: u32) -> Copies {
+        self.contents(buffer).map(|(_, copies)| copies).filter(|&copies| copies != OMEGA).max().unwrap_or(0)
+    }
+
+    /// Whether a count in the buffer is ω.
+    pub fn saturated(&self, buffer: u32) -> bool {
+        self.contents(buffer).any(|(_, copies)| copies == OMEGA)
+    }
+
+    /// The facts in a set of delivered facts, sorted.
+    pub fn inbox(&self, inbox: u32) -> &[u32] {
+        self.inboxes.get(inbox)
+    }
+
+    /// Returns the number of the set of delivered facts with these members. `facts` must be sorted.
+    pub fn inbox_of(&mut self, facts: &[u32]) -> u32 {
+        self.inboxes.intern(facts)
+    }
+
+    /// Saves all buffers.
+    ///
+    /// # Errors
+    /// Returns an error if writing fails.
+    pub fn save(&self, to: &mut Writer) -> io::Result<()> {
+        self.slices.save(to)
+    }
+
+    /// Restores what [`Self::save`] wrote. These buffers must be new, and have the same cap.
+    ///
+    /// # Errors
+    /// Returns an error if reading fails.
+    pub fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
+        self.slices.restore(from)
+    }
+
+    /// The number of bytes that the tables may allocate at their next growth.
+    pub fn growth(&self) -> usize {
+        self.slices.growth() + self.inboxes.growth() + growth_of(&self.deliveries)
+    }
+
+    /// Returns the buffer with one more copy of each of `facts`, which must be sorted. `count` says how the copies of
+    /// a fact are counted.
+    pub fn add(&mut self, buffer: u32, facts: &[u32], count: impl Fn(u32) -> Count) -> u32 {
+        let mut pairs = self.slices.get(buffer).to_vec();
+        for &fact in facts {
+            let at = pairs.chunks_exact(2).position(|pair| pair[0] >= fact).unwrap_or(pairs.len() / 2) * 2;
+            if pairs.get(at) == Some(&fact) {
+                let copies = &mut pairs[at + 1];
+                *copies = match (*copies, count(fact)) {
+                    (OMEGA, _) => OMEGA,
+                    (DELIVERED, _) => DELIVERED,
+                    (n, Count::Presence) => n,
+                    (n, Count::UpToCap) if n >= self.cap => OMEGA,
+                    (n, _) => n + 1,
+                };
+            } else {
+                pairs.splice(at..at, [fact, 1]);
+            }
+        }
+        self.slices.intern(&pairs)
+    }
+
+    /// Returns all deliveries from a buffer that include all copies of the `forced` facts. The order is always the
+    /// same, and starts with the smallest delivery. `kind` is a number for the set of forced facts, because
+    /// deliveries are stored for reuse.
+    ///
+    /// # Errors
+    /// Returns [`Bound::Transitions`] if there are more than [`MOST_DELIVERIES`] deliveries, or another limit that is
+    /// reached.
+    #[inline]
+    pub fn deliveries(&mut self, buffer: u32, kind: usize, forced: impl Fn(u32) -> bool) -> Result<&[Delivery], Stop> {
+        let known = self.listed.get(kind).and_then(|listed| listed.get(buffer as usize).copied().flatten());
+        let (start, end) = match known {
+            Some(range) => range,
+            None => self.list(buffer, kind, forced)?,
+        };
+        Ok(&self.deliveries[start..end])
+    }
+
+    #[cold]
+    fn list(&mut self, buffer: u32, kind: usize, forced: impl Fn(u32) -> bool) -> Result<(usize, usize), Stop> {
+        if self.serial.get(kind) == Some(&true) {
+            return Ok(self.list_single(buffer, kind));
+        }
+        let facts: Vec<u32> = self.marked_contents(buffer).map(|(fact, _)| fact).collect();
+        let is_once = |fact| self.once.get(kind).is_some_and(|once| once.contains(&fact));
+        let options: Vec<Vec<(bool, Copies)>> = self
+            .marked_contents(buffer)
+            .map(|(fact, copies)| match (copies, is_once(fact)) {
+                (DELIVERED, _) => vec![(false, DELIVERED)],
+                (_, true) if forced(fact) => vec![(true, DELIVERED)],
+                (_, true) => vec![(false, copies), (true, DELIVERED)],
+                _ if forced(fact) => vec![(true, 0)],
+                _ => self.options(copies),
+            })
+            .collect();
+        let total = options.iter().try_fold(1u64, |product, o| product.checked_mul(o.len() as u64));
+        if total.is_none_or(|total| total > self.max_deliveries) {
+            return Err(Stop::Bound(Bound::Transitions));
+        }
+        debug_assert!((self.marked_contents(buffer).zip(&options)).all(|((fact, copies), options)| forced(fact)
+            || copies == DELIVERED
+            || options.len() == self.ways(copies)));
+        let mut digits = vec![0usize; options.len()];
+        let start = self.deliveries.len();
+        let (mut inbox, mut rest) = (Vec::new(), Vec::new());
+        loop {
+            inbox.clear();
+            rest.clear();
+            for ((&fact, options), &digit) in facts.iter().zip(&options).zip(&digits) {
+                let (delivered, left) = options[digit];
+                if delivered {
+                    inbox.push(fact);
+                }
+                if left > 0 {
+                    rest.extend([fact, left]);
+                }
+            }
+            let delivery = Delivery { inbox: self.inboxes.intern(&inbox), rest: self.slices.intern(&rest) };
+            self.deliveries.push(delivery);
+            if self.deliveries.len().is_multiple_of(4096) {
+                self.budget.check()?;
+            }
+            let Some(at) = (0..digits.len()).find(|&at| digits[at] + 1 < options[at].len()) else {
+                return Ok(self.keep(buffer, kind, start));
+            };
+            digits[at] += 1;
+            digits[..at].fill(0);
+        }
+    }
+
+    /// Lists the deliveries of no message and of a single copy.
+    fn list_single(&mut self, buffer: u32, kind: usize) -> (usize, usize) {
+        let start = self.deliveries.len();
+        self.deliveries.push(Delivery { inbox: self.inboxes.intern(&[]), rest: buffer });
+        let contents: Vec<(u32, Copies)> = self.contents(buffer).collect();
+        debug_assert!(self.once.get(kind).is_none_or(FxHashSet::is_empty));
+        for (at, &(fact, copies)) in contents.iter().enumerate() {
+            // ω stands for more than the cap, so one copy less is ω or the cap.
+            let lefts = if copies == OMEGA { vec![OMEGA, self.cap] } else { vec![copies - 1] };
+            for left in lefts {
+                let mut rest = contents.clone();
+                rest[at].1 = left;
+                let rest: Vec<u32> =
+                    rest.into_iter().filter(|pair| pair.1 > 0).flat_map(|pair| [pair.0, pair.1]).collect();
+                let delivery = Delivery { inbox: self.inboxes.intern(&[fact]), rest: self.slices.intern(&rest) };
+                self.deliveries.push(delivery);
+            }
+        }
+        self.keep(buffer, kind, start)
+    }
+
+    /// Remembers the deliveries from `start` on as those of a buffer.
+    fn keep(&mut self, buffer: u32, kind: usize, start: usize) -> (usize, usize) {
+        let range = (start, self.deliveries.len());
+        if self.listed.len() <= kind {
+            self.listed.resize(kind + 1, Vec::new());
+        }
+        let listed = &mut self.listed[kind];
+        if listed.len() <= buffer as usize {
+            listed.resize(buffer as usize + 1, None);
+        }
+        listed[buffer as usize] = Some(range);
+        range
+    }
+
+    /// The number of ways to deliver none or some of `count` copies of one message.
+    ///
+    /// [`Self::deliveries`] lists all combinations of these ways, for the messages that are not forced. Delivery
+    /// number `d₁ + w₁·(d₂ + w₂·(…))` uses way dᵢ of the wᵢ ways for message i, in the order of the facts. Way 0
+    /// delivers no copy. If the count is not ω, way dᵢ delivers dᵢ copies.
+    pub fn ways(&self, count: Copies) -> usize {
+        if count == OMEGA { self.cap as usize + 3 } else { count as usize + 1 }
+    }
+
+    /// For each way to deliver `count` copies: whether any copy is delivered, and how many are left. The first way
+    /// delivers nothing, and each further way delivers more.
+    fn options(&self, count: Copies) -> Vec<(bool, Copies)> {
+        let delivered = |left| (true, left);
+        if count == OMEGA {
+            let fewer = std::iter::once(OMEGA).chain((0..=self.cap).rev());
+            std::iter::once((false, OMEGA)).chain(fewer.map(delivered)).collect()
+        } else {
+            std::iter::once((false, count)).chain((0..count).rev().map(delivered)).collect()
+        }
+    }
+
+    /// If `later` covers `earlier`, returns the facts of which `later` has more copies. `later` covers `earlier` if
+    /// it has at least as many copies of each fact, and the same marks.
+    pub fn covered(&self, earlier: u32, later: u32) -> Option<Vec<u32>> {
+        let marks = |buffer| self.marked_contents(buffer).filter(|&(_, copies)| copies == DELIVERED);
+        if !marks(earlier).eq(marks(later)) {
+            return None;
+        }
+        let mut more = Vec::new();
+        let mut old = self.contents(earlier).peekable();
+        for (fact, count) in self.contents(later) {
+            match old.peek() {
+                Some(&(other, _)) if other < fact => return None,
+                Some(&(other, before)) if other == fact => {
+                    old.next();
+                    if count < before {
+                        return None;
+                    }
+                    if count > before {
+                        more.push(fact);
+                    }
+                }
+                _ => more.push(fact),
+            }
+        }
+        if old.peek().is_some() { None } else { Some(more) }
+    }
+}
+
+/// Numbers for pairs of a node and a fact, in order of first appearance. Messages and output facts are numbered in
+/// this way.
+#[derive(Debug, Clone, Default)]
+pub struct Pairs {
+    list: Vec<(u32, u32)>,
+    /// For each node and fact, the number of the pair plus 1, or 0 if it has no number.
+    index: Vec<Vec<u32>>,
+}
+
+impl Pairs {
+    /// Returns the number of a pair. A new pair gets the next number.
+    pub fn intern(&mut self, pair: (u32, u32)) -> u32 {
+        let (node, fact) = (pair.0 as usize, pair.1 as usize);
+        if self.index.len() <= node {
+            self.index.resize(node + 1, Vec::new());
+        }
+        let row = &mut self.index[node];
+        if row.len() <= fact {
+            row.resize(fact + 1, 0);
+        }
+        if row[fact] == 0 {
+            self.list.push(pair);
+            row[fact] = number(self.list.len());
+        }
+        row[fact] - 1
+    }
+
+    /// The pair with this number.
+    pub fn get(&self, id: u32) -> (u32, u32) {
+        self.list[id as usize]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn contents(buffers: &Buffers, id: u32) -> Vec<(u32, Copies)> {
+        buffers.contents(id).collect()
+    }
+
+    #[test]
+    fn one_shot_copies_are_counted_however_many() {
+        let mut buffers = Buffers::new(1, &Budget::default());
+        let mut id = EMPTY;
+        for _ in 0..3 {
+            id = buffers.add(id, &[7], |_| Count::Exact);
+        }
+        assert_eq!(contents(&buffers, id), [(7, 3)]);
+        let listed = buffers.deliveries(id, 0, |_| false).expect("few").to_vec();
+        let rests: Vec<_> = listed.iter().map(|d| contents(&buffers, d.rest)).collect();
+        assert_eq!(rests, [vec![(7, 3)], vec![(7, 2)], vec![(7, 1)], vec![]]);
+        assert_eq!(listed.iter().filter(|d| buffers.inbox(d.inbox).is_empty()).count(), 1);
+    }
+
+    #[test]
+    fn omega_can_be_kept_or_left_at_any_count() {
+        let mut buffers = Buffers::new(1, &Budget::default());
+        let one = buffers.add(EMPTY, &[7], |_| Count::UpToCap);
+        let two = buffers.add(one, &[7], |_| Count::UpToCap);
+        assert!(buffers.saturated(two) && !buffers.saturated(one));
+        let listed = buffers.deliveries(two, 0, |_| false).expect("few").to_vec();
+        let rests: Vec<_> = listed.iter().map(|d| contents(&buffers, d.rest)).collect();
+        assert_eq!(rests, [vec![(7, OMEGA)], vec![(7, OMEGA)], vec![(7, 1)], vec![]]);
+        assert!(buffers.inbox(listed[0].inbox).is_empty() && buffers.inbox(listed[1].inbox) == [7]);
+    }
+
+    #[test]
+    fn deliveries_are_the_sub_multisets() {
+        let mut buffers = Buffers::new(1, &Budget::default());
+        let id = buffers.add(EMPTY, &[1, 2, 3], |_| Count::Exact);
+        let id = buffers.add(id, &[2], |_| Count::Exact);
+        assert_eq!(buffers.deliveries(id, 0, |_| false).expect("few").len(), 2 * 3 * 2);
+    }
+
+    #[test]
+    fn forced_facts_are_in_every_delivery() {
+        let mut buffers = Buffers::new(9, &Budget::default());
+        let id = buffers.add(EMPTY, &[1, 2, 3], |_| Count::Presence);
+        let id = buffers.add(id, &[1, 2], |fact| if fact == 1 { Count::Presence } else { Count::Exact });
+        assert_eq!(contents(&buffers, id), [(1, 1), (2, 2), (3, 1)]);
+        let listed = buffers.deliveries(id, 3, |fact| fact != 2).expect("few").to_vec();
+        let shown: Vec<_> =
+            listed.iter().map(|d| (buffers.inbox(d.inbox).to_vec(), contents(&buffers, d.rest))).collect();
+        assert_eq!(shown, [(vec![1, 3], vec![(2, 2)]), (vec![1, 2, 3], vec![(2, 1)]), (vec![1, 2, 3], vec![])]);
+        assert_eq!(buffers.deliveries(id, 0, |_| false).expect("few").len(), 2 * 3 * 2);
+    }
+
+    #[test]
+    fn covering_is_strict_and_names_what_grew() {
+        let mut buffers = Buffers::new(9, &Budget::default());
+        let a = buffers.add(EMPTY, &[1], |_| Count::Exact);
+        let b = buffers.add(a, &[1, 2], |_| Count::Exact);
+        assert_eq!(buffers.covered(a, b), Some(vec![1, 2]));
+        assert_eq!(buffers.covered(b, a), None);
+        assert_eq!(buffers.covered(a, a), Some(vec![]));
+    }
+}

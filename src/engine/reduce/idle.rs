@@ -1,0 +1,26 @@
+//! Leaves out idle steps that change nothing, if there is another choice without a fault.
+//!
+//! Otherwise nearly every state would lie on a cycle. Every fair run takes another choice at some time, because messages in
+//! flight are delivered, and because idle steps with an effect are taken. So the idle step can be left out of the run.
+
+use search::system::{Choice, Stop, System};
+
+/// Removes idle steps that change nothing from `choices`, if there are other choices. Returns whether any were removed.
+///
+/// # Errors
+/// Never fails. If a step fails, it stays, and the search reports the error.
+pub fn without_idle_steps(
+    system: &mut dyn System,
+    state: &[u32],
+    choices: &mut Vec<Choice>,
+    next: &mut Vec<u32>,
+) -> Result<bool, Stop> {
+    let mut idles =
+        |choice: Choice| choice.inbox == 0 && system.step(state, choice, next) == Ok(false) && next == state;
+    let before = choices.len();
+    // A run need not have any fault, so a fault is not another choice.
+    if choices.iter().any(|&choice| choice.faults == 0 && !idles(choice)) {
+        choices.retain(|&choice| !idles(choice));
+    }
+    Ok(choices.len() < before)
+}

@@ -1,0 +1,571 @@
+//! The transition system of one program on its network (semantics §2), as an implementation of [`System`].
+//!
+//! A state contains, for each node, the number of its local state and the number of its buffer. If a property is about
+//! global snapshots ([`snapshots`]), the state also contains what observers last saw of each node. If there can be
+//! faults, or if nodes must not drift apart, it also contains an entry of the [`ledger`]. Two global states are equal
+//! exactly if these numbers are equal, because the future of a node depends on nothing else.
+
+mod batches;
+mod ledger;
+mod persistent;
+mod portable;
+pub mod probe;
+mod reduced;
+mod snapshots;
+pub mod symmetric;
+mod transitions;
+
+use super::local::{LocalSteps, Moved};
+use crate::eval::ground::Ground;
+use crate::eval::store::FactId;
+use crate::network::fifo::FifoBuffers;
+use crate::network::traffic::{Lanes, Traffic};
+use crate::network::{Buffers, Delivery, EMPTY, MOST_DELIVERIES, Pairs};
+use crate::reduce::Reductions;
+use batches::Needed;
+use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Order, Program};
+use ledger::Ledger;
+use reduced::Reduced;
+use rustc_hash::FxHashSet;
+use search::system::{Choice, Copies, Effect, Message, MessageKey, Output, OutputBounds, OutputSet, Stop, System};
+use search::words::equal;
+use semantics::budget::Budget;
+use semantics::checkpoint::{Reader, Writer};
+use serde::{Deserialize, Serialize};
+use snapshots::Contradictions;
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io;
+use symmetric::Symmetric;
+use transitions::Caches;
+
+/// How copies of messages are counted. See [`crate::network`].
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Counting {
+    /// The messages that were found to be pumped. They are counted up to `cap`. On ordered channels, each one comes
+    /// with its sender.
+    pub pumped: BTreeSet<(Option<NodeId>, LocatedFact)>,
+    /// The greatest count of a pumped message that is not ω.
+    pub cap: Copies,
+}
+
+/// The transition system of a program, without the choices that reductions leave out.
+#[derive(Debug)]
+pub struct Asynchronous<'p> {
+    program: &'p Program,
+    steps: LocalSteps,
+    traffic: Traffic,
+    messages: Pairs,
+    outputs: Pairs,
+    shown: Vec<FactId>,
+    pumped: FxHashSet<(u32, u32)>,
+    observers: bool,
+    ledger: Option<Ledger>,
+    contradictions: Contradictions,
+    reduced: Reduced,
+    symmetric: Option<Symmetric>,
+    needed: Needed,
+    identity: u64,
+    caches: Caches,
+    /// Buffers for reuse.
+    candidates: persistent::Candidates,
+    kept: Vec<Choice>,
+    next: Vec<u32>,
+}
+
+impl<'p> Asynchronous<'p> {
+    /// Creates the system of `program`. Applies those of the `reductions` that are possible.
+    pub fn new(program: &'p Program, budget: &Budget, counting: &Counting, reductions: Reductions) -> Self {
+        Self::grounded(program, Ground::new(program, budget), budget, counting, reductions)
+    }
+
+    /// Like [`Self::new`], for a program whose ground rules are known. `ground` is `None` if the program cannot be
+    /// grounded. If it is given, nothing else is read from the program's rules and facts, except the observer rules.
+    pub fn grounded(
+        program: &'p Program,
+        ground: Option<Ground>,
+        budget: &Budget,
+        counting: &Counting,
+        reductions: Reductions,
+    ) -> Self {
+        let observers = program.properties.iter().any(|property| program.is_global(property));
+        let observed = if observers { snapshots::relations(program) } else { Vec::new() };
+        let identity = if budget.checkpoints.is_some() {
+            let mut hasher = DefaultHasher::new();
+            // The searches of one answer are about different parts of a program, which may have no ground rules.
+            format!("{counting:?} {reductions:?} {program:?} {ground:?}").hash(&mut hasher);
+            hasher.finish()
+        } else {
+            0
+        };
+        let mut steps = LocalSteps::new(program, ground, budget, observed);
+        let reduced = Reduced::new(program, steps.ground(), reductions);
+        let lanes = Lanes::new(program);
+        let mut numbered = Vec::new();
+        for (sender, message) in &counting.pumped {
+            let fact = steps.fact_id(&message.fact).0;
+            let lane = lanes.of(sender.map_or(0, |node| node.0), message.fact.relation, fact);
+            numbered.push((lane, message.node.0, fact));
+        }
+        let serial = program.delivery.serial.clone();
+        let traffic = match program.order {
+            Order::Any => {
+                let buffers = Buffers::new(counting.cap, budget).with_serial(serial);
+                Traffic::Any(buffers.with_once(reduced.once().to_vec()))
+            }
+            Order::Fifo => {
+                let pumped = numbered.iter().copied().collect();
+                Traffic::Fifo(FifoBuffers::new(counting.cap, pumped, budget).with_serial(serial), lanes)
+            }
+        };
+        let link = |lane, addressee| traffic.link(addressee, |_| Some(lane));
+        let pumped = numbered.iter().map(|&(lane, addressee, fact)| (link(lane, addressee), fact)).collect();
+        let ledger = Ledger::new(program, &budget.threads);
+        // Symmetry is not supported for pumped messages, restrictions and faults.
+        let renames = reductions.symmetry && !program.is_restricted() && ledger.is_none() && counting.pumped.is_empty();
+        let symmetric = renames.then(|| Symmetric::new(program, &steps, &reduced, reductions.mutation)).flatten();
+        Asynchronous {
+            program,
+            steps,
+            traffic,
+            messages: Pairs::default(),
+            outputs: Pairs::default(),
+            shown: Vec::new(),
+            pumped,
+            observers,
+            ledger,
+            contradictions: Contradictions::default(),
+            reduced,
+            symmetric,
+            needed: Needed::default(),
+            identity,
+            caches: Caches::default(),
+            candidates: persistent::Candidates::default(),
+            kept: Vec::new(),
+            next: Vec::new(),
+        }
+    }
+
+    /// Returns the message with this number.
+    pub fn message(&self, message: Message) -> LocatedFact {
+        self.sent_message(self.messages.get(message)).1
+    }
+
+    /// Returns a message, and its sender if messages of different senders have different keys.
+    pub fn sent_message(&self, (link, fact): MessageKey) -> (Option<NodeId>, LocatedFact) {
+        let (sender, addressee) = self.traffic.ends(self.nodes(), link);
+        let fact = self.steps.fact(FactId(fact)).clone();
+        (sender.map(NodeId), LocatedFact { node: NodeId(addressee), fact })
+    }
+
+    /// Returns the output fact with this number.
+    pub fn output(&self, output: Output) -> LocatedFact {
+        let (node, fact) = self.outputs.get(output);
+        LocatedFact { node: NodeId(node), fact: self.steps.fact(FactId(fact)).clone() }
+    }
+
+    /// Returns the number of a fact at a node as an output fact.
+    pub fn output_of(&mut self, located: &LocatedFact) -> Output {
+        let fact = self.steps.fact_id(&located.fact);
+        self.outputs.intern((located.node.0, fact.0))
+    }
+
+    /// Returns the copies that `choice` delivers in `state`, for a schedule: each fact, its sender on ordered
+    /// channels, and the number of copies. If the buffer contains ω copies, the number is 1.
+    pub fn delivered_copies(&self, state: &[u32], choice: Choice) -> Vec<(Fact, Option<NodeId>, u64)> {
+        let delivery = Delivery { inbox: choice.inbox, rest: choice.rest };
+        let taken = self.traffic.taken(buffer(state, choice.node), delivery);
+        let fact = |fact| self.steps.fact(FactId(fact)).clone();
+        let copies = taken.into_iter();
+        copies.map(|(sender, id, copies)| (fact(id), sender.map(NodeId), u64::from(copies))).collect()
+    }
+
+    /// Whether a state has no choices because an ordered channel has too many entries ([`crate::network::fifo`]).
+    pub fn overflows(&self, state: &[u32]) -> bool {
+        self.program.node_ids().any(|node| self.traffic.is_overflow(buffer(state, node.0)))
+    }
+
+    /// Returns the faults of a choice.
+    pub fn faults(&self, choice: Choice) -> Vec<Fault> {
+        self.ledger.as_ref().map_or_else(Vec::new, |ledger| ledger.faults(choice.faults))
+    }
+
+    /// The number of eager messages: those that are delivered as soon as their addressee takes a step.
+    pub fn eager_messages(&self) -> usize {
+        self.reduced.eager_messages()
+    }
+
+    /// Whether there are eager messages: those that are delivered as soon as their addressee takes a step.
+    pub fn has_eager_messages(&self) -> bool {
+        self.reduced.has_eager_messages()
+    }
+
+    /// Whether a message is eager. All its copies are then delivered as soon as its addressee takes a step.
+    pub fn is_eager(&self, node: NodeId, fact: &Fact) -> bool {
+        self.steps.known_id(fact).is_some_and(|id| self.reduced.is_eager(node.0, id.0))
+    }
+
+    /// Whether a message is delivered at most once, and further copies are dropped ([`crate::reduce::once`]).
+    pub fn is_once(&self, node: NodeId, fact: &Fact) -> bool {
+        self.steps.known_id(fact).is_some_and(|id| self.reduced.is_once(node.0, id.0))
+    }
+
+    /// Whether a message has no effect if its addressee already carries the fact ([`crate::reduce::absorbed`]).
+    pub fn is_kept(&self, node: NodeId, fact: &Fact) -> bool {
+        self.reduced.is_kept(self.program, node.0, fact.relation)
+    }
+
+    /// Whether some messages can be absorbed.
+    pub fn absorbs(&self) -> bool {
+        self.reduced.absorbs()
+    }
+
+    /// Whether some messages are delivered at most once.
+    pub fn has_once_messages(&self) -> bool {
+        !self.reduced.once().is_empty()
+    }
+
+    /// Returns a step that delivers only eager messages and can be taken immediately, if there is one.
+    fn extra_step(&mut self, state: &[u32], choices: &[Choice]) -> Result<Option<Choice>, Stop> {
+        let mut next = std::mem::take(&mut self.next);
+        for of_node in choices.chunk_by(|a, b| a.node == b.node) {
+            let choice @ Choice { node, inbox, .. } = of_node[0];
+            if self.traffic.inbox(inbox).is_empty() {
+                continue;
+            }
+            self.step(state, choice, &mut next)?;
+            let moved = self.steps.moved(node, local(state, node), inbox, self.traffic.inbox(inbox))?;
+            let sent = self.steps.sent(moved.sent);
+            if next != state
+                && self.reduced.is_extra(self.steps.ground(), node, local(state, node), moved.next, sent)
+                && !self.is_seen_early(state, &next, node)
+            {
+                self.next = next;
+                return Ok(Some(choice));
+            }
+        }
+        self.next = next;
+        Ok(None)
+    }
+
+    /// Returns the node with the most messages in flight to it, and their number. Returns `None` if no message is in
+    /// flight.
+    pub fn crowd(&self, state: &[u32]) -> Option<(NodeId, usize)> {
+        let count = |node: NodeId| {
+            let mut count = 0;
+            self.traffic.messages(buffer(state, node.0), node.0, |_, _, _| count += 1);
+            count
+        };
+        let counted = self.program.node_ids().map(|node| (node, count(node))).filter(|&(_, count)| count > 0);
+        counted.min_by_key(|&(_, count)| Reverse(count))
+    }
+}
+
+fn local(state: &[u32], node: u32) -> u32 {
+    state[2 * node as usize]
+}
+
+fn buffer(state: &[u32], node: u32) -> u32 {
+    state[2 * node as usize + 1]
+}
+
+impl System for Asynchronous<'_> {
+    fn fork<'s>(&self) -> Option<Box<dyn System + 's>>
+    where
+        Self: 's,
+    {
+        Some(Box::new(Asynchronous {
+            steps: self.steps.fork()?,
+            traffic: self.traffic.clone(),
+            messages: Pairs::default(),
+            outputs: Pairs::default(),
+            shown: Vec::new(),
+            pumped: self.pumped.clone(),
+            ledger: self.ledger.clone(),
+            contradictions: self.contradictions.clone(),
+            reduced: self.reduced.clone(),
+            symmetric: self.symmetric.clone(),
+            needed: Needed::default(),
+            caches: Caches::default(),
+            candidates: persistent::Candidates::default(),
+            kept: Vec::new(),
+            next: Vec::new(),
+            ..*self
+        }))
+    }
+
+    fn width(&self) -> usize {
+        self.nodes() * if self.observers { 3 } else { 2 } + usize::from(self.ledger.is_some())
+    }
+
+    fn has_stopped(&self, state: &[u32], node: u32) -> bool {
+        match (&self.ledger, state.last()) {
+            (Some(ledger), Some(&entry)) => ledger.has_crashed(entry, node),
+            _ => false,
+        }
+    }
+
+    fn nodes(&self) -> usize {
+        self.program.nodes.len()
+    }
+
+    fn initial(&mut self, state: &mut Vec<u32>) {
+        state.clear();
+        for node in self.program.node_ids() {
+            state.extend([self.steps.initial(node.0), EMPTY]);
+        }
+        state.resize(self.width(), 0);
+    }
+
+    fn enabled(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<(), Stop> {
+        choices.clear();
+        for node in self.program.node_ids() {
+            if let (Some(ledger), Some(&entry)) = (&self.ledger, state.last())
+                && !ledger.may_step(entry, node.0)
+            {
+                continue;
+            }
+            let forced = |fact| self.reduced.is_eager(node.0, fact);
+            let listed = self.traffic.deliveries(buffer(state, node.0), node.0, forced)?;
+            if listed.is_empty() {
+                // Nothing is known about what follows an overflow.
+                choices.clear();
+                break;
+            }
+            let first = choices.len();
+            listed.iter().for_each(|d| choices.push(Choice { node: node.0, inbox: d.inbox, rest: d.rest, faults: 0 }));
+            if self.ledger.is_some() {
+                self.add_faults(state, first, choices);
+            }
+        }
+        Ok(())
+    }
+
+    fn ample(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<Option<&'static str>, Stop> {
+        if self.reduced.has_eager_messages()
+            && let Some(choice) = self.extra_step(state, choices)?
+        {
+            choices.clear();
+            choices.push(choice);
+            return Ok(Some("eager"));
+        }
+        let is_persistent = self.persistent_set(state, choices)?;
+        let mut reduction = is_persistent.then_some("persistent");
+        // A persistent set is small, so selecting among its choices costs more than it saves.
+        for at in 0..if is_persistent { 0 } else { self.reduced.selections.len() } {
+            let (name, select) = self.reduced.selections[at];
+            let mut next = std::mem::take(&mut self.next);
+            if select(self, state, choices, &mut next)? {
+                reduction.get_or_insert(name);
+            }
+            self.next = next;
+        }
+        if self.reduced.splits_batches() && self.without_batches(state, choices)? {
+            reduction.get_or_insert("batches");
+        }
+        Ok(reduction)
+    }
+
+    fn step(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<bool, Stop> {
+        let Choice { node, inbox, .. } = choice;
+        let moved = self.steps.moved(node, local(state, node), inbox, self.traffic.inbox(inbox))?;
+        self.lead(state, choice, moved, next)
+    }
+
+    fn limit_choices(&mut self, max: Option<usize>) {
+        *self.traffic.max_deliveries() = max.map_or(MOST_DELIVERIES, |max| max as u64);
+    }
+
+    fn prepare(&mut self, states: &[&[u32]]) {
+        /// The maximum number of steps of a node. It limits the time between two checks of the limits.
+        const MAX_STEPS: usize = 1 << 11;
+        let usual = std::mem::replace(self.traffic.max_deliveries(), MAX_STEPS as u64);
+        for node in 0..self.nodes() as u32 {
+            if !self.steps.wants_preparation(node) {
+                continue;
+            }
+            let mut keys = Vec::with_capacity(MAX_STEPS);
+            for state in states.iter().filter(|state| buffer(state, node) != EMPTY) {
+                // The search finds an error by itself.
+                let listed = self.traffic.deliveries(buffer(state, node), node, self.reduced.eager_facts(node));
+                let Some(listed) = listed.ok().filter(|listed| keys.len() + listed.len() <= MAX_STEPS) else { break };
+                let inboxes = listed.iter().map(|delivery| delivery.inbox).filter(|&inbox| inbox != 0);
+                keys.extend(inboxes.map(|inbox| [node, local(state, node), inbox]));
+            }
+            self.steps.prepare(node, &keys, |inbox| self.traffic.inbox(inbox));
+        }
+        *self.traffic.max_deliveries() = usual;
+    }
+
+    fn loops(&mut self, state: &[u32], choice: &Choice, next: &mut Vec<u32>, alarm: &mut bool) -> Result<bool, Stop> {
+        let (&Choice { node, inbox, .. }, before) = (choice, local(state, choice.node));
+        let moved = self.steps.moved_with([node, before, inbox], || self.traffic.inbox(inbox))?;
+        if self.changes_nothing(state, *choice, moved) {
+            *alarm |= moved.alarm | self.observers_alarm(state)?;
+            return Ok(true);
+        }
+        *alarm |= self.lead(state, *choice, moved, next)?;
+        Ok(moved.next == before && equal(next, state))
+    }
+
+    fn represent(&mut self, state: &mut Vec<u32>) -> bool {
+        let mut is_renamed = false;
+        if let Some(symmetric) = &mut self.symmetric {
+            symmetric.represent(&mut self.steps, &mut self.traffic, state, |_| is_renamed = true);
+        }
+        is_renamed
+    }
+
+    fn violated_invariants(&mut self, state: &[u32], choice: Choice) -> Result<Vec<u32>, Stop> {
+        let delivered = self.traffic.inbox(choice.inbox).to_vec();
+        let mut held = self.own_violated_invariants(choice.node, local(state, choice.node), &delivered)?;
+        if self.observers {
+            let mut next = Vec::new();
+            self.step(state, choice, &mut next)?;
+            held.extend(self.observed_violations(&next[2 * self.nodes()..3 * self.nodes()])?);
+            held.sort_unstable();
+        }
+        Ok(held)
+    }
+
+    fn contradicted(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
+        let program = self.program;
+        if program.properties.iter().all(|property| !property.kind.is_eventual()) {
+            return Ok(Vec::new());
+        }
+        let is_eventual = |&&index: &&u32| program.properties[index as usize].kind.is_eventual();
+        let nodes = program.nodes.len();
+        Ok(self.contradictions(&state[2 * nodes..3 * nodes])?.iter().filter(is_eventual).copied().collect())
+    }
+
+    fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(Message, Copies)>) {
+        messages.clear();
+        for node in self.program.node_ids() {
+            self.traffic.messages(buffer(state, node.0), node.0, |link, fact, copies| {
+                messages.push((self.messages.intern((link, fact)), copies));
+            });
+        }
+        messages.sort_unstable();
+    }
+
+    fn at_rest(&self, state: &[u32]) -> bool {
+        self.program.node_ids().all(|node| self.traffic.is_empty(buffer(state, node.0)))
+    }
+
+    fn saturated(&self, state: &[u32]) -> bool {
+        self.program.node_ids().any(|node| self.traffic.saturated(buffer(state, node.0)))
+    }
+
+    fn effect(&mut self, state: &[u32], choice: Choice, effect: &mut Effect) -> Result<(), Stop> {
+        let Choice { node, inbox, .. } = choice;
+        let delivered = self.traffic.inbox(inbox);
+        let moved = self.steps.moved(node, local(state, node), inbox, delivered)?;
+        effect.delivered.clear();
+        let (traffic, reduced, steps) = (&self.traffic, &self.reduced, &self.steps);
+        let messages = &mut self.messages;
+        let is_eager = |fact| reduced.is_eager(node, fact);
+        let note = |link, fact| effect.delivered.push(messages.intern((link, fact)));
+        traffic.delivered(inbox, node, is_eager, note);
+        effect.delivered.sort_unstable();
+        effect.sent.clear();
+        effect.sent.extend(self.steps.sent(moved.sent).chunks_exact(2).map(|pair| {
+            let (to, fact) = (pair[0], pair[1]);
+            let lane = |lanes: &Lanes| lanes.of(node, steps.fact(FactId(fact)).relation, fact);
+            let link = traffic.link(to, |lanes| (!reduced.is_eager(to, fact)).then(|| lane(lanes)));
+            messages.intern((link, fact))
+        }));
+        effect.sent.sort_unstable();
+        effect.outputs = self.outputs(state, choice)?;
+        Ok(())
+    }
+
+    fn outputs(&mut self, state: &[u32], choice: Choice) -> Result<OutputSet, Stop> {
+        let Choice { node, inbox, .. } = choice;
+        self.steps.outputs(node, local(state, node), self.traffic.inbox(inbox))
+    }
+
+    fn idle_outputs(&mut self, states: &[&[u32]], node: u32) -> Result<Vec<OutputSet>, Stop> {
+        let locals = states.iter().map(|state| local(state, node));
+        if self.steps.ground().is_none() {
+            return locals.map(|local| self.steps.outputs(node, local, &[])).collect();
+        }
+        Ok(self.steps.grounded().idle_outputs(node, &locals.collect::<Vec<_>>()))
+    }
+
+    fn members(&mut self, node: u32, set: OutputSet, outputs: &mut Vec<Output>) {
+        self.steps.members(node, set, &mut self.shown);
+        outputs.extend(self.shown.iter().map(|id| self.outputs.intern((node, id.0))));
+    }
+
+    fn output_bounds(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
+        self.steps.output_bounds(node, sets)
+    }
+
+    fn common_outputs(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
+        self.steps.common_outputs(node, sets)
+    }
+
+    fn is_below(&self, output: Output, other: Output) -> bool {
+        if output == other {
+            return true;
+        }
+        let ((node, fact), (at, greater)) = (self.outputs.get(output), self.outputs.get(other));
+        node == at && self.program.is_below(self.steps.fact(FactId(fact)), self.steps.fact(FactId(greater)))
+    }
+
+    fn settle(&mut self) {
+        self.needed.clear();
+        self.caches = Caches::default();
+        self.steps.forget();
+    }
+
+    fn output_node(&self, output: Output) -> u32 {
+        self.outputs.get(output).0
+    }
+
+    fn growth(&self) -> usize {
+        self.steps.growth() + self.traffic.growth()
+    }
+
+    fn identity(&self) -> u64 {
+        self.identity
+    }
+
+    fn save(&self, to: &mut Writer) -> io::Result<()> {
+        self.steps.save(to)?;
+        self.traffic.save(to)?;
+        self.ledger.iter().try_for_each(|ledger| ledger.entries().save(to))
+    }
+
+    fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
+        self.steps.restore(from)?;
+        self.traffic.restore(from)?;
+        self.ledger.iter().try_for_each(|ledger| ledger.entries().restore(from))
+    }
+
+    fn grew(&self, state: &[u32], next: &[u32]) -> bool {
+        self.program.node_ids().filter(|node| ![EMPTY, buffer(state, node.0)].contains(&buffer(next, node.0))).any(
+            |node| {
+                let most = self.traffic.most(buffer(next, node.0));
+                most >= 2 && most.is_power_of_two() && most > self.traffic.most(buffer(state, node.0))
+            },
+        )
+    }
+
+    fn pumped(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>> {
+        let mut more = Vec::new();
+        if self.ledger.is_some() && earlier.last() != later.last() {
+            return None;
+        }
+        if self.program.node_ids().any(|node| local(earlier, node.0) != local(later, node.0)) {
+            return None;
+        }
+        for node in self.program.node_ids() {
+            let (before, after) = (buffer(earlier, node.0), buffer(later, node.0));
+            let grown = self.traffic.covered(before, after, node.0)?;
+            more.extend(grown.into_iter().filter(|pair| !self.pumped.contains(pair)));
+        }
+        (!more.is_empty()).then_some(more)
+    }
+}

@@ -1,0 +1,282 @@
+//! Evaluates local steps with semi-naive joins, for programs whose values are not known before the search.
+
+use super::{NodeSteps, Taken, Watched, boot_facts};
+use crate::eval::seminaive::{SemiNaive, StepIds};
+use crate::eval::store::FactId;
+use dedalus::lattice::Lattice;
+use dedalus::program::{Fact, NodeId, Program, RelationId, Value, When};
+use rustc_hash::FxHashMap;
+use search::system::{OutputBounds, OutputSet, Stop};
+use search::words::Sets;
+use semantics::budget::{Bound, Budget};
+use semantics::checkpoint::{Reader, Writer};
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+/// The evaluator, and the tables of each node.
+#[derive(Debug)]
+pub struct RelationalSteps {
+    engine: SemiNaive,
+    nodes: Vec<Node>,
+    watched: Watched,
+    /// For each relation, how its last column merges. Empty if none does.
+    lattices: Vec<Option<Lattice>>,
+    input: Vec<FactId>,
+    numbers: Vec<u32>,
+    outcome: StepIds,
+}
+
+#[derive(Debug, Default)]
+struct Node {
+    always: Vec<FactId>,
+    events: BTreeMap<u64, Vec<FactId>>,
+    last_event: u64,
+    /// The facts that hold again in the first step after a restart. Clocks are as in [`super::ground`].
+    boot: Vec<FactId>,
+    states: Sets,
+    /// The sets of output facts that occurred so far.
+    output_sets: Sets,
+    /// The number of each fact that the node has carried, in order of appearance. Local states are sets of these
+    /// numbers.
+    dense: FxHashMap<FactId, u32>,
+    facts: Vec<FactId>,
+}
+
+/// The greatest clock. Clocks are stored as marks of 31 bits. No search takes that many steps.
+const MOST_CLOCK: u64 = (1 << 31) - 1;
+
+impl RelationalSteps {
+    pub fn new(program: &Program, budget: &Budget, watched: Watched) -> Self {
+        let mut engine = SemiNaive::new(program, budget.clone());
+        let mut nodes: Vec<Node> = program.nodes.iter().map(|_| Node::default()).collect();
+        for given in &program.facts {
+            let id = engine.facts_mut().intern(&given.fact);
+            let node = &mut nodes[given.node.0 as usize];
+            match given.when {
+                When::Always => node.always.push(id),
+                When::Step(k) => {
+                    node.events.entry(k).or_default().push(id);
+                    node.last_event = node.last_event.max(k);
+                }
+            }
+        }
+        for (node, fact) in boot_facts(program) {
+            nodes[node.0 as usize].boot.push(engine.facts_mut().intern(fact));
+        }
+        let lattices = program.relations.iter().map(|relation| relation.lattice.clone());
+        let lattices = if program.merges() { lattices.collect() } else { Vec::new() };
+        let (input, numbers) = (Vec::new(), Vec::new());
+        RelationalSteps { engine, nodes, watched, lattices, input, numbers, outcome: StepIds::default() }
+    }
+
+    /// Takes a step. Writes the result into `self.outcome`, and returns the clock.
+    fn step(&mut self, node: u32, local: u32, delivered: &[u32]) -> Result<u64, Stop> {
+        let table = &self.nodes[node as usize];
+        let mut clock = u64::from(table.states.mark(local));
+        self.input.clear();
+        if clock > table.last_event + 1 {
+            clock -= table.last_event + 1;
+            self.input.extend_from_slice(&table.boot);
+        }
+        self.input.extend_from_slice(&table.always);
+        if let Some(due) = table.events.get(&clock) {
+            self.input.extend_from_slice(due);
+        }
+        self.numbers.clear();
+        table.states.read(local, &mut self.numbers);
+        self.input.extend(self.numbers.iter().map(|&dense| table.facts[dense as usize]));
+        self.input.extend(delivered.iter().map(|&fact| FactId(fact)));
+        self.engine.step_into(NodeId(node), &self.input, &mut self.outcome)?;
+        Ok(clock)
+    }
+}
+
+impl NodeSteps for RelationalSteps {
+    fn initial(&mut self, node: u32) -> u32 {
+        let table = &mut self.nodes[node as usize];
+        table.states.intern_marked(u32::from(table.last_event > 0), &[])
+    }
+
+    fn restarted(&mut self, node: u32, local: u32) -> u32 {
+        let table = &mut self.nodes[node as usize];
+        let (facts, durable) = (self.engine.facts(), &self.watched.durable);
+        self.numbers.clear();
+        table.states.read(local, &mut self.numbers);
+        let survives = |&dense: &u32| durable[facts.get(table.facts[dense as usize]).relation.0 as usize];
+        self.numbers.retain(survives);
+        let (clock, last) = (u64::from(table.states.mark(local)), table.last_event + 1);
+        let clock = if table.boot.is_empty() || clock > last { clock } else { clock + last };
+        table.states.intern_marked(clock as u32, &self.numbers)
+    }
+
+    fn take(&mut self, node: u32, local: u32, delivered: &[u32], taken: &mut Taken) -> Result<(), Stop> {
+        let clock = self.step(node, local, delivered)?;
+        let table = &mut self.nodes[node as usize];
+        self.numbers.clear();
+        for &fact in &self.outcome.next {
+            let facts = &mut table.facts;
+            self.numbers.push(*table.dense.entry(fact).or_insert_with(|| {
+                facts.push(fact);
+                facts.len() as u32 - 1
+            }));
+        }
+        self.numbers.sort_unstable();
+        let due = table.last_event > 0 && clock <= table.last_event;
+        let next_clock = if due { clock + 1 } else { clock };
+        if next_clock > MOST_CLOCK {
+            return Err(Stop::Bound(Bound::States));
+        }
+        taken.next = table.states.intern_marked(next_clock as u32, &self.numbers);
+        taken.sent.clear();
+        taken.sent.extend(self.outcome.sent.iter().flat_map(|&(to, fact)| [to.0, fact.0]));
+        let (facts, watched) = (self.engine.facts(), &self.watched);
+        let marked = |marks: &[bool], id: FactId| marks[facts.get(id).relation.0 as usize];
+        taken.alarm = self.outcome.derived.iter().any(|&id| marked(&watched.nevers, id));
+        taken.observed.clear();
+        if !watched.observed.is_empty() {
+            let seen = self.outcome.derived.iter().filter(|&&id| marked(&watched.observed, id));
+            taken.observed.extend(seen.map(|id| id.0));
+        }
+        Ok(())
+    }
+
+    fn derived(&mut self, node: u32, local: u32, delivered: &[u32], facts: &mut Vec<FactId>) -> Result<(), Stop> {
+        self.step(node, local, delivered)?;
+        facts.clear();
+        facts.extend_from_slice(&self.outcome.derived);
+        Ok(())
+    }
+
+    fn known_id(&self, fact: &Fact) -> Option<FactId> {
+        self.engine.facts().find(fact)
+    }
+
+    fn outputs(&mut self, node: u32, local: u32, delivered: &[u32]) -> Result<OutputSet, Stop> {
+        self.step(node, local, delivered)?;
+        let shown = |id: &&FactId| self.watched.outputs[self.engine.facts().get(**id).relation.0 as usize];
+        self.numbers.clear();
+        self.numbers.extend(self.outcome.derived.iter().filter(shown).map(|id| id.0));
+        Ok(self.nodes[node as usize].output_sets.intern(&self.numbers))
+    }
+
+    fn members(&self, node: u32, set: OutputSet, facts: &mut Vec<FactId>) {
+        facts.clear();
+        facts.extend(self.nodes[node as usize].output_sets.members(set).into_iter().map(FactId));
+    }
+
+    fn output_bounds(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
+        let table = &mut self.nodes[node as usize].output_sets;
+        let mut held: FxHashMap<u32, usize> = FxHashMap::default();
+        for &set in sets {
+            self.numbers.clear();
+            table.read(set, &mut self.numbers);
+            self.numbers.iter().for_each(|&fact| *held.entry(fact).or_default() += 1);
+        }
+        let mut some: Vec<u32> = held.keys().copied().collect();
+        some.sort_unstable();
+        let all: Vec<u32> = some.iter().filter(|fact| held[fact] == sets.len()).copied().collect();
+        OutputBounds { intersection: table.intern(&all), union: table.intern(&some) }
+    }
+
+    fn common_outputs(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
+        let bounds = self.output_bounds(node, sets);
+        if self.lattices.is_empty() {
+            return bounds;
+        }
+        // The values of each cell, one for each set that has the cell.
+        let mut cells: BTreeMap<(RelationId, Vec<Value>), Vec<Value>> = BTreeMap::new();
+        let mut facts = Vec::new();
+        for &set in sets {
+            self.members(node, set, &mut facts);
+            for &id in &facts {
+                let Fact { relation, values } = self.engine.facts().get(id);
+                if let (Some(_), Some((value, cell))) = (&self.lattices[relation.0 as usize], values.split_last()) {
+                    cells.entry((*relation, cell.to_vec())).or_default().push(*value);
+                }
+            }
+        }
+        let (mut common, mut possible) = (Vec::new(), Vec::new());
+        self.members(node, bounds.intersection, &mut common);
+        self.members(node, bounds.union, &mut possible);
+        let merges = |id: &FactId| self.lattices[self.engine.facts().get(*id).relation.0 as usize].is_some();
+        common.retain(|id| !merges(id));
+        possible.retain(|id| !merges(id));
+        for ((relation, cell), values) in cells {
+            let lattice = self.lattices[relation.0 as usize].as_ref().expect("a cell of a relation that merges");
+            let mut lowest = if values.len() == sets.len() { values.first().copied() } else { None };
+            lowest = values.iter().fold(lowest, |lowest, &value| lattice.meet(lowest?, value));
+            let facts = self.engine.facts_mut();
+            let mut intern = |value| facts.intern_row(relation, &[&cell[..], &[value]].concat());
+            common.extend(lowest.map(&mut intern));
+            let parts: BTreeSet<Value> = values.into_iter().flat_map(|value| lattice.parts(value)).collect();
+            let rises = |part: &Value| lowest.is_none_or(|lowest| !lattice.is_below(*part, lowest));
+            possible.extend(parts.into_iter().filter(rises).map(&mut intern));
+        }
+        let mut intern = |facts: &mut Vec<FactId>| {
+            facts.sort_unstable();
+            let numbers: Vec<u32> = facts.iter().map(|id| id.0).collect();
+            self.nodes[node as usize].output_sets.intern(&numbers)
+        };
+        OutputBounds { intersection: intern(&mut common), union: intern(&mut possible) }
+    }
+
+    fn carries(&self, node: u32, local: u32, fact: FactId) -> bool {
+        let table = &self.nodes[node as usize];
+        let wanted = self.engine.facts().get(fact);
+        let lattice = self.lattices.get(wanted.relation.0 as usize).and_then(Option::as_ref);
+        let (Some(lattice), Some((value, key))) = (lattice, wanted.values.split_last()) else {
+            return table.dense.get(&fact).is_some_and(|dense| table.states.members(local).contains(dense));
+        };
+        table.states.members(local).into_iter().any(|dense| {
+            let carried = self.engine.facts().get(table.facts[dense as usize]);
+            let is_above = |(greater, cell): (&Value, &[Value])| cell == key && lattice.is_below(*value, *greater);
+            carried.relation == wanted.relation && carried.values.split_last().is_some_and(is_above)
+        })
+    }
+
+    fn fact_id(&mut self, fact: &Fact) -> FactId {
+        self.engine.facts_mut().intern(fact)
+    }
+
+    fn fact(&self, id: FactId) -> &Fact {
+        self.engine.facts().get(id)
+    }
+
+    fn save(&self, to: &mut Writer) -> io::Result<()> {
+        let facts = self.engine.facts();
+        to.put(&facts.len())?;
+        for id in 0..facts.len() as u32 {
+            let fact = facts.get(FactId(id));
+            let mut words = Vec::new();
+            fact.values.iter().for_each(|value| value.encode(&mut words));
+            to.put(&(fact.relation.0, fact.values.len(), words))?;
+        }
+        for node in &self.nodes {
+            to.put(&node.states)?;
+            to.put(&node.facts.iter().map(|fact| fact.0).collect::<Vec<u32>>())?;
+        }
+        Ok(())
+    }
+
+    fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
+        // The facts of the program are already there, with the same numbers.
+        for _ in 0..from.get::<usize>()? {
+            let (relation, count, words): (u32, usize, Vec<u64>) = from.get()?;
+            let mut words = words.into_iter();
+            let values: Option<Box<[Value]>> = (0..count).map(|_| Value::decode(&mut words)).collect();
+            let values = values.ok_or_else(|| io::Error::from(io::ErrorKind::InvalidData))?;
+            let fact = Fact { relation: RelationId(relation), values };
+            self.engine.facts_mut().intern(&fact);
+        }
+        for node in &mut self.nodes {
+            node.states = from.get()?;
+            node.facts = from.get::<Vec<u32>>()?.into_iter().map(FactId).collect();
+            node.dense = node.facts.iter().copied().zip(0..).collect();
+        }
+        Ok(())
+    }
+
+    fn growth(&self) -> usize {
+        self.nodes.iter().map(|node| node.states.growth() + node.output_sets.growth()).sum()
+    }
+}

@@ -1,0 +1,54 @@
+//! The messages that the next step of a node can receive, and the faults that it can have.
+
+use dedalus::program::{Fault, NodeId, Program};
+use dedalus::schedule::{Delivered, ScheduledStep};
+use semantics::{Simulation, StepRecord};
+use std::collections::BTreeSet;
+use std::mem::discriminant;
+use std::ops::Range;
+
+/// A message that can be delivered. On an ordered channel, each copy is an offer of its own.
+#[derive(Debug)]
+pub struct Offer {
+    /// The message, with the number of its copies in flight.
+    pub message: Delivered,
+    /// The indexes of the offers that are ahead of this one on its channel.
+    pub ahead: Range<usize>,
+}
+
+/// Returns the messages in flight to a node. Each comes after the messages that are ahead of it.
+pub fn offers(simulation: &Simulation<'_>, node: NodeId) -> Vec<Offer> {
+    let unordered = simulation.in_flight_to(node).into_iter().filter(|message| message.from.is_none());
+    let mut offers: Vec<Offer> = unordered.map(|message| Offer { message, ahead: 0..0 }).collect();
+    for ((from, ..), sets) in simulation.channels().into_iter().filter(|&((_, to, _), _)| to == node) {
+        let first = offers.len();
+        for set in sets {
+            let ahead = first..offers.len();
+            let offer = |fact| Offer { message: Delivered { fact, from: Some(from), copies: 1 }, ahead: ahead.clone() };
+            offers.extend(set.into_iter().map(offer));
+        }
+    }
+    offers
+}
+
+/// Returns the step that delivers one copy of each chosen offer, and the messages that are ahead of these.
+///
+/// # Panics
+/// Panics if `chosen` has an index that `offers` does not have.
+pub fn step(node: NodeId, offers: &[Offer], chosen: &[usize]) -> ScheduledStep {
+    let all: BTreeSet<usize> = chosen.iter().flat_map(|&index| offers[index].ahead.clone().chain([index])).collect();
+    ScheduledStep::of(node, all.into_iter().map(|index| Delivered { copies: 1, ..offers[index].message.clone() }))
+}
+
+/// Returns the faults that the limits of the program still allow for a step of `node` after `records`.
+pub fn faults(program: &Program, records: &[StepRecord], node: NodeId) -> Vec<Fault> {
+    let limits = &program.faults;
+    let mut all = vec![(Fault::Crash, limits.crashes), (Fault::Restart, limits.restarts)];
+    for to in program.node_ids().filter(|&to| to != node) {
+        all.extend([(Fault::Omission(to), limits.omissions), (Fault::Duplication(to), limits.duplications)]);
+    }
+    let past: Vec<_> = records.iter().flat_map(|record| &record.faults).map(discriminant).collect();
+    let used = |fault: &Fault| past.iter().filter(|&&kind| kind == discriminant(fault)).count();
+    all.retain(|(fault, limit)| limits.allow(node) && used(fault) < *limit as usize);
+    all.into_iter().map(|(fault, _)| fault).collect()
+}

@@ -1,0 +1,498 @@
+//! The objects that commands print with `--format json` (interface, *JSON*).
+//!
+//! An object starts with the fields that the interface defines, in the same order. All of them are always present, and
+//! unknown ones are `null`. Additional fields follow after `statistics`. Facts are sorted by their text. If a command
+//! runs twice with the same input, only `wall_seconds` and `peak_bytes` differ.
+
+mod classification;
+mod conform;
+mod contents;
+mod coordinate;
+mod diagnostic;
+mod equiv;
+mod explanation;
+mod faults;
+mod flow;
+mod instances;
+mod minimize;
+mod points;
+mod polarity;
+mod proof;
+mod reclaim;
+mod reproduce;
+mod run_why;
+mod runs;
+pub mod schema;
+mod semantic;
+mod tests_run;
+mod valuations;
+mod why;
+
+pub use classification::{
+    ChannelObject, ClassificationObject, EdbObject, MeetingObject, PointObject, ReasonObject, reasons,
+};
+pub use conform::ConformObject;
+pub use coordinate::CoordinateObject;
+pub use diagnostic::{DiagnosticObject, PlaceObject};
+pub use equiv::{DifferenceObject, EquivObject};
+pub use explanation::{CodeObject, ExplanationObject};
+pub use faults::{CounterexampleObject, FaultsObject, shown as shown_tuples};
+pub use flow::FlowObject;
+pub use instances::InstancesObject;
+pub use minimize::FewerObject;
+pub use points::{MessageObject, PointsObject, RaceObject, RankedPointObject};
+pub use polarity::{PolarityObject, SpoilerObject, polarity};
+pub use proof::ProofObject;
+pub use reclaim::ReclaimObject;
+pub use reproduce::{ArtifactObject, ReproduceObject, RowObject};
+pub use run_why::{RunClaimObject, RunWhyObject};
+pub use runs::{CostObject, ReplayObject, ReplayedRun, RunObject};
+pub use tests_run::{FailureObject, TestObject, TestedProgram};
+pub use valuations::{CaseObject, ValuationsObject};
+pub use why::{ClaimObject, WhyObject};
+
+use crate::check::Case;
+use crate::view::advice;
+use dedalus::program::{FaultLimits, Program};
+use engine::reduce::Reductions;
+use report::words::{shown, shown_models};
+use schemars::JsonSchema;
+use semantics::budget::Bound;
+use serde::Serialize;
+use std::collections::BTreeMap;
+use verify::instance::Invariant;
+use verify::instance::figures::Figures;
+use verify::instance::recheck::Rechecked;
+use verify::question::{Basis, Verdict};
+use witness::file::{InvariantObject, WitnessObject};
+
+/// The version of the format of all objects.
+pub const SCHEMA: u32 = 1;
+
+/// The costs of an answer.
+#[derive(Debug, Clone, Copy, Default, Serialize, JsonSchema)]
+#[schemars(transform = schema::require_what_the_interface_fixes)]
+pub struct Statistics {
+    /// The number of distinct states. If the instance was divided into slices, this is the sum over all searches that
+    /// the answer is based on.
+    pub states: usize,
+    /// The number of transitions in the same searches, including transitions from a state to itself.
+    pub transitions: usize,
+    /// The number of local steps in all searches, including searches that started over. Each transition has one.
+    pub local_steps: u64,
+    /// The number of maximal fair components, in one of which each fair run ends. Schedules that end in the same
+    /// component count once.
+    pub schedules: usize,
+    /// The number of transitions that lead to a state that was already known.
+    pub duplicates: usize,
+    /// The number of questions to a solver.
+    pub solver_calls: u64,
+    /// The number of seconds since the start.
+    pub wall_seconds: f64,
+    /// The maximum number of bytes in use.
+    pub peak_bytes: usize,
+}
+
+/// The answer of `check` and `explore`.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(transform = schema::require_what_the_interface_fixes)]
+pub struct CheckObject {
+    /// The version of the format, 1.
+    #[schemars(extend("const" = 1))]
+    pub schema: u32,
+    /// `check` or `explore`.
+    #[schemars(extend("enum" = ["check", "explore"]))]
+    pub command: String,
+    /// The source files of the program, as the user wrote them.
+    pub program: Vec<String>,
+    /// `dedalus+`, `dedalus-s` or `dedalus`.
+    #[schemars(extend("enum" = ["dedalus+", "dedalus-s", "dedalus"]))]
+    pub class: &'static str,
+    /// `confluent`, `diffluent`, `violated` or `inconclusive`. `holds` if all properties hold and the program does not
+    /// ask about its outcome.
+    #[schemars(extend("enum" = ["confluent", "holds", "diffluent", "violated", "inconclusive"]))]
+    pub verdict: &'static str,
+    /// `all-instances`, `this-instance` or `bounded`.
+    #[schemars(extend("enum" = ["all-instances", "this-instance", "bounded"]))]
+    pub scope: &'static str,
+    /// `theorem:<name>`, `proof:<name>`, `explored`, `runs` (two runs or a violation, from a search that was not
+    /// complete) or `bound:<which>`.
+    #[schemars(regex(pattern = "^(theorem:.+|proof:.+|explored|runs|bound:.+)$"))]
+    pub basis: String,
+    /// The nodes of the network.
+    pub nodes: Vec<String>,
+    /// The relations whose permanently true facts are compared, in the order of their declarations.
+    pub outputs: Vec<String>,
+    /// The facts that are permanently true in every fair run. `null` if they were not computed.
+    pub certain: Option<Vec<String>>,
+    /// The facts that are permanently true in some fair runs, but not in others. `null` if they were not computed.
+    pub contested: Option<Vec<String>>,
+    /// The facts that are contested only in an over-approximation. `null` if they were not computed.
+    pub undecided: Option<Vec<String>>,
+    /// The facts that differ between runs only because a race decides a `choice` relation. Only for programs with a
+    /// `choice`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub chosen: Option<Vec<String>>,
+    /// Distinct ultimate models, at most `--max-models`. The list and each model are sorted.
+    pub ultimate_models: Vec<Vec<String>>,
+    /// Whether `ultimate_models` contains all ultimate models.
+    pub models_complete: bool,
+    /// Two runs with different outcomes.
+    pub witness: Option<WitnessObject>,
+    /// The answer for each property, in the order of the declarations.
+    pub invariants: Vec<InvariantObject>,
+    /// Warnings.
+    pub diagnostics: Vec<DiagnosticObject>,
+    /// The costs of the answer.
+    pub statistics: Statistics,
+
+    /// The order in which the network delivers messages: `any` or `fifo`.
+    #[schemars(extend("enum" = ["any", "fifo"]))]
+    pub network: &'static str,
+    /// The nodes that receive at most one message in each step. Only if there are any.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub serial: Vec<String>,
+    /// The maximum number of steps that a node can take more than another, if it is limited.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub drift: Option<u32>,
+    /// The maximum number of faults of each kind, if runs can have faults.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub faults: Option<FaultLimitsObject>,
+    /// The number of distinct ultimate models that were found, including those that are not listed.
+    pub models_found: usize,
+    /// Whether `contested` contains all contested facts.
+    pub contested_complete: bool,
+    /// The number of states whose transitions were not all explored.
+    pub frontier: usize,
+    /// The cap on the number of copies of messages that are sent forever. 0 if all copies were counted exactly.
+    pub copies_cap: u32,
+    /// The number of maximal fair components.
+    pub fair_components: usize,
+    /// The number of searches.
+    pub searches: usize,
+    /// What reductions left out of the last search.
+    pub reduction: ReductionObject,
+    /// The theorem that gives the answer, if there is one.
+    pub theorem: Option<TheoremObject>,
+    /// The kinds of the EDB relations. An answer for all instances assumes them.
+    pub edb: Vec<EdbObject>,
+    /// The reasons why the program is not in a smaller class.
+    pub reasons: Vec<ReasonObject>,
+    /// The literals whose truth depends on which messages have arrived.
+    pub points_of_order: Vec<PointObject>,
+    /// Suggestions for continuing after a limit was reached.
+    pub bound_advice: Vec<String>,
+    /// Why the contested fact holds in one run and not in the other, and why each violation happens. Only with `--why`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub why: Option<Vec<RunWhyObject>>,
+    /// The points of order, with the races that were found at them. `null` without `--points`.
+    pub points: Option<PointsObject>,
+    /// The smallest set of facts with the same verdict. Only with `--shrink`, and if the verdict is `diffluent` or
+    /// `violated`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shrunk: Option<FewerObject>,
+    /// The small instances that were searched. Only with `--instances`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub instances: Option<InstancesObject>,
+    /// The small instance that the answer is about, as a text for `--instance`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub instance: Option<String>,
+    /// The cases of unknown inputs. Only for programs that have any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub valuations: Option<ValuationsObject>,
+}
+
+/// The maximum number of faults of each kind in a run.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct FaultLimitsObject {
+    /// The maximum number of lost messages.
+    pub omissions: u32,
+    /// The maximum number of crashes.
+    pub crashes: u32,
+    /// The maximum number of restarts.
+    pub restarts: u32,
+    /// The maximum number of duplicated messages.
+    pub duplications: u32,
+    /// The nodes whose steps can have faults. `null` if all can.
+    pub faulty: Option<Vec<String>>,
+}
+
+impl FaultLimitsObject {
+    fn new(program: &Program) -> Option<Self> {
+        let FaultLimits { omissions, crashes, restarts, duplications, ref nodes, .. } = program.faults;
+        let faulty = nodes.as_ref().map(|nodes| nodes.iter().map(|&node| program.show_node(node)).collect());
+        program.faults.allow_any().then_some(FaultLimitsObject { omissions, crashes, restarts, duplications, faulty })
+    }
+}
+
+/// What reductions left out of a search.
+#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
+pub struct ReductionObject {
+    /// The number of messages that are delivered as soon as their addressee takes a step.
+    pub eager_messages: usize,
+    /// The number of partially expanded states, for each reduction.
+    pub states_in_part: BTreeMap<&'static str, usize>,
+    /// The number of these states that were expanded in full later, because they are on a cycle.
+    pub expanded_again: usize,
+    /// The number of transitions to symmetric states: the search continued from a state in which equivalent values are
+    /// exchanged.
+    pub renamed: usize,
+    /// The number of slices that the instance was divided into. 0 if it was explored as a whole. If there are slices,
+    /// the other numbers are sums over those that were searched.
+    pub slices: usize,
+    /// The number of slices that were searched. Each other slice is equal to one of them, except for names.
+    pub searched_slices: usize,
+    /// The number of states in searches of several slices together, which find ultimate models.
+    pub joint_states: usize,
+    /// The number of transitions in these searches.
+    pub joint_transitions: usize,
+    /// The test of the choices that reductions left out. `null` without `--verify-reduction`.
+    pub rechecked: Option<RecheckedObject>,
+}
+
+/// The test of the choices that reductions left out. A choice that fails the test is an internal error.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct RecheckedObject {
+    /// The number of choices that were tested. Choices with the same test count once.
+    pub choices: usize,
+    /// The number of choices that were tested completely. The others were tested up to a limit.
+    pub to_the_end: usize,
+    /// The number of states whose choices were not tested, because a limit on time, memory or work was reached.
+    pub states_left: usize,
+}
+
+impl From<Rechecked> for RecheckedObject {
+    fn from(Rechecked { choices, to_the_end, states_left }: Rechecked) -> Self {
+        RecheckedObject { choices, to_the_end, states_left }
+    }
+}
+
+impl ReductionObject {
+    fn new(figures: &Figures) -> Self {
+        ReductionObject {
+            eager_messages: figures.eager_messages,
+            states_in_part: Reductions::OF_STATES.into_iter().zip(figures.in_part).collect(),
+            expanded_again: figures.again,
+            renamed: figures.mapped,
+            slices: figures.slices,
+            searched_slices: figures.searched_slices,
+            joint_states: figures.joint_states,
+            joint_transitions: figures.joint_transitions,
+            rechecked: figures.rechecked.map(RecheckedObject::from),
+        }
+    }
+}
+
+/// A theorem that gives the answer.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct TheoremObject {
+    /// The name of the theorem, as in `basis`.
+    pub name: &'static str,
+    /// The publication or file that states the theorem.
+    pub source: &'static str,
+    /// An explanation of the theorem.
+    pub argument: &'static str,
+}
+
+impl CheckObject {
+    /// Creates the object for the answer of `check` or `explore`.
+    pub fn new(case: &Case<'_>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
+        let Case { program, analysis, answer, sources, .. } = *case;
+        let findings = &answer.findings;
+        let figures = &findings.figures;
+        let complete =
+            (findings.certain.is_some() && findings.undecided.is_empty()) || matches!(answer.basis, Basis::Theorem(_));
+        // If the search is incomplete, an empty list does not mean that there are no such facts.
+        let known = |facts: &[_]| (complete || !facts.is_empty()).then(|| shown(program, facts));
+        CheckObject {
+            schema: SCHEMA,
+            command: case.command.to_string(),
+            program: case.files.to_vec(),
+            class: analysis.classification.class.name(),
+            verdict: answer.verdict.name(),
+            scope: answer.scope.name(),
+            basis: answer.basis.to_string(),
+            nodes: nodes(program),
+            outputs: outputs(program),
+            certain: findings.certain.as_ref().map(|facts| shown(program, facts)),
+            contested: known(&findings.contested),
+            undecided: known(&findings.undecided),
+            chosen: (!program.choices.is_empty()).then(|| shown(program, &findings.chosen)),
+            ultimate_models: shown_models(program, &findings.models),
+            models_complete: findings.models_complete,
+            witness: witness(case),
+            invariants: invariants(case),
+            diagnostics,
+            statistics,
+            network: program.order.name(),
+            serial: program
+                .node_ids()
+                .filter(|&node| program.is_serial(node))
+                .map(|node| program.show_node(node))
+                .collect(),
+            drift: program.delivery.drift,
+            faults: FaultLimitsObject::new(program),
+            models_found: findings.models_found,
+            contested_complete: complete,
+            frontier: figures.frontier,
+            copies_cap: figures.cap,
+            fair_components: figures.components,
+            searches: figures.searches,
+            reduction: ReductionObject::new(figures),
+            theorem: theorem(case),
+            edb: classification::edb(program),
+            reasons: classification::reasons(program, sources, analysis),
+            points_of_order: classification::points(program, sources, analysis),
+            bound_advice: match answer.basis {
+                Basis::Bound(bound) => advice::advice(program, analysis, bound, figures),
+                _ => Vec::new(),
+            },
+            why: case.explained.map(|all| all.iter().map(|one| RunWhyObject::new(program, sources, one)).collect()),
+            points: PointsObject::new(case),
+            shrunk: case.fewer.map(FewerObject::new),
+            instances: case.instances.map(InstancesObject::new),
+            instance: case.instance.map(str::to_string),
+            valuations: case.valuations.map(|searched| ValuationsObject::new(searched, Verdict::name)),
+        }
+    }
+}
+
+/// Returns the names of the nodes.
+pub fn nodes(program: &Program) -> Vec<String> {
+    program.node_ids().map(|node| program.show_node(node)).collect()
+}
+
+/// Returns the names of the output relations.
+pub fn outputs(program: &Program) -> Vec<String> {
+    program.outputs.iter().map(|&relation| program.relation(relation).name.clone()).collect()
+}
+
+fn theorem(case: &Case<'_>) -> Option<TheoremObject> {
+    let Basis::Theorem(theorem) = case.answer.basis else { return None };
+    Some(TheoremObject { name: theorem.name, source: theorem.source, argument: theorem.argument })
+}
+
+/// Returns the two runs with different outcomes, if there are any.
+pub fn witness(case: &Case<'_>) -> Option<WitnessObject> {
+    let witness = case.answer.witness.as_ref()?;
+    let [holds, lacks] = &witness.runs;
+    Some(WitnessObject::new(case.program, &witness.fact, [holds, lacks]))
+}
+
+/// Returns the answer for each property.
+pub fn invariants(case: &Case<'_>) -> Vec<InvariantObject> {
+    let program = case.program;
+    let mut found = case.answer.findings.invariants.iter();
+    (program.properties.iter())
+        .map(|property| match found.next() {
+            Some(Invariant::Kept) => InvariantObject::new(program, property, Some(true)),
+            Some(Invariant::Violated(_)) => {
+                let violation = case.answer.violations.iter().find(|violation| violation.property == *property);
+                let violation = violation.expect("internal error: a violation that was not replayed");
+                InvariantObject::violated(program, property, &violation.violation)
+            }
+            Some(Invariant::Unknown) | None => InvariantObject::new(program, property, None),
+        })
+        .collect()
+}
+
+/// The object of a command without an answer. Its input is wrong, or a limit ended it.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct Refusal {
+    /// The version of the format, 1.
+    #[schemars(extend("const" = 1))]
+    pub schema: u32,
+    /// The name of the command.
+    pub command: String,
+    /// The source files of the program, as the user wrote them.
+    pub program: Vec<String>,
+    /// Always `null`.
+    #[schemars(with = "()")]
+    pub class: Option<&'static str>,
+    /// `inconclusive` if a limit ended the command; `null` if the input is wrong.
+    #[schemars(extend("enum" = ["inconclusive", null]))]
+    pub verdict: Option<&'static str>,
+    /// `bounded` if a limit ended the command; `null` if the input is wrong.
+    #[schemars(extend("enum" = ["bounded", null]))]
+    pub scope: Option<&'static str>,
+    /// `bound:<which>` if a limit ended the command; `null` if the input is wrong.
+    #[schemars(regex(pattern = "^bound:.+$"))]
+    pub basis: Option<String>,
+    /// Always empty.
+    #[schemars(length(max = 0))]
+    pub nodes: Vec<String>,
+    /// Always empty.
+    #[schemars(length(max = 0))]
+    pub outputs: Vec<String>,
+    /// Always `null`.
+    #[schemars(with = "()")]
+    pub certain: Option<Vec<String>>,
+    /// Always `null`.
+    #[schemars(with = "()")]
+    pub contested: Option<Vec<String>>,
+    /// Always `null`.
+    #[schemars(with = "()")]
+    pub undecided: Option<Vec<String>>,
+    /// Always empty.
+    #[schemars(length(max = 0))]
+    pub ultimate_models: Vec<Vec<String>>,
+    /// Always `false`.
+    #[schemars(extend("const" = false))]
+    pub models_complete: bool,
+    /// Always `null`.
+    #[schemars(with = "()")]
+    pub witness: Option<WitnessObject>,
+    /// Always empty.
+    #[schemars(length(max = 0))]
+    pub invariants: Vec<InvariantObject>,
+    /// The errors and warnings.
+    pub diagnostics: Vec<DiagnosticObject>,
+    /// The costs of the command.
+    pub statistics: Statistics,
+    /// The run that leads to a runtime error, as a schedule. Only if a rule fails with a runtime error.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub schedule: Option<String>,
+}
+
+impl Refusal {
+    /// Creates the object of a command that a limit ended before it had an answer.
+    pub fn inconclusive(
+        bound: Bound,
+        command: &str,
+        files: Vec<String>,
+        diagnostics: Vec<DiagnosticObject>,
+        statistics: Statistics,
+    ) -> Self {
+        Refusal {
+            verdict: Some("inconclusive"),
+            scope: Some("bounded"),
+            basis: Some(format!("bound:{bound}")),
+            ..Refusal::new(command, files, diagnostics, statistics)
+        }
+    }
+
+    /// Creates an object that only contains diagnostics.
+    pub fn new(command: &str, files: Vec<String>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
+        Refusal {
+            schema: SCHEMA,
+            command: command.to_string(),
+            program: files,
+            class: None,
+            verdict: None,
+            scope: None,
+            basis: None,
+            nodes: Vec::new(),
+            outputs: Vec::new(),
+            certain: None,
+            contested: None,
+            undecided: None,
+            ultimate_models: Vec::new(),
+            models_complete: false,
+            witness: None,
+            invariants: Vec::new(),
+            diagnostics,
+            statistics,
+            schedule: None,
+        }
+    }
+}

@@ -1,0 +1,26 @@
+//! The results of searching all small instances (`--instances`).
+
+use schemars::JsonSchema;
+use serde::Serialize;
+use verify::instances::Searched;
+
+/// The small instances that were searched.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct InstancesObject {
+    /// The maximum size of an instance.
+    pub bounds: String,
+    /// The number of instances that were checked. Instances that differ only in names count once.
+    pub checked: usize,
+    /// The number of these instances in which a rule fails with a runtime error. The answer does not cover them.
+    pub erring: usize,
+    /// The number of instances that were skipped, because their facts violate a declared `key`.
+    pub excluded: usize,
+}
+
+impl InstancesObject {
+    /// Converts the results of a search.
+    pub fn new(searched: Searched) -> Self {
+        let Searched { bounds, instances: checked, erring, excluded } = searched;
+        InstancesObject { bounds: bounds.to_string(), checked, erring, excluded }
+    }
+}

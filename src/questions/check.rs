@@ -1,0 +1,53 @@
+//! Answers whether the outcome of a program depends on when messages arrive, and shows the answer.
+
+pub mod explained;
+pub mod minimize;
+pub mod points;
+pub mod vacuous;
+pub mod view;
+
+use crate::check::explained::Explained;
+use crate::check::minimize::MinimizedProgram;
+use crate::check::points::{Place, Points, Race};
+use analysis::Analysis;
+use dedalus::program::{Program, Rule};
+use dedalus::source::SourceMap;
+use verify::instances::Searched;
+use verify::question::Answer;
+use verify::valuations::Searched as Cases;
+
+/// A program and the answer of `check` or `explore`, with everything that the output shows.
+#[derive(Debug, Clone, Copy)]
+pub struct Case<'a> {
+    /// The command.
+    pub command: &'a str,
+    /// The files, as the user wrote them.
+    pub files: &'a [String],
+    /// The arguments that pass the program to another command, quoted for a shell.
+    pub shell_words: &'a [String],
+    /// The texts of the program.
+    pub sources: &'a SourceMap,
+    /// The program.
+    pub program: &'a Program,
+    /// The analysis of the program.
+    pub analysis: &'a Analysis,
+    /// The answer.
+    pub answer: &'a Answer,
+    /// The explanations that `--why` requests.
+    pub explained: Option<&'a [Explained<'a>]>,
+    /// The points of order with their races, which `--points` requests.
+    pub points: Option<&'a Points>,
+    /// A rule in which message order matters, and the messages that race there. `None` if it was not searched or not
+    /// found.
+    pub race: Option<&'a (Place, Race)>,
+    /// The smallest part of the facts with the same verdict, which `--shrink` requests.
+    pub fewer: Option<&'a MinimizedProgram>,
+    /// Rules that never apply. They are looked for only if the output shows them.
+    pub idle: &'a [&'a Rule],
+    /// The search of small instances, if `--instances` requests one.
+    pub instances: Option<Searched>,
+    /// The text of the small instance that was found. `program` and `answer` are about this instance.
+    pub instance: Option<&'a str>,
+    /// The cases of the unknown inputs. `program` and `answer` are about the case that was found, if there is one.
+    pub valuations: Option<&'a Cases>,
+}

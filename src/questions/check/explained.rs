@@ -1,0 +1,84 @@
+//! Creates the explanations that `--why` adds to an answer: of the contested fact in both runs, and of each violation.
+
+use dedalus::program::Program;
+use semantics::budget::Budget;
+use semantics::violation::Violation;
+use semantics::{LassoRun, StepRecord};
+use std::borrow::Cow;
+use verify::question::Answer;
+use witness::why::{Why, why_last, why_none, why_ultimate, with_second_round};
+
+/// One explanation.
+#[derive(Debug, Clone)]
+pub struct Explained<'a> {
+    /// The run: `holds`, `lacks` or `violation`.
+    pub run: &'static str,
+    /// The fact, or the relation if the explanation says why it has no fact.
+    pub fact: String,
+    /// The steps to which the explanation refers.
+    pub records: Cow<'a, [StepRecord]>,
+    /// The number of steps of the run. If there are more in `records`, they are a second round of the loop.
+    pub steps: usize,
+    /// The explanation.
+    pub why: Why,
+}
+
+fn has_faults(records: &[StepRecord]) -> bool {
+    records.iter().any(|record| !record.faults.is_empty())
+}
+
+/// Returns the explanations of the contested fact and of the violations in an answer.
+pub fn explained<'a>(program: &Program, answer: &'a Answer, budget: &Budget) -> Vec<Explained<'a>> {
+    let mut all = Vec::new();
+    if let Some(witness) = &answer.witness {
+        for (name, run) in ["holds", "lacks"].into_iter().zip(&witness.runs) {
+            let steps = run.records.len();
+            let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
+            if name == "lacks" && has_faults(&run.records) {
+                let run = LassoRun { records: with_second_round(&run.records, run.stem), stem: steps, ..run.clone() };
+                let why = why_ultimate(program, &run, &witness.fact, budget);
+                all.push(Explained { run: name, fact, records: run.records.into(), steps, why });
+                continue;
+            }
+            let why = why_ultimate(program, run, &witness.fact, budget);
+            all.push(Explained { run: name, fact, records: (&run.records).into(), steps, why });
+        }
+    }
+    for violation in &answer.violations {
+        let relation = violation.property.relation;
+        let Violation { records, stem, at, .. } = &violation.violation;
+        let (mut records, steps) = (Cow::from(&records[..=*at]), records.len());
+        if violation.property.kind.is_eventual() && has_faults(&violation.violation.records) {
+            let mut all = with_second_round(&violation.violation.records, *stem);
+            all.truncate(steps + at - stem + 1);
+            records = all.into();
+        }
+        let Some(fact) = violation.violation.facts.first() else {
+            let why = why_none(program, &records, relation, budget);
+            all.push(Explained {
+                run: "violation",
+                fact: program.relation(relation).name.clone(),
+                records,
+                steps,
+                why,
+            });
+            continue;
+        };
+        if !program.relation(relation).observer {
+            // The fact is in the latest step of some node, which need not be the last step.
+            let has_it = |record: &StepRecord| record.derived.iter().any(|fact| fact.relation == relation);
+            let Some(at) = records.iter().rposition(has_it) else { continue };
+            records = match records {
+                Cow::Borrowed(records) => Cow::Borrowed(&records[..=at]),
+                Cow::Owned(mut records) => {
+                    records.truncate(at + 1);
+                    Cow::Owned(records)
+                }
+            };
+        }
+        if let Some(why) = why_last(program, &records, relation, budget) {
+            all.push(Explained { run: "violation", fact: fact.clone(), records, steps, why });
+        }
+    }
+    all
+}

@@ -1,0 +1,482 @@
+//! The answer of `check` and `explore` as a document.
+
+pub mod points;
+pub mod valuations;
+
+use crate::answer::Statistics;
+use crate::check::Case;
+use crate::check::explained::Explained;
+use crate::check::minimize::Least;
+use crate::view;
+use crate::view::{advice, classification, runs};
+use dedalus::program::{NodeId, Program, Promise, Property, PropertyKind};
+use dedalus::schedule::{Schedule, ScheduledStep};
+use report::document::{Block, Document, Headline, Part, Row, Shown, Text};
+use report::reasons::{Picture, of_run};
+use report::style::Tone;
+use report::words::{listed, shown, shown_models};
+use std::collections::BTreeSet;
+use verify::instance::Invariant;
+use verify::question::{Basis, Scope, Verdict};
+
+/// The maximum number of facts in a sentence.
+const MAX_FACTS: usize = 12;
+/// The maximum number of outcomes that a page lists.
+const MAX_MODELS: usize = 60;
+
+/// Returns the first line of the answer.
+pub fn headline(case: &Case<'_>) -> Headline {
+    const SAME: &str = "the outcome is the same no matter when messages arrive";
+    let answer = case.answer;
+    let (tone, meaning) = match answer.verdict {
+        Verdict::Confluent => {
+            let meaning = match answer.scope {
+                Scope::AllInstances => format!("for every network and every input, {SAME}"),
+                Scope::Bounded => {
+                    let failing = case.instances.is_some_and(|searched| searched.erring > 0);
+                    let which = if failing { " in which no rule fails" } else { "" };
+                    format!("in every small instance{which}, {SAME}")
+                }
+                Scope::ThisInstance if case.valuations.is_some() => {
+                    format!("for all values of the unknown inputs, {SAME}")
+                }
+                Scope::ThisInstance => SAME.to_string(),
+            };
+            // A race may decide the `choice` relations, so there can be several outcomes.
+            let chosen: Vec<String> = (case.program.choices.iter())
+                .filter(|_| !answer.findings.chosen.is_empty())
+                .map(|&relation| format!("`{}`", case.program.relation(relation).name))
+                .collect();
+            let besides = match &chosen[..] {
+                [] => String::new(),
+                names => format!("apart from the choice of {}, ", listed(names, MAX_FACTS)),
+            };
+            (Tone::Good, format!("{besides}{meaning}"))
+        }
+        Verdict::Holds => {
+            let all: Vec<&Property> = case.program.properties.iter().collect();
+            let (noun, names) = properties(case.program, &all);
+            let verb = if all.len() == 1 { "holds" } else { "hold" };
+            (Tone::Good, format!("the {noun} {names} {verb} no matter when messages arrive"))
+        }
+        Verdict::Diffluent if has_faults(case) => {
+            (Tone::Bad, "the outcome depends on faults, and on when messages arrive".to_string())
+        }
+        Verdict::Diffluent => (Tone::Bad, "the outcome depends on when messages arrive".to_string()),
+        Verdict::Violated => {
+            let violated: Vec<&Property> = answer.violations.iter().map(|violation| &violation.property).collect();
+            let (noun, names) = properties(case.program, &violated);
+            let verb = if violated.len() == 1 { "does" } else { "do" };
+            (Tone::Bad, format!("the {noun} {names} {verb} not hold"))
+        }
+        Verdict::Inconclusive => {
+            let meaning = match answer.basis {
+                Basis::Bound(bound) => {
+                    advice::no_answer(bound, &advice::meaning_of(case.program, bound, &answer.findings.figures))
+                }
+                _ => "a limit was reached".to_string(),
+            };
+            (Tone::Open, meaning)
+        }
+    };
+    Headline::new(answer.verdict.name(), tone, meaning)
+}
+
+/// Returns whether one of the two runs that differ has a fault.
+fn has_faults(case: &Case<'_>) -> bool {
+    let schedules = case.answer.witness.iter().flat_map(|witness| &witness.schedules);
+    schedules.flat_map(|schedule| schedule.stem.iter().chain(&schedule.cycle)).any(|step| !step.faults.is_empty())
+}
+
+/// Returns what to call some properties, and their declarations.
+fn properties(program: &Program, properties: &[&Property]) -> (String, String) {
+    let are_invariants = properties.iter().all(|property| property.kind == PropertyKind::Never);
+    let noun = match (are_invariants, properties.len()) {
+        (true, 1) => "invariant",
+        (true, _) => "invariants",
+        (false, 1) => "property",
+        (false, _) => "properties",
+    };
+    let names: Vec<String> = properties.iter().map(|one| format!("`{}`", program.show_property(one))).collect();
+    (noun.to_string(), listed(&names, MAX_FACTS))
+}
+
+/// Returns the answer. `in_full` adds the details of each step, which only a page shows.
+pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> Document<'a> {
+    let figures = &case.answer.findings.figures;
+    let mut parts = pictures(case, in_full);
+    parts.push(view::rows("answer", rows(case)));
+    parts.extend(models(case));
+    parts.extend(classification::details(case.sources, case.analysis, Shown::Verbose));
+    if !case.idle.is_empty() {
+        let places = case.idle.iter().map(|rule| Text::place(case.sources, rule.span)).collect();
+        parts.push(
+            Part::new("rules", vec![Block::List(places)]).heading("Rules that never apply").shown(Shown::Verbose),
+        );
+    }
+    parts.extend(explanations(case));
+    if let Some(points) = case.points {
+        parts.push(points::part(case, points));
+    }
+    parts.extend(minimized(case));
+    parts.push(view::rows("search", view::search(statistics, figures)).shown(Shown::Verbose));
+    let graph = vec![Block::Graph(case.program, &case.analysis.dependencies)];
+    parts.push(Part::new("graph", graph).heading("Which relation reads which").shown(Shown::OnPage));
+    let points = case.analysis.points_of_order.iter().map(|point| point.span).collect();
+    parts.push(Part::new("program", vec![Block::Program(case.sources, points)]).shown(Shown::OnPage));
+    parts.push(next(case));
+    Document {
+        headline: headline(case),
+        summary: summary(case),
+        parts,
+        statistics: view::statistics(statistics, Some(figures)),
+    }
+}
+
+/// Returns the sentences below the headline: what happens, and where.
+fn summary(case: &Case<'_>) -> Vec<Text> {
+    let (program, answer) = (case.program, case.answer);
+    if let Some(found) = answer.violations.first() {
+        return violated(program, found);
+    }
+    if let Some(witness) = &answer.witness {
+        let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
+        let mut sentences = vec![format!("{fact} becomes permanently true in run 1, but not in run 2.").into()];
+        sentences.push(first_difference(program, &witness.schedules).into());
+        if let Some((place, race)) = case.race {
+            let rule = Text::from("The order matters at ").and(Text::place(case.sources, place.spans()[0]));
+            sentences.push(rule.and(format!(": {}.", points::races(program, race))));
+        }
+        // The runs fill a screen, and the answers to these questions follow them.
+        let kept = answer.findings.invariants.iter().zip(&program.properties);
+        let kept: Vec<&Property> =
+            kept.filter(|(invariant, _)| **invariant == Invariant::Kept).map(|(_, property)| property).collect();
+        if !kept.is_empty() {
+            let verb = if kept.len() == 1 { "holds" } else { "hold" };
+            let (noun, names) = properties(program, &kept);
+            sentences.push(format!("The {noun} {names} {verb}.").into());
+        }
+        return sentences;
+    }
+    let Basis::Bound(bound) = answer.basis else { return Vec::new() };
+    let found = &answer.findings.figures;
+    let mut sentences = Vec::new();
+    if found.frontier > 0 {
+        let are = if found.frontier == 1 { "is" } else { "are" };
+        let asks = program.asks_for_outcome();
+        let open = if asks { "so the program may be confluent or not" } else { "so a run may violate a property" };
+        sentences
+            .push(format!("{} of the {} states {are} not explored yet, {open}.", found.frontier, found.states).into());
+    }
+    let advice = advice::advice(program, case.analysis, bound, found);
+    sentences.push(format!("Try {}.", advice.join(", or ")).into());
+    sentences
+}
+
+fn violated(program: &Program, found: &verify::question::ReplayedViolation) -> Vec<Text> {
+    let records = &found.violation.records;
+    let facts = listed(&found.violation.facts, MAX_FACTS);
+    if found.property.kind.is_eventual() {
+        let what = match &found.violation.facts[..] {
+            [] => format!("`{}` has no fact", program.relation(found.property.relation).name),
+            [_] => format!("{facts} is true"),
+            _ => format!("{facts} are true"),
+        };
+        let at = found.violation.at + 1;
+        return vec![
+            format!("In a fair run, {what} after step {at}, and again in each repetition of the loop.").into(),
+        ];
+    }
+    let becomes = if found.violation.facts.len() == 1 { "becomes" } else { "become" };
+    let last = found.schedule.steps().last().map(|step| gets(program, step));
+    let last = last.map_or_else(String::new, |(node, messages)| match messages.as_str() {
+        "nothing" => format!(", a step of {node} without messages"),
+        _ => format!(", when {node} gets {}", messages.trim_start_matches('{').trim_end_matches('}')),
+    });
+    let mut sentences = vec![format!("{facts} {becomes} true at step {}{last}.", records.len()).into()];
+    let picture = runs::violation(program, found).picture(program);
+    let late: BTreeSet<&String> = (picture.messages.iter())
+        .filter(|message| message.delivered.is_none() && message.sent + 1 < records.len())
+        .map(|message| &message.fact)
+        .collect();
+    if !late.is_empty() {
+        let late: Vec<String> = late.into_iter().cloned().collect();
+        let is = if late.len() == 1 { "is" } else { "are" };
+        sentences.push(format!("At that point, {} {is} still in flight.", listed(&late, 4)).into());
+    }
+    sentences
+}
+
+/// Returns a sentence about the first step of a node that receives different messages in two runs.
+///
+/// Steps of different nodes may be in another order in the two runs. That alone makes no difference to any node.
+pub fn first_difference(program: &Program, schedules: &[Schedule; 2]) -> String {
+    let mut taken = vec![0; program.nodes.len()];
+    for first in schedules[0].steps() {
+        let taken = &mut taken[first.node.0 as usize];
+        *taken += 1;
+        if let Some(second) = local_step(&schedules[1], first.node, *taken)
+            && first != second
+        {
+            let ((node, first), (_, second)) = (gets(program, first), gets(program, second));
+            return format!("First difference, step {taken} of {node}: it gets {first} in run 1, {second} in run 2.");
+        }
+    }
+    let at = dedalus::schedule::critical(&schedules[0], &schedules[1]);
+    format!("The runs first differ at step {}.", at + 1)
+}
+
+/// Returns a step of a node. Steps are numbered from 1, and the loop is repeated.
+fn local_step(schedule: &Schedule, node: NodeId, number: usize) -> Option<&ScheduledStep> {
+    let [stem, cycle] = [&schedule.stem, &schedule.cycle]
+        .map(|steps| steps.iter().filter(|step| step.node == node).collect::<Vec<_>>());
+    match (number - 1).checked_sub(stem.len()) {
+        None => Some(stem[number - 1]),
+        Some(later) => cycle.get(later.checked_rem(cycle.len())?).copied(),
+    }
+}
+
+/// Returns the node that takes a step, and the messages that it receives.
+fn gets(program: &Program, step: &ScheduledStep) -> (String, String) {
+    let without_faults = step.clone().with_faults(Vec::new());
+    let messages = Schedule { stem: vec![without_faults], cycle: Vec::new() }.show(program);
+    let node = program.show_node(step.node);
+    let messages = messages.strip_prefix(&node).unwrap_or_default();
+    let mut messages = if messages.is_empty() { "nothing".to_string() } else { messages.to_string() };
+    if !step.faults.is_empty() {
+        let faults: Vec<String> = step.faults.iter().map(|fault| fault.show(program)).collect();
+        messages.push_str(&format!(" (fault: {})", faults.join(", ")));
+    }
+    (node, messages)
+}
+
+/// Returns the pictures of the runs. If an invariant is violated, the runs with different outcomes are details.
+fn pictures<'a>(case: &Case<'a>, in_full: bool) -> Vec<Part<'a>> {
+    let (program, sources) = (case.program, case.sources);
+    let violations = runs::violations(case);
+    let draw = |run: &report::run::Recorded<'a>, other: Option<&_>| {
+        if in_full { run.in_full(program, sources, other) } else { run.picture(program) }
+    };
+    let mut parts: Vec<Part<'a>> =
+        violations.iter().map(|run| Part::new("runs", vec![Block::Runs(vec![draw(run, None)])])).collect();
+    if let Some([first, second]) = runs::witness(case) {
+        let pair = vec![draw(&first, Some(&second)), draw(&second, Some(&first))];
+        let shown = if violations.is_empty() { Shown::Always } else { Shown::Verbose };
+        parts.push(Part::new("runs", vec![Block::Runs(pair)]).shown(shown));
+    }
+    parts
+}
+
+/// Returns what is known about the outcomes, and on what the answer rests.
+pub fn rows(case: &Case<'_>) -> Vec<Row> {
+    let mut rows = Vec::new();
+    for (invariant, property) in case.answer.findings.invariants.iter().zip(&case.program.properties) {
+        let state = match invariant {
+            Invariant::Kept if property.kind == PropertyKind::Finally => {
+                "holds (from some step on, it always has a fact)"
+            }
+            Invariant::Kept => "holds",
+            Invariant::Violated(_) => "violated",
+            Invariant::Unknown => "unknown",
+        };
+        rows.push(view::property(case.program, property, state));
+    }
+    rows.extend(outcome(case));
+    if case.instances.is_none() || case.instance.is_some() {
+        rows.extend(view::network(case.program));
+    }
+    rows.extend(view::environment(case.program));
+    if let Some(searched) = case.instances {
+        rows.extend(view::instances(searched, case.instance));
+    }
+    if let Some(searched) = case.valuations {
+        rows.extend(valuations::rows(searched, case.command == "explore"));
+    }
+    rows.push(Row::new("basis", basis(case)));
+    if case.answer.scope == Scope::AllInstances {
+        rows.push(Row::new("inputs", classification::inputs(case.program)));
+    }
+    rows.push(classification::row(case.sources, case.analysis));
+    rows
+}
+
+/// Returns the rows about the facts that become permanently true.
+pub fn outcome(case: &Case<'_>) -> Vec<Row> {
+    let (program, findings) = (case.program, &case.answer.findings);
+    let mut rows = Vec::new();
+    if !program.asks_for_outcome() && findings.certain.is_none() {
+        let how = "not compared between runs, because the program declares no `output`";
+        return vec![Row::new("outcome", how)];
+    }
+    if !findings.contested.is_empty() {
+        let what = "permanently true in some fair runs, not in others";
+        rows.push(Row::new("contested", view::facts(shown(program, &findings.contested), what)));
+    }
+    if !findings.chosen.is_empty() {
+        let names: Vec<&str> = program.choices.iter().map(|&choice| program.relation(choice).name.as_str()).collect();
+        let what = format!("decided by a race, as `choice {}` allows", names.join(", "));
+        rows.push(Row::new("chosen", view::facts(shown(program, &findings.chosen), &what)));
+    }
+    if !findings.undecided.is_empty() {
+        rows.push(Row::new("undecided", view::facts(shown(program, &findings.undecided), "perhaps contested")));
+    }
+    if let Some(certain) = &findings.certain {
+        let what = match program.faults.crashes {
+            0 => "permanently true in every fair run",
+            _ => "permanently true in every fair run in which its node does not crash",
+        };
+        rows.push(Row::new("certain", view::facts(shown(program, certain), what)));
+    } else if case.answer.verdict == Verdict::Confluent && case.instances.is_none() && case.valuations.is_none() {
+        rows.push(Row::new("certain", "not computed: the outcome is too large for the limits"));
+    }
+    if findings.models_found > 1 {
+        let least = if findings.models_complete { "" } else { "at least " };
+        let meaning = "an ultimate model is the set of output facts that become permanently true in a run";
+        let crashed = if program.faults.crashes > 0 { ", except those of crashed nodes" } else { "" };
+        rows.push(Row::new("models", format!("{least}{} ultimate models ({meaning}{crashed})", findings.models_found)));
+    }
+    rows
+}
+
+/// Returns all known outcomes.
+fn models<'a>(case: &Case<'_>) -> Option<Part<'a>> {
+    let findings = &case.answer.findings;
+    if findings.models.len() < 2 {
+        return None;
+    }
+    let models = shown_models(case.program, &findings.models);
+    let known = models.len();
+    let mut items: Vec<Text> = models.into_iter().take(MAX_MODELS).map(Text::facts).collect();
+    if known > MAX_MODELS {
+        items.push(format!("and {} more", known - MAX_MODELS).into());
+    }
+    Some(Part::new("ultimate models", vec![Block::List(items)]).heading("Ultimate models").shown(Shown::Verbose))
+}
+
+fn basis(case: &Case<'_>) -> String {
+    let answered_for_all = case.valuations.filter(|_| case.answer.findings.cut.is_none());
+    match case.answer.basis {
+        Basis::Theorem(theorem) => view::theorem(&theorem),
+        Basis::Explored if case.instances.is_some() && case.instance.is_none() => {
+            "explored: every order of messages, for every instance within the bounds".to_string()
+        }
+        Basis::Explored if answered_for_all.is_some_and(|searched| searched.answered.is_some()) => {
+            "explored: every order of messages, for these values".to_string()
+        }
+        Basis::Explored if answered_for_all.is_some() => {
+            "explored: every order of messages, for every case of the unknown inputs".to_string()
+        }
+        Basis::Explored => "explored: every order of messages, for this network and these facts only".to_string(),
+        Basis::Runs => {
+            "runs: the search is not complete, but these runs prove the verdict (`explore` finds all contested facts)"
+                .to_string()
+        }
+        basis @ Basis::Bound(_) => basis.to_string(),
+    }
+}
+
+/// Returns the explanations that `--why` requests. Violations come first, like in the rest of the answer.
+fn explanations<'a>(case: &Case<'a>) -> Vec<Part<'a>> {
+    let mut violations = 0;
+    let violating = case.answer.violations.len();
+    let mut part = |explained: &Explained<'a>| {
+        let fact = &explained.fact;
+        let (run, heading) = match explained.run {
+            "holds" => (violating, format!("Why {fact} becomes permanently true in run 1")),
+            "lacks" => (violating + 1, format!("Why {fact} does not become permanently true in run 2")),
+            _ => {
+                violations += 1;
+                let is_true = explained.why.holds();
+                let heading = if is_true { format!("Why {fact} is true") } else { format!("Why `{fact}` has no fact") };
+                (violations - 1, heading)
+            }
+        };
+        let reasons = of_run(
+            case.program,
+            case.sources,
+            &explained.records,
+            Picture { run, steps: explained.steps },
+            &explained.why,
+        );
+        Part::new("why", vec![Block::Tree(reasons)]).heading(heading)
+    };
+    let explained = case.explained.unwrap_or_default().iter();
+    let (outcomes, violated): (Vec<_>, Vec<_>) = explained.partition(|one| ["holds", "lacks"].contains(&one.run));
+    violated.into_iter().chain(outcomes).map(&mut part).collect()
+}
+
+/// Returns the smallest part of the facts that still has the verdict.
+fn minimized<'a>(case: &Case<'_>) -> Option<Part<'a>> {
+    let found = case.fewer?;
+    let verdict = found.answer.verdict.name();
+    let facts: Vec<String> = found.shown().into_iter().map(|fact| format!("{fact};")).collect();
+    let how = match found.least {
+        Least::Smallest => format!("with fewer facts, the program is not {verdict}"),
+        Least::Minimal => "each of these facts is needed; not all smaller selections were tried".to_string(),
+        Least::Bounded => "a limit was reached, so fewer facts may be enough".to_string(),
+    };
+    let mut rows = vec![
+        Row::new("verdict", format!("{verdict}, with the same rules, outputs and network")),
+        Row::new("minimal", how),
+    ];
+    if found.answer.verdict == Verdict::Diffluent {
+        rows.push(Row::new("contested", Text::facts(shown(case.program, &found.answer.findings.contested))));
+    }
+    let pair = found.answer.witness.iter().flat_map(|witness| &witness.schedules);
+    let violating = found.answer.violations.iter().map(|violation| &violation.schedule);
+    rows.extend(violating.chain(pair).map(|schedule| Row::new("schedule", schedule.show(case.program))));
+    let heading = format!("{} of {} facts are enough", found.left, found.given);
+    Some(Part::new("minimal facts", vec![Block::Code(facts), Block::Rows(rows)]).heading(heading))
+}
+
+/// Returns the commands that replay the runs, and what to try next.
+fn next<'a>(case: &Case<'_>) -> Part<'a> {
+    let (program, answer) = (case.program, case.answer);
+    let violating: Vec<String> = answer.violations.iter().map(|found| found.schedule.show(program)).collect();
+    let pair = answer.witness.iter().flat_map(|witness| witness.schedules.each_ref().map(|run| run.show(program)));
+    let schedules: Vec<String> = if violating.is_empty() { pair.collect() } else { violating };
+    let commands = if schedules.is_empty() {
+        Vec::new()
+    } else {
+        let finder = format!("{}{}", case.command, view::fault_options(program));
+        view::replays(case.shell_words, Some(&finder), &schedules)
+    };
+    let mut steps = Vec::new();
+    match answer.verdict {
+        Verdict::Diffluent if has_faults(case) => {
+            steps.push("`--why` explains how the fault changes the outcome".to_string());
+        }
+        Verdict::Diffluent => {
+            if case.points.is_none() {
+                steps.push("`--points` finds the rules where message order matters".to_string());
+            }
+            steps.push("`watershed coordinate` looks for a fix".to_string());
+        }
+        Verdict::Violated if case.explained.is_none() => {
+            if let Some(found) = answer.violations.first() {
+                let what = match found.violation.facts.first() {
+                    Some(fact) => format!("{fact} is true"),
+                    None => format!("`{}` has no fact", program.relation(found.property.relation).name),
+                };
+                steps.push(format!("`--why` explains why {what}"));
+            }
+            if answer.violations.iter().any(|found| matches!(found.property.promise, Some(Promise::Key(_)))) {
+                steps.push(
+                    "if two messages in one step break the key, declare `serial`, or write a rule for both together"
+                        .to_string(),
+                );
+            }
+        }
+        // `prove` does not cover properties.
+        Verdict::Confluent
+            if answer.scope == Scope::ThisInstance
+                && case.valuations.is_none()
+                && program.properties.is_empty()
+                && program.first_compound().is_none() =>
+        {
+            steps.push("`watershed prove` looks for a proof for every network and every input".to_string());
+        }
+        _ => {}
+    }
+    view::next(commands, &steps)
+}

@@ -1,0 +1,211 @@
+//! The answer of `conform` as a document.
+
+use super::Options;
+use super::log::LoggedStep;
+use super::question::{Answer, Attempt, Explanation, Outcome};
+use crate::answer::Statistics;
+use crate::view;
+use crate::view::advice;
+use dedalus::program::{Fact, LocatedFact, Program};
+use dedalus::source::SourceMap;
+use report::document::{Document, Headline, Part, Row, Text};
+use report::style::Tone;
+use report::words::counted;
+use semantics::budget::Bound;
+
+/// The maximum length of a run that is printed as a command.
+const MAX_COMMAND: usize = 4000;
+
+/// An answer of `conform`, with the program and the log.
+#[derive(Debug)]
+pub struct ConformCase<'a> {
+    /// The names of the program's files, as given by the user.
+    pub files: &'a [String],
+    /// The name of the log.
+    pub log: &'a str,
+    /// The text of the log.
+    pub sources: &'a SourceMap,
+    /// The arguments that name the program of the first run to another command, quoted for a shell.
+    pub shell_words: &'a [String],
+    /// The program.
+    pub program: &'a Program,
+    /// Which runs can explain the log.
+    pub options: Options,
+    /// The steps that the log describes.
+    pub steps: &'a [LoggedStep],
+    /// The answer.
+    pub answer: &'a Answer,
+}
+
+impl ConformCase<'_> {
+    /// Returns `accepted`, `refused` or `inconclusive`.
+    pub fn verdict(&self) -> &'static str {
+        match self.answer.result {
+            Outcome::Accepted(_) => "accepted",
+            Outcome::Refused { .. } => "refused",
+            Outcome::Open { .. } => "inconclusive",
+        }
+    }
+
+    /// Returns the lines of a logged step with their numbers, without surrounding space.
+    pub fn lines(&self, logged: usize) -> impl Iterator<Item = (usize, &str)> {
+        self.steps[logged].lines.iter().map(|&(number, span)| (number, self.sources.text(span).trim()))
+    }
+
+    fn rows(&self, logged: usize) -> impl Iterator<Item = Row> {
+        self.lines(logged).map(|(number, text)| Row::new(format!("line {number}"), text))
+    }
+}
+
+impl Answer {
+    /// Returns the logged steps of other nodes that the refused step may wait for.
+    pub fn suspects(&self) -> &[usize] {
+        if let Outcome::Refused { suspects, .. } = &self.result { suspects } else { &[] }
+    }
+
+    /// Returns the limit that ended the search for the first wrong line of a refused log.
+    pub fn limit(&self) -> Option<Bound> {
+        if let Outcome::Refused { limit, .. } = self.result { limit } else { None }
+    }
+
+    /// Returns the run that explains the log, or a run that explains everything before the first open step.
+    pub fn run(&self) -> Option<&Explanation> {
+        match &self.result {
+            Outcome::Accepted(run) => Some(run),
+            Outcome::Refused { attempts, .. } | Outcome::Open { attempts, .. } => {
+                attempts.first().map(|attempt| &attempt.before)
+            }
+        }
+    }
+}
+
+/// Returns the first line of the answer.
+pub fn headline(case: &ConformCase<'_>) -> Headline {
+    match &case.answer.result {
+        Outcome::Accepted(_) => {
+            let steps = counted(case.steps.len() as u64, "logged step");
+            Headline::new("accepted", Tone::Good, format!("a run of the program explains {steps}"))
+        }
+        Outcome::Refused { logged, limit, .. } => {
+            let (line, log) = (case.steps[*logged].line(), case.log);
+            let lines = if limit.is_some() { "lines 1 to" } else { "line" };
+            Headline::new("refused", Tone::Bad, format!("no run of the program explains {lines} {line} of {log}"))
+        }
+        Outcome::Open { bound, .. } => {
+            Headline::new("inconclusive", Tone::Open, advice::no_answer(*bound, advice::meaning(*bound)))
+        }
+    }
+}
+
+/// Returns the answer, with what the program could do instead of the refused step.
+pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Document<'a> {
+    let (mut rows, mut steps) = (Vec::new(), Vec::new());
+    match &case.answer.result {
+        Outcome::Accepted(run) => {
+            let others = run.logged.iter().filter(|logged| logged.is_none()).count();
+            let all = counted(run.logged.len() as u64, "step");
+            let others = if others == 0 { "all of them".to_string() } else { format!("{others} of them not") };
+            rows.push(Row::new("run", format!("{all}, {others} in the log")));
+        }
+        Outcome::Refused { logged, attempts, .. } | Outcome::Open { logged: Some(logged), attempts, .. } => {
+            rows.extend(case.rows(*logged));
+            for (number, attempt) in attempts.iter().enumerate() {
+                let name = if number == 0 { "nearest" } else { "or" };
+                rows.extend(nearest(case.program, name, &case.steps[*logged], attempt));
+            }
+        }
+        Outcome::Open { .. } => {}
+    }
+    if let Some(bound) = case.answer.limit() {
+        rows.push(Row::new("", format!("the first wrong line may be an earlier one: {}", advice::meaning(bound))));
+    }
+    for &suspect in case.answer.suspects() {
+        rows.extend(case.rows(suspect));
+        rows.push(Row::new("", "no run explains this line either, which may be why the message is missing"));
+    }
+    let is_open = matches!(case.answer.result, Outcome::Open { .. });
+    if !case.options.complete && !matches!(case.answer.result, Outcome::Accepted(_)) {
+        let effect = if is_open { "" } else { ": an earlier line may be wrong" };
+        steps.push(format!("`--complete`, if the log has every message that arrived{effect}"));
+    }
+    if !case.options.ordered && is_open {
+        steps.push("`--ordered`, if the lines of all nodes are in the order of time".to_string());
+    }
+    rows.extend(view::network(case.program));
+    let mut parts = vec![view::rows("answer", rows)];
+    parts.push(next(case, steps));
+    Document {
+        headline: headline(case),
+        parts,
+        statistics: view::statistics(statistics, Some(&case.answer.figures)),
+        ..Document::default()
+    }
+}
+
+/// Returns the command that replays the run, and what to try next.
+fn next<'a>(case: &ConformCase<'_>, mut steps: Vec<String>) -> Part<'a> {
+    let mut commands = Vec::new();
+    if let Some(run) = case.answer.run().filter(|run| !run.schedule.stem.is_empty()) {
+        let schedule = run.schedule.show(case.program);
+        if schedule.len() + run.instance.as_ref().map_or(0, String::len) <= MAX_COMMAND {
+            commands = view::replays(case.shell_words, None, &[schedule]);
+        } else {
+            steps.push("`--format json` prints the run".to_string());
+        }
+        if !matches!(case.answer.result, Outcome::Accepted(_)) {
+            commands.iter_mut().for_each(|(label, _)| *label = "Replay the lines before it".to_string());
+        }
+    }
+    view::next(commands, &steps)
+}
+
+/// Returns the rows about one attempt to take the refused step.
+fn nearest(program: &Program, name: &str, logged: &LoggedStep, attempt: &Attempt) -> Vec<Row> {
+    let who = program.show_node(logged.node);
+    let facts = |facts: &mut dyn Iterator<Item = &Fact>| {
+        listed(facts.map(|fact| program.show_fact(logged.node, fact)).collect())
+    };
+    let messages = |messages: &mut dyn Iterator<Item = &LocatedFact>| {
+        listed(messages.map(|message| program.show_fact(message.node, &message.fact)).collect())
+    };
+    let mut lines: Vec<Text> = Vec::new();
+    let count = logged.received.as_ref().map_or(0, Vec::len);
+    if count > 1 && program.is_serial(logged.node) {
+        lines.push(format!("{who} gets one message at a time (`serial`), but the log has {count} in this step").into());
+    }
+    if !attempt.absent.is_empty() {
+        let lack = if attempt.absent.is_disjoint(&attempt.in_flight) { "not" } else { "too few copies" };
+        lines.push(Text::from(format!("{lack} in flight to {who}: ")).and(facts(&mut attempt.absent.iter())));
+    }
+    if let Some(step) = &attempt.step {
+        let gets = match step.delivered.is_empty() {
+            true => format!("{who} gets no message").into(),
+            false => {
+                let arrived = facts(&mut step.delivered.iter().map(|delivered| &delivered.fact));
+                Text::from(format!("{who} gets ")).and(arrived)
+            }
+        };
+        let mut unsent = logged.sent.difference(&step.sent).peekable();
+        if unsent.peek().is_some() {
+            let sent = messages(&mut step.sent.iter());
+            lines
+                .push(gets.clone().and(", but does not send ").and(messages(&mut unsent)).and("; it sends ").and(sent));
+        }
+        let missing: Vec<&Fact> = logged.holds.difference(&step.derived).collect();
+        if !missing.is_empty() {
+            let is_like = |fact: &&Fact| missing.iter().any(|missing| missing.relation == fact.relation);
+            let like = facts(&mut step.derived.iter().filter(is_like));
+            let missing = facts(&mut missing.iter().copied());
+            lines.push(gets.and(", but these facts do not hold: ").and(missing).and("; instead: ").and(like));
+        }
+    }
+    let (kept, in_flight) = (facts(&mut attempt.carried.iter()), facts(&mut attempt.in_flight.iter()));
+    lines.push(Text::from(format!("{who} has kept ")).and(kept).and("; in flight to it: ").and(in_flight));
+    let name_of = |index| if index == 0 { name } else { "" };
+    lines.into_iter().enumerate().map(|(index, line)| Row::new(name_of(index), line)).collect()
+}
+
+/// Returns a list of facts, or the word "nothing".
+fn listed(facts: Vec<String>) -> Text {
+    if facts.is_empty() { "nothing".into() } else { Text::facts(facts) }
+}

@@ -1,0 +1,163 @@
+//! Writes a plan as a program, and checks this program.
+
+use crate::coordinate::aim::{Aim, Shown, has_all, shown};
+use crate::coordinate::price::{Measured, measure, silenced};
+use crate::coordinate::rewrite::{Channels, Plan, Rewritten, rewrite};
+use analysis::Class;
+use dedalus::program::{Program, RelationId, resolve};
+use dedalus::syntax::ast::Ast;
+use dedalus::syntax::load::Input;
+use search::explore::Progress;
+use semantics::budget::{Bound, Budget};
+use std::sync::Arc;
+use verify::instance;
+use verify::instance::figures::Figures;
+use verify::instances::{NotSearched, Searched};
+use verify::question::{self, Scope, Verdict, check};
+use verify::read::read;
+
+/// Why a plan was rejected.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Failure {
+    /// Two runs have different outcomes.
+    #[error("still diffluent")]
+    Diffluent,
+    /// A `never` relation holds in some step.
+    #[error("a `never` relation still has a fact in some step")]
+    Violated,
+    /// Messages that the program sends get lost.
+    #[error("losing messages that the program sends")]
+    Loses,
+    /// There is only one outcome, but it is not an intended one.
+    #[error("confluent, but with another outcome")]
+    OtherModel,
+    /// A limit stopped the check.
+    #[error("not decided: bound `{0}`")]
+    Open(Bound),
+    /// A rule fails with a runtime error.
+    #[error("a rule fails with a runtime error in some step")]
+    Fault,
+    /// The plan works on the given instance, but fails on this small instance.
+    #[error("good here, but {0} with the instance `{1}`")]
+    Elsewhere(Box<Failure>, String),
+    /// Small instances cannot be searched.
+    #[error("small instances are not searched: {0}")]
+    NotSearched(NotSearched),
+    /// The rewritten program has errors. This is a bug in the rewrite.
+    #[error("the rewritten program is refused: {0}")]
+    Refused(String),
+}
+
+impl Failure {
+    /// Returns the limit that stopped the check, if there is one.
+    pub fn bound(&self) -> Option<Bound> {
+        match self {
+            Failure::Open(bound) => Some(*bound),
+            Failure::Elsewhere(failure, _) => failure.bound(),
+            _ => None,
+        }
+    }
+}
+
+/// A program with a plan, and the result of its check.
+#[derive(Debug, Clone)]
+pub struct Trial {
+    /// The text of the program.
+    pub text: String,
+    /// The number of rules that the plan adds.
+    pub rules_added: usize,
+    /// The class of the program. `None` if the program has errors.
+    pub class: Option<Class>,
+    /// The instances for which the program is confluent, if it is.
+    pub scope: Scope,
+    /// The search statistics.
+    pub figures: Figures,
+    /// The outcome, if the program is confluent.
+    pub model: Option<Shown>,
+    /// The small instances on which the plan also works. `None` if they were not requested.
+    pub small: Option<Searched>,
+    /// The cost of one run.
+    pub measured: Option<Measured>,
+    /// The message relations that the original program sends and this one does not.
+    pub silenced: Vec<RelationId>,
+    /// Why the plan was rejected. `None` if it works.
+    pub failure: Option<Failure>,
+}
+
+/// The program to coordinate.
+#[derive(Debug, Clone, Copy)]
+pub struct Subject<'a> {
+    /// The resolved program.
+    pub program: &'a Program,
+    /// The syntax trees from which the program was resolved.
+    pub trees: &'a [Ast],
+    /// The channels of the program, and the rules that may have to wait.
+    pub channels: &'a Channels,
+    /// The facts that the outcome must have (`--aim`), written as in the program.
+    pub wanted: &'a [String],
+}
+
+/// Writes a plan as a program, and checks this program on the instance.
+pub fn attempt(
+    subject: Subject<'_>,
+    plan: &Plan,
+    aim: &Aim,
+    budget: &Budget,
+    options: instance::Options,
+    watch: &mut dyn FnMut(Progress),
+) -> Trial {
+    let Rewritten { text, rules_added } = rewrite(subject.program, subject.trees, subject.channels, plan);
+    let mut trial = Trial {
+        text,
+        rules_added,
+        class: None,
+        scope: Scope::Bounded,
+        figures: Figures::default(),
+        model: None,
+        small: None,
+        measured: None,
+        silenced: Vec::new(),
+        failure: None,
+    };
+    let input = Input::Text { name: "<coordinated>".to_string(), text: trial.text.clone() };
+    let order = subject.program.order;
+    let read = read(&[input], &resolve::Options { order: Some(order), ..resolve::Options::default() });
+    let Some((program, analysis)) = read.program else {
+        let why = read.diagnostics.iter().find(|finding| finding.is_error()).map(|finding| finding.message.clone());
+        trial.failure = Some(Failure::Refused(why.unwrap_or_default()));
+        return trial;
+    };
+    trial.class = Some(analysis.classification.class);
+    let checking = question::Options { instance: options, outcome: true, ..question::Options::default() };
+    // An earlier search may have set this flag. It must not stop this search.
+    let budget = &Budget { enough: Arc::default(), ..budget.clone() };
+    let Ok(answer) = check(&program, &analysis, budget, checking, watch) else {
+        trial.failure = Some(Failure::Fault);
+        return trial;
+    };
+    trial.figures = answer.findings.figures;
+    trial.scope = answer.scope;
+    trial.model = (answer.verdict == Verdict::Confluent)
+        .then(|| answer.findings.models.first().map(|model| shown(&program, model)))
+        .flatten();
+    trial.failure = match answer.verdict {
+        Verdict::Diffluent => Some(Failure::Diffluent),
+        Verdict::Violated => Some(Failure::Violated),
+        Verdict::Inconclusive => match answer.basis {
+            question::Basis::Bound(bound) => Some(Failure::Open(bound)),
+            _ => Some(Failure::Open(Bound::Models)),
+        },
+        Verdict::Confluent | Verdict::Holds => match trial.model.as_ref().map(|model| aim.meets(model)) {
+            None => Some(Failure::Open(Bound::Models)),
+            _ if !trial.model.as_ref().is_some_and(|model| has_all(model, subject.wanted)) => Some(Failure::OtherModel),
+            // If not all outcomes of the original program are known, any single outcome is accepted.
+            Some(Some(true) | None) => None,
+            Some(Some(false)) => Some(Failure::OtherModel),
+        },
+    };
+    if trial.failure.is_none() {
+        trial.measured = measure(&program, budget);
+        trial.silenced = silenced(subject.program, subject.channels, &program, budget);
+    }
+    trial
+}

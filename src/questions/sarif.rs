@@ -1,0 +1,282 @@
+//! Converts answers to SARIF 2.1.0, a format for code scanning tools.
+//!
+//! These are the places of the results:
+//!
+//! - `diffluent`: the points of order that the contested fact depends on, or the first place of its relation if there
+//!   are none
+//! - `violated`: the declaration of the property
+//! - an expectation that is not met: its line
+//! - a reason why the program is not in a smaller class: the literal, rule or fact
+
+use crate::answer::{DiagnosticObject, PlaceObject, ReasonObject, TestedProgram};
+use crate::check::Case;
+use crate::check::view::points::{findings, unexplained};
+use crate::faults;
+use crate::faults::Question;
+use crate::flow::contents::Found;
+use crate::flow::question;
+use crate::flow::question::{Described, Examined};
+use crate::view::advice;
+use dedalus::diagnostic::{Code, Diagnostic};
+use dedalus::escape::uri;
+use dedalus::program::Program;
+use dedalus::source::SourceMap;
+use report::document::Headline;
+use semantics::budget::Bound;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use verify::question::{Basis, Verdict};
+
+const SCHEMA: &str = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json";
+
+/// A result that has not been converted to JSON yet.
+#[derive(Debug, Clone)]
+pub struct Finding {
+    rule: &'static str,
+    title: String,
+    level: &'static str,
+    message: String,
+    places: Vec<PlaceObject>,
+}
+
+/// Returns the log of a command: its diagnostics, and then the other findings.
+pub fn log(diagnostics: &[DiagnosticObject], others: Vec<Finding>) -> Value {
+    let mut findings: Vec<Finding> = diagnostics.iter().map(of_diagnostic).collect();
+    findings.extend(others);
+    let titles: BTreeMap<&str, &str> = findings.iter().map(|f| (f.rule, f.title.as_str())).collect();
+    let index: BTreeMap<&str, usize> = titles.keys().enumerate().map(|(i, rule)| (*rule, i)).collect();
+    let rules: Vec<Value> =
+        titles.iter().map(|(rule, title)| json!({ "id": rule, "shortDescription": { "text": title } })).collect();
+    let results: Vec<Value> = findings.iter().map(|finding| result(finding, index[finding.rule])).collect();
+    json!({
+        "$schema": SCHEMA,
+        "version": "2.1.0",
+        "runs": [{
+            "tool": { "driver": {
+                "name": "watershed",
+                "version": env!("CARGO_PKG_VERSION"),
+                "rules": rules,
+            }},
+            "columnKind": "unicodeCodePoints",
+            "results": results,
+        }],
+    })
+}
+
+fn of_diagnostic(diagnostic: &DiagnosticObject) -> Finding {
+    let title = Code(diagnostic.code).explanation().map_or(diagnostic.code, |(title, _)| title);
+    Finding {
+        rule: diagnostic.code,
+        title: title.to_string(),
+        level: diagnostic.severity,
+        message: diagnostic.message.clone(),
+        places: vec![diagnostic.place.clone()],
+    }
+}
+
+/// Returns the findings of `check` and `explore`.
+pub fn of_verdict(case: &Case<'_>) -> Vec<Finding> {
+    let (program, answer) = (case.program, case.answer);
+    let place = |span| PlaceObject::new(case.sources, span);
+    let mut findings = Vec::new();
+    for violation in &answer.violations {
+        findings.push(Finding {
+            rule: "violated",
+            title: "a run violates a property of the program".to_string(),
+            level: "error",
+            message: format!(
+                "this run violates `{}`: {}",
+                program.show_property(&violation.property),
+                violation.schedule.show(program)
+            ),
+            places: vec![place(violation.property.span)],
+        });
+    }
+    if let Some(witness) = &answer.witness {
+        let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
+        let relation = witness.fact.fact.relation;
+        let feeding = case.analysis.dependencies.read_by([relation]);
+        let mut places: Vec<PlaceObject> = (case.analysis.points_of_order.iter())
+            .filter(|point| feeding[program.rules[point.rule.0 as usize].head.relation.0 as usize])
+            .map(|point| place(point.span))
+            .collect();
+        if places.is_empty() {
+            places.push(place(program.relation(relation).span));
+        }
+        let [holds, lacks] = &witness.schedules;
+        findings.push(Finding {
+            rule: "diffluent",
+            title: "the outcome depends on when messages arrive".to_string(),
+            level: "error",
+            message: format!(
+                "{fact} becomes permanently true in the fair run {}, but not in the fair run {}",
+                holds.show(program),
+                lacks.show(program)
+            ),
+            places,
+        });
+    }
+    if let (Verdict::Inconclusive, Basis::Bound(bound)) = (answer.verdict, answer.basis) {
+        findings.push(of_bound(bound));
+    }
+    findings.extend(of_points(case));
+    findings
+}
+
+/// Returns the results of testing the points of order. Empty without `--points`.
+fn of_points(case: &Case<'_>) -> Vec<Finding> {
+    let Some(points) = case.points else { return Vec::new() };
+    let all = findings(case, points).into_iter().chain(unexplained(case, points));
+    let of = |finding: Diagnostic| {
+        let labels = finding.primary.iter().chain(&finding.secondary);
+        let places = labels.map(|label| PlaceObject::new(case.sources, label.span)).collect();
+        let label = finding.primary.iter().map(|label| label.text.clone());
+        let words: Vec<String> =
+            std::iter::once(finding.message.clone()).chain(label).chain(finding.help.clone()).collect();
+        Finding { places, message: words.join("; "), ..of_diagnostic(&DiagnosticObject::new(case.sources, &finding)) }
+    };
+    all.map(of).collect()
+}
+
+/// Returns the findings of `faults`.
+pub fn of_faults(program: &Program, question: &Question, answer: &faults::Answer) -> Vec<Finding> {
+    of_fault_verdict(answer.verdict, &faults::view::headline(program, question, answer))
+}
+
+/// Returns the findings of `faults --async`.
+pub fn of_asynchronous_faults(
+    question: &faults::asynchronous::Question,
+    answer: &faults::asynchronous::Answer,
+) -> Vec<Finding> {
+    of_fault_verdict(answer.verdict, &faults::view::asynchronous::headline(question, answer))
+}
+
+fn of_fault_verdict(verdict: faults::Verdict, headline: &Headline) -> Vec<Finding> {
+    let (rule, title, level) = match verdict {
+        faults::Verdict::Certified => return Vec::new(),
+        faults::Verdict::Inconclusive(bound) => return vec![of_bound(bound)],
+        faults::Verdict::Counterexample => ("counterexample", "a run with faults violates the specification", "error"),
+        faults::Verdict::Vacuous => ("vacuous", "the run without faults has nothing to check", "warning"),
+    };
+    let message = format!("{}: {}", headline.verdict, headline.meaning);
+    vec![Finding { rule, title: title.to_string(), level, message, places: Vec::new() }]
+}
+
+/// Returns the anomalies of a component graph, and the streams whose contents differ between two runs.
+pub fn of_flow(described: &Described, sources: &SourceMap, examined: &Examined) -> Vec<Finding> {
+    let graph = described.graph();
+    let of_strategy = |strategy: &crate::flow::strategy::Strategy| {
+        let path = &graph.components[strategy.component].paths[strategy.path];
+        let first = strategy.measures.first();
+        let what = first.map_or_else(String::new, |(first, _)| {
+            format!("; {}", crate::flow::view::words(graph, strategy.component, first))
+        });
+        Finding {
+            rule: "anomaly",
+            title: "from here on, the contents of streams depend on when messages arrive".to_string(),
+            level: "error",
+            message: format!(
+                "{}: the contents depend on when messages arrive{what}",
+                graph.path_name(strategy.component, strategy.path)
+            ),
+            places: vec![PlaceObject::new(sources, path.span)],
+        }
+    };
+    let mut findings: Vec<Finding> = examined.answer.plan.strategies.iter().map(of_strategy).collect();
+    if let Described::Derived(white) = described {
+        for (stream, evidence) in graph.streams.iter().zip(examined.evidence.iter().flatten()) {
+            let Found::Different(difference) = &evidence.contents.found else { continue };
+            let fact = white.program.show_fact(difference.fact.node, &difference.fact.fact);
+            let [first, second] = difference.schedules.each_ref().map(|schedule| schedule.show(&white.program));
+            findings.push(Finding {
+                rule: "contents",
+                title: "the contents of a stream depend on when messages arrive".to_string(),
+                level: "error",
+                message: format!("{} differs in {fact} between the fair runs {first} and {second}", stream.name),
+                places: vec![PlaceObject::new(sources, stream.span)],
+            });
+        }
+    }
+    if let question::Verdict::Inconclusive(bound) = examined.verdict() {
+        findings.push(of_bound(bound));
+    }
+    findings
+}
+
+/// Returns the finding for a limit that ended a command.
+pub fn of_bound(bound: Bound) -> Finding {
+    Finding {
+        rule: "inconclusive",
+        title: "a limit was reached before there was an answer".to_string(),
+        level: "warning",
+        message: format!("no answer, because {}", advice::meaning(bound)),
+        places: Vec::new(),
+    }
+}
+
+/// Returns the expectations that `test` found not to be met.
+pub fn of_tests(tested: &[TestedProgram]) -> Vec<Finding> {
+    (tested.iter())
+        .flat_map(|program| &program.failures)
+        .map(|failure| Finding {
+            rule: "not-met",
+            title: "an expectation is not met".to_string(),
+            level: "error",
+            message: failure.message.clone(),
+            places: vec![failure.place.clone()],
+        })
+        .collect()
+}
+
+/// Returns the reasons why a program is not in a smaller class.
+pub fn of_reasons(reasons: Vec<ReasonObject>) -> Vec<Finding> {
+    (reasons.into_iter())
+        .map(|reason| Finding {
+            rule: reason.kind,
+            title: format!("the program is not in {}", reason.keeps_out_of),
+            level: "note",
+            message: format!("{}; {}", reason.message, reason.remedy),
+            places: vec![reason.place],
+        })
+        .collect()
+}
+
+fn result(finding: &Finding, index: usize) -> Value {
+    let locations: Vec<Value> = finding.places.iter().filter_map(location).collect();
+    let (first, others) = locations.split_at(locations.len().min(1));
+    let related: Vec<Value> = (others.iter().enumerate())
+        .map(|(id, location)| {
+            let mut location = location.clone();
+            location["id"] = json!(id + 1);
+            location
+        })
+        .collect();
+    let mut result = json!({
+        "ruleId": finding.rule,
+        "ruleIndex": index,
+        "level": finding.level,
+        "message": { "text": finding.message },
+    });
+    if !first.is_empty() {
+        result["locations"] = json!(first);
+    }
+    if !related.is_empty() {
+        result["relatedLocations"] = json!(related);
+    }
+    result
+}
+
+fn location(place: &PlaceObject) -> Option<Value> {
+    let (file, line, column) = (place.file.as_ref()?, place.line?, place.column?);
+    Some(json!({
+        "physicalLocation": {
+            "artifactLocation": { "uri": uri(file) },
+            "region": {
+                "startLine": line,
+                "startColumn": column,
+                "endLine": place.end_line,
+                "endColumn": place.end_column,
+            },
+        },
+    }))
+}

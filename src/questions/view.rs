@@ -1,0 +1,229 @@
+//! The parts that several answers share: limits, the network, the class, replay commands, and statistics.
+
+pub mod advice;
+pub mod classification;
+pub mod runs;
+
+use crate::answer::Statistics;
+use analysis::Theorem;
+use analysis::theorem::Known;
+use dedalus::escape;
+use dedalus::program::{FaultLimits, Order, Program, Property, RelationId};
+use report::document::{Block, Part, Row, Text};
+use report::terminal::NEXT;
+use report::words::{counted, listed, size};
+use verify::instance::figures::Figures;
+use verify::instance::recheck::Rechecked;
+use verify::instances::Searched;
+
+/// The maximum length of a schedule that is printed as part of a command. A longer schedule needs a file.
+pub const MAX_SCHEDULE: usize = 1500;
+
+/// Returns the row with the network, if the network is inferred. A declared network is in the program.
+pub fn network(program: &Program) -> Option<Row> {
+    let names: Vec<String> = program.node_ids().map(|node| program.show_node(node)).collect();
+    let value = format!("{} (inferred; declare it with `nodes …;`)", listed(&names, 12));
+    program.nodes_inferred.then(|| Row::new("network", value))
+}
+
+/// Returns the rows about how messages arrive and nodes take steps, and about faults. Nothing is said about defaults.
+pub fn environment(program: &Program) -> Vec<Row> {
+    let mut rows = Vec::new();
+    let relations = |connection: &Vec<RelationId>| {
+        let names: Vec<&str> = connection.iter().map(|&relation| program.relation(relation).name.as_str()).collect();
+        names.join(", ")
+    };
+    match (program.order, &program.delivery.connections[..]) {
+        (Order::Any, _) => {}
+        (Order::Fifo, []) => rows.push(Row::new(
+            "channels",
+            "fifo: messages from one node to another arrive in the order in which they were sent",
+        )),
+        (Order::Fifo, connections) => rows.extend(connections.iter().map(|connection| {
+            let what = "from one node to another arrive in the order in which they were sent";
+            Row::new("channels", format!("fifo: messages of {} {what}", relations(connection)))
+        })),
+    }
+    let serial: Vec<String> =
+        program.node_ids().filter(|&node| program.is_serial(node)).map(|node| program.show_node(node)).collect();
+    if !serial.is_empty() {
+        let nodes = if serial.len() == program.nodes.len() { "each node".to_string() } else { listed(&serial, 12) };
+        rows.push(Row::new("serial", format!("{nodes}: at most one message arrives in a step")));
+    }
+    if let Some(drift) = program.delivery.drift {
+        let steps = counted(u64::from(drift), "step");
+        rows.push(Row::new("drift", format!("no node takes more than {steps} more than another")));
+    }
+    let limits = &program.faults;
+    if limits.allow_any() {
+        let kinds = [
+            (limits.omissions, "omission"),
+            (limits.crashes, "crash"),
+            (limits.restarts, "restart"),
+            (limits.duplications, "duplication"),
+        ];
+        let kinds = kinds.into_iter().filter(|kind| kind.0 > 0).map(|(most, kind)| match (most, kind) {
+            (1, _) => format!("1 {kind}"),
+            (_, "crash") => format!("{most} crashes"),
+            _ => format!("{most} {kind}s"),
+        });
+        let kinds: Vec<String> = kinds.collect();
+        let at = limits.nodes.as_ref().map_or_else(String::new, |nodes| {
+            let nodes: Vec<String> = nodes.iter().map(|&node| program.show_node(node)).collect();
+            format!(", only in steps of {}", listed(&nodes, 12))
+        });
+        rows.push(Row::new("faults", format!("at most {}{at}", kinds.join(", "))));
+    }
+    rows
+}
+
+/// Returns a theorem or a proof with its source and its argument.
+pub fn theorem(theorem: &Theorem) -> String {
+    let Theorem { name, source, argument, .. } = theorem;
+    match theorem.known {
+        Known::Form => format!("theorem {name} ({source}): {argument}"),
+        Known::Meaning => format!("proof {name} ({source}); Z3 proved its conditions: {argument}"),
+    }
+}
+
+/// Returns the commands that replay schedules, each with its label.
+///
+/// Long schedules do not fit into a command. Then `finder`, the command that found them, has to write them to a file.
+pub fn replays(shell_words: &[String], finder: Option<&str>, schedules: &[String]) -> Vec<(String, String)> {
+    let program = shell_words.join(" ");
+    if let Some(finder) = finder
+        && schedules.iter().any(|schedule| schedule.len() > MAX_SCHEDULE)
+    {
+        return vec![
+            ("Save the runs".to_string(), format!("watershed {finder} {program} --witness witness.json")),
+            ("Replay".to_string(), format!("watershed replay {program} --schedule witness.json")),
+        ];
+    }
+    let label =
+        |number: usize| if schedules.len() > 1 { format!("Replay run {}", number + 1) } else { "Replay".to_string() };
+    let command = |schedule| format!("watershed replay {program} --schedule {}", escape::shell(schedule));
+    schedules.iter().enumerate().map(|(number, schedule)| (label(number), command(schedule))).collect()
+}
+
+/// Returns the options that allow the faults of a program, each after a space, such as ` --omissions 1 --faulty a`.
+pub fn fault_options(program: &Program) -> String {
+    let FaultLimits { omissions, crashes, restarts, duplications, ref nodes, .. } = program.faults;
+    let limits =
+        [("omissions", omissions), ("crashes", crashes), ("restarts", restarts), ("duplications", duplications)];
+    let given = limits.into_iter().filter(|&(_, limit)| limit > 0);
+    let mut options: String = given.map(|(name, limit)| format!(" --{name} {limit}")).collect();
+    if let Some(nodes) = nodes {
+        let names: Vec<String> = nodes.iter().map(|&node| program.show_node(node)).collect();
+        options.push_str(&format!(" --faulty {}", escape::shell(&names.join(","))));
+    }
+    options
+}
+
+/// Returns the last part of an answer: commands to copy, and what to try next.
+pub fn next<'a>(commands: Vec<(String, String)>, steps: &[String]) -> Part<'a> {
+    let mut blocks = Vec::new();
+    if !commands.is_empty() {
+        blocks.push(Block::Commands(commands));
+    }
+    if !steps.is_empty() {
+        blocks.push(Block::Text(format!("Next: {}.", steps.join("; ")).into()));
+    }
+    Part::new(NEXT, blocks)
+}
+
+/// Returns the number of states and transitions, the time, and the memory, in one line.
+pub fn statistics(statistics: &Statistics, figures: Option<&Figures>) -> String {
+    let mut parts = Vec::new();
+    if figures.is_some_and(|figures| figures.searches > 0) {
+        parts.push(counted(statistics.states as u64, "state"));
+        parts.push(counted(statistics.transitions as u64, "transition"));
+    }
+    parts.push(format!("{:.2} s", statistics.wall_seconds));
+    parts.push(format!("{} peak memory", size(statistics.peak_bytes)));
+    parts.join(", ")
+}
+
+/// Returns the details of a search: its steps, what the reductions left out, and how this was verified.
+pub fn search(statistics: &Statistics, figures: &Figures) -> Vec<Row> {
+    if figures.searches == 0 {
+        return Vec::new();
+    }
+    let mut rows = vec![Row::new(
+        "search",
+        format!(
+            "{}; {} to known states; {} in which runs end",
+            counted(statistics.local_steps, "local step"),
+            counted(statistics.duplicates as u64, "transition"),
+            counted(statistics.schedules as u64, "component")
+        ),
+    )];
+    let mut reductions = Vec::new();
+    if figures.slices > 0 {
+        reductions.push(format!("{} independent parts, {} of them searched", figures.slices, figures.searched_slices));
+    }
+    if figures.joint_states > 0 {
+        reductions.push(format!("{} of several parts together", counted(figures.joint_states as u64, "state")));
+    }
+    if figures.eager_messages > 0 {
+        reductions.push(format!("{} delivered at once", counted(figures.eager_messages as u64, "message")));
+    }
+    let partial = figures.in_part.iter().sum::<usize>() - figures.again;
+    if partial > 0 {
+        reductions.push(format!("{} (partial-order reduction)", counted(partial as u64, "partially expanded state")));
+    }
+    if figures.mapped > 0 {
+        reductions.push(format!("{} to symmetric states", counted(figures.mapped as u64, "transition")));
+    }
+    if figures.cap > 0 {
+        reductions.push(format!("message counts capped at {}", figures.cap));
+    }
+    if !reductions.is_empty() {
+        rows.push(Row::new("reduced by", reductions.join("; ")));
+    }
+    if let Some(Rechecked { choices, to_the_end, states_left }) = figures.rechecked {
+        let left = match states_left {
+            0 => String::new(),
+            left => format!("; {} not verified", counted(left as u64, "state")),
+        };
+        let tested = counted(choices as u64, "left-out choice");
+        rows.push(Row::new(
+            "verified",
+            format!("{tested}: {to_the_end} completely, {} up to a limit{left}", choices - to_the_end),
+        ));
+    }
+    rows
+}
+
+/// Returns the rows about a search of small instances. `instance` is the one that was found.
+pub fn instances(searched: Searched, instance: Option<&str>) -> Vec<Row> {
+    let failing = match searched.erring {
+        0 => String::new(),
+        failing => format!("; a rule fails with a runtime error in {failing} of them, which are left out"),
+    };
+    let excluded = match searched.excluded {
+        0 => String::new(),
+        excluded => format!("; {} left out, because their facts break a `key`", counted(excluded as u64, "instance")),
+    };
+    let count = counted(searched.instances as u64, "instance");
+    let searched = format!("{count} within {}, up to renaming{failing}{excluded}", searched.bounds);
+    let mut rows = vec![Row::new("searched", searched)];
+    rows.extend(instance.map(|instance| Row::new("instance", instance)));
+    rows
+}
+
+/// Returns the row of a property, such as `never  two: holds`.
+pub fn property(program: &Program, property: &Property, state: &str) -> Row {
+    let shown = program.show_property(property);
+    let (label, rest) = shown.split_once(' ').unwrap_or((&shown, ""));
+    Row::new(label, format!("{rest}: {state}"))
+}
+
+/// Returns a part with rows.
+pub fn rows<'a>(name: &'static str, rows: Vec<Row>) -> Part<'a> {
+    Part::new(name, if rows.is_empty() { Vec::new() } else { vec![Block::Rows(rows)] })
+}
+
+/// Returns facts with what is known about them.
+pub fn facts(facts: Vec<String>, what: &str) -> Text {
+    if facts.is_empty() { format!("no fact is {what}").into() } else { Text::facts(facts).and(format!(": {what}")) }
+}

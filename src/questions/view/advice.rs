@@ -1,0 +1,122 @@
+//! What it means that a limit was reached, and what to try next.
+
+use analysis::Analysis;
+use analysis::infinite::Extent;
+use dedalus::program::{Order, Program};
+use semantics::budget::Bound;
+use verify::instance::figures::Figures;
+
+/// Returns the reason for an open question as a clause, for example after "because".
+pub fn meaning(bound: Bound) -> &'static str {
+    match bound {
+        Bound::States => "the search reached its limit of states (`--max-states`)",
+        Bound::Transitions => "the search reached its limit of transitions (`--max-transitions`)",
+        Bound::Facts => "one step derives more facts than `--max-facts` allows",
+        Bound::Memory => "the memory limit was reached (`--max-memory`)",
+        Bound::Time => "the time limit was reached (`--timeout`)",
+        Bound::Integer => "a rule computes an integer that does not fit into 64 bits",
+        Bound::Value => "a rule makes a tuple, set or map that is too large",
+        Bound::Law => "the join of a declared type breaks a law for the values of this program",
+        Bound::Copies => "some messages are sent forever, and counting their copies up to a cap decides nothing",
+        Bound::Models => "there are more outcomes than `--max-models` allows, and each has to be examined",
+        Bound::Solver => "the solver could not decide a condition on unknown inputs",
+        Bound::Process => "another process of the search was lost",
+        Bound::Interrupt => "the command was interrupted",
+    }
+}
+
+/// Returns the same clause, with more details if the search knows them.
+pub fn meaning_of(program: &Program, bound: Bound, figures: &Figures) -> String {
+    match (bound, figures.crowd) {
+        (Bound::Transitions, Some((node, messages))) => {
+            let node = program.show_node(node);
+            format!("{messages} messages are in flight to `{node}` at once, which allow too many deliveries to list")
+        }
+        // Sums over several searches have no frontier.
+        (Bound::States, _) if figures.frontier > 0 && figures.slices == 0 => {
+            format!("the search reached its limit of {} states", figures.states)
+        }
+        (Bound::Models, _) if compares_crashes(program) => {
+            "it is unknown whether the outcomes differ in more than what crashed nodes lack".to_string()
+        }
+        _ => meaning(bound).to_string(),
+    }
+}
+
+/// Returns whether outcomes with equal choices are compared although nodes can crash. Outcomes do not say which nodes
+/// crashed.
+fn compares_crashes(program: &Program) -> bool {
+    program.faults.crashes > 0 && !program.choices.is_empty()
+}
+
+/// Returns why there is no answer, as a sentence without a full stop.
+pub fn no_answer(bound: Bound, meaning: &str) -> String {
+    match bound {
+        Bound::States | Bound::Transitions => format!("{meaning} before it found an answer"),
+        Bound::Memory | Bound::Time | Bound::Process | Bound::Interrupt => {
+            format!("{meaning} before there was an answer")
+        }
+        _ => format!("no answer, because {meaning}"),
+    }
+}
+
+/// Returns what to try after a limit was reached. Each item can follow the word "Try".
+pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, figures: &Figures) -> Vec<String> {
+    let mut advice = Vec::new();
+    for counter in &analysis.counters {
+        let (relation, column) = counter.column;
+        let name = &program.relation(relation).name;
+        let extent = match counter.extent {
+            Extent::OneStep => "so one step may derive infinitely many facts",
+            Extent::OverTime => "so there may be infinitely many states",
+        };
+        let column = column + 1;
+        advice.push(format!(
+            "a limit in the rule, such as `N < 10`: column {column} of `{name}` counts up forever, {extent}"
+        ));
+    }
+    match bound {
+        Bound::States => advice.push(raise("--max-states", figures.states)),
+        Bound::Transitions => match figures.crowd {
+            Some((node, messages)) => {
+                let node = program.show_node(node);
+                advice.push(format!("fewer than {messages} messages in flight to `{node}` at the same time"));
+            }
+            None => advice.push(raise("--max-transitions", figures.transitions)),
+        },
+        Bound::Facts => advice.push("a larger `--max-facts`, if the step derives finitely many facts".to_string()),
+        Bound::Memory => advice.push("a larger `--max-memory`".to_string()),
+        Bound::Time => advice.push("a longer `--timeout`".to_string()),
+        Bound::Law => advice.push("another `join`: `check` prints the values for which it fails".to_string()),
+        Bound::Integer | Bound::Value => {
+            advice.push("a limit on the values in the rules that compute them".to_string())
+        }
+        Bound::Copies => {
+            if program.order == Order::Fifo {
+                advice
+                    .push("messages that a sender repeats in one order: other repetitions are not counted".to_string());
+            }
+            advice.push("`watershed run --seed N` with several numbers N, which counts all copies".to_string());
+            advice.push("messages that are sent once, from an event fact, instead of at every step".to_string());
+        }
+        Bound::Models if compares_crashes(program) => {
+            advice.push(
+                "the command without `--crashes`, or `never` and `finally` properties instead of `choice`".to_string(),
+            );
+        }
+        Bound::Models => advice.push("a larger `--max-models`".to_string()),
+        Bound::Solver => {
+            advice.push("`assume` with what is known about the inputs, or values for them (`--valuation`)".to_string());
+        }
+        Bound::Process => advice.push("the same command again, in all processes".to_string()),
+        Bound::Interrupt => advice.push("the same command again".to_string()),
+    }
+    if !matches!(bound, Bound::Interrupt | Bound::Process | Bound::Integer | Bound::Value | Bound::Law) {
+        advice.push("a smaller network (`--nodes`), fewer facts, or fewer outputs (`--output`)".to_string());
+    }
+    advice
+}
+
+fn raise(option: &str, reached: usize) -> String {
+    format!("`{option} {}`", reached.saturating_mul(10).max(1000))
+}

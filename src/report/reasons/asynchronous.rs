@@ -1,0 +1,130 @@
+//! Explanations of facts in asynchronous runs. `n1:3` is the third step of node `n1`.
+
+use crate::document::{Piece, Target, Text};
+use crate::reasons::{Reasons, nothing_derives, show_pattern};
+use crate::run::MAX_STEPS;
+use dedalus::program::{Fault, Program};
+use dedalus::source::SourceMap;
+use semantics::StepRecord;
+use witness::why::{Claim, How, Moments, Reason, Why};
+
+/// A picture of a run to which an explanation refers.
+#[derive(Debug, Clone, Copy)]
+pub struct Picture {
+    /// The number of the run on the page, counted from 0.
+    pub run: usize,
+    /// The number of steps that the picture has. The explanation can refer to later ones.
+    pub steps: usize,
+}
+
+/// Returns all claims of an explanation.
+pub fn of_run(program: &Program, sources: &SourceMap, records: &[StepRecord], picture: Picture, why: &Why) -> Reasons {
+    let line = |reason: &Reason| (sentence(program, sources, records, picture, reason), reason.parts.clone());
+    why.reasons.iter().map(line).collect()
+}
+
+/// Returns a claim in words.
+pub fn sentence(
+    program: &Program,
+    sources: &SourceMap,
+    records: &[StepRecord],
+    picture: Picture,
+    reason: &Reason,
+) -> Text {
+    let step = |at: usize| {
+        let name = format!("{}:{}", program.show_node(records[at].node), records[at].step);
+        let is_shown = at < picture.steps.min(MAX_STEPS);
+        if is_shown { Text(vec![Piece::Link(name, Target::Step(picture.run, at))]) } else { name.into() }
+    };
+    let when = |when: Moments| match when {
+        Moments::Step(at) => Text::from(" in ").and(step(at)),
+        Moments::Snapshot => " after the last step".into(),
+    };
+    let rule = |span| Text::from("rule ").and(Text::place(sources, span));
+    match &reason.claim {
+        Claim::Holds(fact, at) => {
+            let shown = Text::from(program.show_global_fact(fact)).and(when(*at));
+            match reason.how {
+                How::Given => shown.and(": given"),
+                How::Rule(span) => shown.and(": ").and(rule(span)),
+                How::Sent(from, span) => shown.and(": delivered, sent in ").and(step(from)).and(" by ").and(rule(span)),
+                How::Kept(since, span) => shown.and(": kept since ").and(step(since)).and(", ").and(rule(span)),
+                How::Cut => shown.and(": not explained further"),
+                How::Nothing | How::NoRule | How::Literal => shown,
+            }
+        }
+        Claim::Absent(pattern, at) => {
+            let shown = show_pattern(program, pattern).unwrap_or_default();
+            let rest = match reason.how {
+                How::Nothing => nothing_derives(program, pattern),
+                How::Cut => ": not explained further",
+                _ => "",
+            };
+            Text::from(format!("no {shown}")).and(when(*at)).and(rest)
+        }
+        Claim::Fails(index, _, at) => {
+            let rules = if matches!(at, Moments::Step(_)) { &program.rules } else { &program.observers };
+            rule(rules[*index].span).and(" derives none").and(when(*at))
+        }
+        Claim::Supplies { fact, missed, sent, at } => {
+            let shown = program.show_global_fact(fact);
+            if sent >= missed {
+                return Text::from(format!("{shown} is not sent before ")).and(step(*sent));
+            }
+            let start = Text::from(format!("{shown}, sent in ")).and(step(*sent));
+            match at {
+                None => start.and(", is in flight to the end of these steps"),
+                Some(at) if at < missed => start.and(", was delivered in ").and(step(*at)),
+                Some(at) => start.and(", is delivered only in ").and(step(*at)),
+            }
+        }
+        Claim::Later(fact, at, span) => {
+            let node = program.show_node(records[*at].node);
+            let shown = program.show_global_fact(fact);
+            Text::from(format!("{shown} becomes true only in the next step of {node}, by ")).and(rule(*span))
+        }
+        Claim::Lost(fact, at) => {
+            let shown = program.show_global_fact(fact);
+            // What a node sends itself is never lost.
+            let is_own = fact.values.first() == Some(&program.node_value(records[*at].node));
+            let how = match () {
+                () if is_own => " is forgotten in the restart after ",
+                () if records[*at].faults.contains(&Fault::Crash) => " is lost, because its sender crashes in ",
+                () => " is lost, sent in ",
+            };
+            Text::from(format!("{shown}{how}")).and(step(*at))
+        }
+        Claim::Crashes(at) => {
+            let node = program.show_node(records[*at].node);
+            Text::from(format!("{node} crashes in ")).and(step(*at))
+        }
+        Claim::Instead(fact, at) => {
+            Text::from(format!("it derives {} instead", program.show_global_fact(fact))).and(when(*at))
+        }
+        Claim::Condition(span) => {
+            Text::linked(format!("`{}`", sources.text(*span)), sources, *span).and(" does not hold")
+        }
+    }
+}
+
+/// Returns in a few words on what a fact rests directly. The words follow the fact.
+pub fn brief(program: &Program, sources: &SourceMap, records: &[StepRecord], how: How, parts: &[Claim]) -> String {
+    let step = |at: usize| format!("{}:{}", program.show_node(records[at].node), records[at].step);
+    let rule = |span| format!("rule {}", sources.place(span));
+    let from = || {
+        let named = parts.iter().filter_map(|part| match part {
+            Claim::Holds(fact, _) if !program.relation(fact.relation).builtin => Some(program.show_global_fact(fact)),
+            Claim::Absent(pattern, _) => show_pattern(program, pattern).map(|shown| format!("no {shown}")),
+            _ => None,
+        });
+        let named: Vec<String> = named.collect();
+        if named.is_empty() { String::new() } else { format!(", from {}", named.join(", ")) }
+    };
+    match how {
+        How::Given => "given".to_string(),
+        How::Rule(span) => format!("{}{}", rule(span), from()),
+        How::Sent(sent, span) => format!("sent in {} by {}{}", step(sent), rule(span), from()),
+        How::Kept(since, span) => format!("kept since {}, {}", step(since), rule(span)),
+        How::Nothing | How::NoRule | How::Literal | How::Cut => String::new(),
+    }
+}

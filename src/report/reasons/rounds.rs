@@ -1,0 +1,70 @@
+//! Explanations of facts in synchronous runs with faults.
+
+use crate::document::{Piece, Target, Text};
+use crate::reasons::{Reasons, nothing_derives, show_pattern};
+use dedalus::program::Program;
+use dedalus::source::SourceMap;
+use rounds::why::{Claim, How, Reason, When, Why};
+
+/// Returns all claims of an explanation. `run` is the number of the run on the page, counted from 0.
+pub fn of_rounds(program: &Program, sources: &SourceMap, run: usize, why: &Why) -> Reasons {
+    let line = |reason: &Reason| (sentence(program, sources, run, reason), reason.parts.clone());
+    why.reasons.iter().map(line).collect()
+}
+
+/// Returns a claim in words.
+pub fn sentence(program: &Program, sources: &SourceMap, run: usize, reason: &Reason) -> Text {
+    let round = |round: u64| {
+        let name = format!("round {round}");
+        match usize::try_from(round).ok().and_then(|round| round.checked_sub(1)) {
+            Some(step) => Text(vec![Piece::Link(name, Target::Step(run, step))]),
+            None => name.into(),
+        }
+    };
+    let when = |when: When| match when {
+        When::Round(at) => Text::from(" in ").and(round(at)),
+        When::Observed(at) => Text::from(" as observers saw it in ").and(round(at)),
+        When::Later(at) => Text::from(" of ").and(round(at)).and(" yet"),
+        When::End => " in the outcome".into(),
+    };
+    let rule = |span| Text::from("rule ").and(Text::place(sources, span));
+    match &reason.claim {
+        Claim::Holds(fact, at) => {
+            let shown = Text::from(program.show_global_fact(fact)).and(when(*at));
+            match reason.how {
+                How::Given => shown.and(": given"),
+                How::Rule(span) => shown.and(": ").and(rule(span)),
+                How::Sent(from, sent, span) => {
+                    let from = format!(": sent by {} in ", program.show_node(from));
+                    shown.and(from).and(round(sent)).and(", ").and(rule(span))
+                }
+                How::Kept(since, span) => shown.and(": kept since ").and(round(since)).and(", ").and(rule(span)),
+                How::Fault => shown.and(": a fault"),
+                How::Cut => shown.and(": not explained further"),
+                How::Observed | How::Nothing | How::NoRule | How::Literal => shown,
+            }
+        }
+        Claim::Absent(pattern, at) => {
+            let Some(shown) = show_pattern(program, pattern) else {
+                let node = pattern.values.first().copied().flatten();
+                let node = node.map_or_else(|| "the node".to_string(), |value| program.show_value(value));
+                return Text::from(format!("{node} takes no step")).and(when(*at));
+            };
+            let rest = match reason.how {
+                How::Nothing => nothing_derives(program, pattern),
+                How::Cut => ": not explained further",
+                _ => "",
+            };
+            Text::from(format!("no {shown}")).and(when(*at)).and(rest)
+        }
+        Claim::Fails(span, _, at) => rule(*span).and(" fails").and(when(*at)),
+        Claim::Lost(sent, at) => {
+            let message = program.show_fact(sent.to, &sent.fact);
+            let start = format!("{message}, sent by {} in ", program.show_node(sent.from));
+            Text::from(start).and(round(*at)).and(", is lost")
+        }
+        Claim::Condition(span) => {
+            Text::linked(format!("`{}`", sources.text(*span)), sources, *span).and(" does not hold")
+        }
+    }
+}

@@ -1,0 +1,258 @@
+//! Asynchronous runs as data for pictures. A step is a local step of one node.
+//!
+//! Pictures leave out facts that explain nothing: facts that are always true, the built-in relation `node`, and the end
+//! of facts that were true for one step only because they were delivered, or given for that step.
+
+use crate::reasons::brief;
+use crate::run::{Changes, Dot, Item, Kind, MAX_STEPS, Message, Run, Step, index, max_facts, names};
+use dedalus::program::{Fact, Fault, Kind as FactKind, LocatedFact, NodeId, Program, When};
+use dedalus::schedule::Delivered;
+use dedalus::source::SourceMap;
+use semantics::StepRecord;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use witness::why::firsthand::Firsthand;
+
+/// A replayed run.
+#[derive(Debug, Clone)]
+pub struct Recorded<'a> {
+    /// What the run shows. Empty if the text around the picture says it.
+    pub title: String,
+    /// The steps, from the start of the run.
+    pub records: &'a [StepRecord],
+    /// The number of steps before the loop. It is the number of all steps if there is no loop.
+    pub stem: usize,
+    /// The fact whose truth is marked at each step of its node.
+    pub fact: Option<&'a LocatedFact>,
+    /// The index of the step at which the run first differs from the run that it is compared with.
+    pub differs_at: Option<usize>,
+    /// The facts of a `never` relation that are true after the last step.
+    pub violated: &'a [String],
+}
+
+impl Recorded<'_> {
+    /// Returns the run for a picture.
+    pub fn picture(&self, program: &Program) -> Run {
+        self.run(program, None)
+    }
+
+    /// Returns the run for a page, with all facts of each step and the reason for each fact. Facts that the same step
+    /// of `other` does not have are marked. At most [`MAX_STEPS`] steps are shown.
+    pub fn in_full(&self, program: &Program, sources: &SourceMap, other: Option<&Recorded<'_>>) -> Run {
+        let left_out = self.records.len().saturating_sub(MAX_STEPS);
+        if left_out == 0 {
+            return self.run(program, Some((sources, other)));
+        }
+        // Without the end of the run, there is no loop to show.
+        let start = Recorded { records: &self.records[..MAX_STEPS], stem: MAX_STEPS, violated: &[], ..self.clone() };
+        Run { left_out, ..start.run(program, Some((sources, other))) }
+    }
+
+    fn run(&self, program: &Program, full: Option<(&SourceMap, Option<&Recorded<'_>>)>) -> Run {
+        let Recorded { title, records, stem, fact, differs_at, .. } = self;
+        Run {
+            title: title.clone(),
+            nodes: names(program),
+            steps: self.steps(program, full),
+            messages: messages(program, records),
+            loop_start: (*stem < records.len()).then_some(*stem),
+            differs_at: differs_at.filter(|&at| at < records.len()),
+            fact: fact.map(|fact| program.show_fact(fact.node, &fact.fact)),
+            left_out: 0,
+            in_rounds: false,
+        }
+    }
+
+    fn steps(&self, program: &Program, full: Option<(&SourceMap, Option<&Recorded<'_>>)>) -> Vec<Step> {
+        let always = always(program);
+        let max = full.map_or(usize::MAX, |_| max_facts(self.records.len()));
+        let mut reasons = full.map(|(sources, _)| (sources, Firsthand::new(program, self.records)));
+        let mut latest: Vec<[Option<&StepRecord>; 2]> = vec![[None; 2]; program.nodes.len()];
+        let mut steps = Vec::with_capacity(self.records.len());
+        for (at, record) in self.records.iter().enumerate() {
+            let node = index(record.node);
+            let [before, earlier] = latest[node];
+            latest[node] = [Some(record), before];
+            let same = full.and_then(|(_, other)| local_step(other?, record.node, record.step));
+            let explains = |fact: &&Fact| !always[node].contains(fact) && !program.relation(fact.relation).builtin;
+            let is_helper = |fact: &Fact| program.helpers.contains(&fact.relation);
+            let located = |fact: &Fact| LocatedFact { node: record.node, fact: fact.clone() };
+            let item = |fact: &Fact| Item { text: program.show_fact(record.node, fact), ..Item::default() };
+
+            let delivered = record.delivered.iter().map(|Delivered { fact, copies, .. }| Item {
+                text: counted(&program.show_fact(record.node, fact), *copies),
+                pictured: true,
+                only_here: same.is_some_and(|same| !delivers(same, fact)),
+                ..Item::default()
+            });
+            let mut holds = Vec::new();
+            for fact in record.derived.iter().filter(explains) {
+                let is_new = !is_true(before, fact);
+                let pictured = is_new && !delivers(record, fact) && !is_helper(fact);
+                if !pictured && reasons.is_none() {
+                    continue;
+                }
+                let why = reasons.as_mut().map(|(sources, reasons)| {
+                    let (how, parts) = reasons.held(&located(fact), at);
+                    brief(program, sources, self.records, how, &parts)
+                });
+                let only_here = same.is_some_and(|same| !same.derived.contains(fact));
+                holds.push(Item { pictured, is_new, only_here, why: why.unwrap_or_default(), ..item(fact) });
+            }
+            let gone = before.iter().flat_map(|before| &before.derived);
+            // A value that grows is not lost.
+            let merges = |fact: &Fact| program.relation(fact.relation).lattice.is_some();
+            let grows = |fact| merges(fact) && record.derived.iter().any(|other| program.is_below(fact, other));
+            let gone =
+                gone.filter(|fact| explains(fact) && !record.derived.contains(fact) && !grows(fact)).map(|fact| {
+                    let was_delivered = before.is_some_and(|before| delivers(before, fact)) && !is_true(earlier, fact);
+                    let is_event = program.relation(fact.relation).kind == FactKind::Event;
+                    Item { pictured: !is_event && !was_delivered && !is_helper(fact), ..item(fact) }
+                });
+            let gone = gone.filter(|item| item.pictured || full.is_some());
+            let mut sent = Vec::new();
+            for message in &record.sent {
+                let why = reasons.as_mut().and_then(|(sources, reasons)| {
+                    let (span, parts) = reasons.sent(message, at)?;
+                    Some(brief(program, sources, self.records, witness::why::How::Rule(span), &parts))
+                });
+                sent.push(Item {
+                    text: program.show_fact(message.node, &message.fact),
+                    pictured: true,
+                    only_here: same.is_some_and(|same| !same.sent.contains(message)),
+                    why: why.unwrap_or_default(),
+                    ..Item::default()
+                });
+            }
+            let shown = |text: &String| holds.iter().any(|item: &Item| item.text == *text);
+            let violated = self.violated.iter().filter(|text| at + 1 == self.records.len() && !shown(text));
+            let violated =
+                violated.map(|text| Item { text: text.clone(), pictured: true, ..Item::default() }).collect();
+            let faults =
+                record.faults.iter().map(|fault| Item { text: fault.show(program), pictured: true, ..Item::default() });
+            let changes = [
+                Changes::new(Kind::Delivered, delivered.collect(), max),
+                Changes::new(Kind::Holds, holds, max),
+                Changes::new(Kind::Gone, gone.collect(), max),
+                Changes::new(Kind::Sent, sent, max),
+                Changes::new(Kind::Faults, faults.collect(), max),
+                Changes::new(Kind::Violated, violated, max),
+            ];
+            let watched = self.fact.filter(|fact| fact.node == record.node);
+            let dot = if record.faults.contains(&Fault::Crash) {
+                Dot::Crash
+            } else {
+                let is_true = |fact: &LocatedFact| record.derived.contains(&fact.fact);
+                watched.map_or(Dot::Step, |fact| if is_true(fact) { Dot::True } else { Dot::False })
+            };
+            steps.push(Step {
+                name: format!("{}:{}", program.show_node(record.node), record.step),
+                dots: vec![(node, dot)],
+                changes: changes.into_iter().filter(|changes| !changes.items.is_empty()).collect(),
+            });
+        }
+        steps
+    }
+}
+
+fn is_true(record: Option<&StepRecord>, fact: &Fact) -> bool {
+    record.is_some_and(|record| record.derived.contains(fact))
+}
+
+fn delivers(record: &StepRecord, fact: &Fact) -> bool {
+    record.delivered.iter().any(|delivered| delivered.fact == *fact)
+}
+
+/// Returns a fact with its number of copies, if that is not one.
+fn counted(fact: &str, copies: u64) -> String {
+    if copies == 1 { fact.to_string() } else { format!("{fact} ×{copies}") }
+}
+
+/// Returns the facts of each node that are true at every step.
+fn always(program: &Program) -> Vec<BTreeSet<&Fact>> {
+    let mut always = vec![BTreeSet::new(); program.nodes.len()];
+    for initial in program.facts.iter().filter(|initial| initial.when == When::Always) {
+        always[index(initial.node)].insert(&initial.fact);
+    }
+    always
+}
+
+/// Returns the messages of a run, in the order in which they are sent.
+///
+/// Copies of a message are alike. The oldest copy is taken to be delivered first, as in the fairness argument of
+/// [`semantics::replay`].
+fn messages(program: &Program, records: &[StepRecord]) -> Vec<Message> {
+    let mut messages: Vec<Message> = Vec::new();
+    let mut in_flight: BTreeMap<LocatedFact, VecDeque<usize>> = BTreeMap::new();
+    for (at, record) in records.iter().enumerate() {
+        for Delivered { fact, from, copies } in &record.delivered {
+            let Some(waiting) = in_flight.get_mut(&LocatedFact { node: record.node, fact: fact.clone() }) else {
+                continue;
+            };
+            for _ in 0..*copies {
+                let is_it = |&message: &usize| from.is_none_or(|from| index(from) == messages[message].from);
+                let Some(oldest) = waiting.iter().position(is_it).and_then(|at| waiting.remove(at)) else { break };
+                messages[oldest].delivered = Some(at);
+            }
+        }
+        for message in &record.sent {
+            let copies = record.copies(message);
+            for _ in 0..copies.max(1) {
+                if copies > 0 {
+                    in_flight.entry(message.clone()).or_default().push_back(messages.len());
+                }
+                messages.push(Message {
+                    sent: at,
+                    from: index(record.node),
+                    to: index(message.node),
+                    delivered: None,
+                    fact: program.show_fact(message.node, &message.fact),
+                    is_lost: copies == 0,
+                });
+            }
+        }
+    }
+    messages
+}
+
+/// Returns the local step with this number of a node. Steps after the end of the run are steps of its loop.
+fn local_step<'r>(run: &Recorded<'r>, node: NodeId, number: u64) -> Option<&'r StepRecord> {
+    let of_node = |records: &'r [StepRecord]| records.iter().filter(move |record| record.node == node);
+    let number = usize::try_from(number).ok()?.checked_sub(1)?;
+    let all: Vec<&StepRecord> = of_node(run.records).collect();
+    let repeated = of_node(&run.records[run.stem..]).count();
+    match all.get(number) {
+        Some(record) => Some(record),
+        None if repeated > 0 => Some(all[all.len() - repeated + (number - all.len()) % repeated]),
+        None => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Recorded, local_step};
+    use dedalus::program::NodeId;
+    use semantics::StepRecord;
+    use std::collections::BTreeSet;
+
+    fn record(node: u32, step: u64) -> StepRecord {
+        let (derived, sent) = (BTreeSet::new(), BTreeSet::new());
+        StepRecord { node: NodeId(node), step, delivered: Vec::new(), derived, sent, faults: Vec::new() }
+    }
+
+    #[test]
+    fn local_steps_continue_in_the_loop() {
+        let records = [record(0, 1), record(1, 1), record(0, 2), record(1, 2), record(0, 3)];
+        let run = |stem| Recorded {
+            title: String::new(),
+            records: &records,
+            stem,
+            fact: None,
+            differs_at: None,
+            violated: &[],
+        };
+        let step = |stem, node, number| local_step(&run(stem), NodeId(node), number).map(|record| record.step);
+        assert_eq!([1, 2, 3, 4, 5, 6].map(|number| step(2, 0, number)), [1, 2, 3, 2, 3, 2].map(Some));
+        assert_eq!([2, 3, 9].map(|number| step(2, 1, number)), [2, 2, 2].map(Some));
+        assert_eq!(step(5, 0, 4), None, "a run without a loop ends");
+    }
+}

@@ -1,0 +1,83 @@
+//! An incremental SAT solver with assumptions: batsat, a version of MiniSat in Rust.
+//!
+//! The solver is deterministic. It uses no randomness, and tries false first for each variable.
+//!
+//! Three solvers were measured with the clauses and questions of the published rows, 6 to 404 questions for each row.
+//! batsat took 0.1 to 81 ms, and Z3 took 6 to 261 ms. The integer-programming solver microlp starts over for each
+//! question, and took 6 ms to more than 90 s.
+
+use batsat::{Callbacks, Solver, SolverInterface, SolverOpts, lbool};
+use semantics::budget::{Bound, Budget};
+
+/// A variable or its negation.
+pub type Literal = batsat::Lit;
+
+/// A set of clauses with a solver.
+pub struct Sat {
+    solver: Solver<Watch>,
+    calls: u64,
+}
+
+/// Stops the solver when the budget is exhausted.
+#[derive(Debug)]
+struct Watch(Budget);
+
+impl Callbacks for Watch {
+    fn stop(&self) -> bool {
+        self.0.check().is_err()
+    }
+}
+
+impl std::fmt::Debug for Sat {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Sat").field("clauses", &self.solver.num_clauses()).field("calls", &self.calls).finish()
+    }
+}
+
+impl Sat {
+    pub fn new(budget: &Budget) -> Self {
+        Sat { solver: Solver::new(SolverOpts::default(), Watch(budget.clone())), calls: 0 }
+    }
+
+    pub fn variable(&mut self) -> Literal {
+        Literal::new(self.solver.new_var_default(), true)
+    }
+
+    /// Adds a clause: at least one of the literals must be true.
+    pub fn clause(&mut self, literals: impl IntoIterator<Item = Literal>) {
+        // The result can be ignored, because the next `solve` reports a contradiction.
+        let _ = self.solver.add_clause_reuse(&mut literals.into_iter().collect());
+    }
+
+    /// Returns whether the clauses are satisfiable with the assumptions. If so, [`Self::holds`] returns the values of
+    /// the model.
+    ///
+    /// # Errors
+    /// Returns the first limit that was reached.
+    pub fn solve(&mut self, assumptions: &[Literal]) -> Result<bool, Bound> {
+        self.calls += 1;
+        let result = self.solver.solve_limited(assumptions);
+        if result == lbool::TRUE {
+            Ok(true)
+        } else if result == lbool::FALSE {
+            Ok(false)
+        } else {
+            Err(self.solver.cb().0.check().err().unwrap_or(Bound::Time))
+        }
+    }
+
+    /// Returns the value of a literal in the last model.
+    pub fn holds(&self, literal: Literal) -> bool {
+        self.solver.value_lit(literal) == lbool::TRUE
+    }
+
+    /// Returns whether an assumption was used in the last proof of unsatisfiability.
+    pub fn blames(&self, assumption: Literal) -> bool {
+        self.solver.unsat_core_contains_var(assumption.var())
+    }
+
+    /// Returns the number of calls of `solve`.
+    pub fn calls(&self) -> u64 {
+        self.calls
+    }
+}

@@ -1,0 +1,59 @@
+//! Simulates all fault sets for the rows of the published table, and compares the minimal counterexamples with those of
+//! the search.
+//!
+//! The test covers both verdict rules and both crash modes. If a row has too many fault sets, messages can be lost in
+//! fewer of its rounds.
+
+use crate::table::{ROWS, Row, checked};
+use semantics::budget::Budget;
+use watershed_rounds::brute::{minimal_counterexamples, number_of_fault_sets};
+use watershed_rounds::global::Global;
+use watershed_rounds::{
+    CrashMode, FaultSet, Judgement, PATIENCE, Question, Specification, VerdictRule, investigate, run,
+};
+
+/// The maximum number of fault sets for each row. All rows together take a minute. With `WATERSHED_RANDOM`, the second
+/// number applies.
+const MOST: u64 = 1_300;
+const MOST_AT_LEISURE: u64 = 70_000;
+
+/// Returns the specification of a row with as many lossy rounds as possible, such that it allows at most `most` fault
+/// sets. Returns `None` if there are too many even without losses.
+fn within(row: &Row, nodes: usize, most: u64) -> Option<Specification> {
+    (0..=row.eff)
+        .rev()
+        .map(|eff| Specification { eff, ..row.specification() })
+        .find(|less| number_of_fault_sets(less, nodes).is_some_and(|sets| sets <= most))
+}
+
+#[test]
+fn rows_have_the_counterexamples_that_all_fault_sets_have() {
+    let most = if std::env::var_os("WATERSHED_RANDOM").is_some() { MOST_AT_LEISURE } else { MOST };
+    let (mut whole, mut bad) = (0, 0);
+    for row in ROWS {
+        let program = checked(row.program);
+        let Some(specification) = within(row, program.nodes.len(), most) else { continue };
+        whole += usize::from(specification.eff == row.eff);
+        for crash_mode in [CrashMode::LosesSends, CrashMode::Stops] {
+            let specification = Specification { crash_mode, ..specification };
+            for rule in [VerdictRule::Invariant, VerdictRule::Baseline] {
+                let budget = Budget::default();
+                let global = Global::new(&program);
+                let free = run(&program, &global, &specification, &FaultSet::none(), &budget).expect("no rule errs");
+                let judgement = Judgement::new(&program, rule, &free);
+                let all = minimal_counterexamples(&program, &global, &specification, &judgement, &budget);
+                let all = all.expect("no rule errs");
+                for patience in [PATIENCE, 0] {
+                    let question = Question { specification, rule, most: usize::MAX, patience };
+                    let answer = investigate(&program, &question, &budget).expect("no rule errs");
+                    let found: Vec<FaultSet> =
+                        answer.counterexamples.iter().map(|found| found.faults.clone()).collect();
+                    assert_eq!(found, all, "{} {specification:?} {rule:?}", row.name);
+                    assert!(answer.complete);
+                }
+                bad += usize::from(!all.is_empty());
+            }
+        }
+    }
+    assert!(whole >= 6 && bad >= 12, "{whole} rows in full, {bad} with counterexamples");
+}

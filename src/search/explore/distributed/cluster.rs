@@ -1,0 +1,314 @@
+//! Starts the workers of this process, and passes them the commands of the search in process 0.
+//!
+//! Each worker is a thread with its own copy of the system. Worker 0, in process 0, receives commands over a channel,
+//! forwards them to all workers, and returns their replies. The thread that gives the commands never waits for the
+//! network itself, so it can always give up at a limit.
+//!
+//! If a connection breaks, timely reports that by panicking in one thread after another. The channel of worker 0 then
+//! closes. The states of the lost process exist nowhere else, so the search ends with [`Bound::Process`].
+
+use super::dataflow::{Letter, Mail};
+use super::worker::{Command, Worker};
+use crate::system::portable::Portable;
+use semantics::budget::{Bound, Budget};
+use semantics::threads::{Threads, lock};
+use std::io;
+use std::net::TcpStream;
+use std::sync::atomic::Ordering;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+use timely::WorkerConfig;
+use timely::communication::allocator::ProcessBuilder;
+use timely::communication::allocator::zero_copy::initialize::initialize_networking_from_sockets;
+use timely::communication::{AllocatorBuilder, Hooks, WorkerGuards};
+use timely::execute::execute_from;
+
+/// The number of workers, and the connections between their processes.
+#[derive(Debug)]
+pub struct Layout {
+    /// The number of workers in each process.
+    pub workers: usize,
+    /// The number of this process.
+    pub process: usize,
+    /// The connections to the other processes, by their numbers. The entry of this process is `None`.
+    pub connections: Vec<Option<TcpStream>>,
+}
+
+/// Creates a worker's copy of the system from the bytes that describe the task, and calls a function with it.
+pub type WithSystem = fn(&[u8], &Budget, &mut dyn FnMut(&mut dyn Portable));
+
+/// The workers of this process.
+pub struct Cluster {
+    commands: Sender<Letter>,
+    replies: Receiver<Vec<Letter>>,
+    /// Each worker of this process sends the exit code when it ends.
+    finished: Receiver<u8>,
+    guards: WorkerGuards<()>,
+    /// A second handle to each connection. It keeps the connection open if the threads of timely panic.
+    connections: Vec<(usize, TcpStream)>,
+    budget: Budget,
+    /// The limits on waiting for a round.
+    for_rounds: Budget,
+    here: usize,
+    workers: usize,
+    /// When this process first noticed an interrupt.
+    interrupted: Option<Instant>,
+    /// Why the workers take no further commands.
+    failed: Option<Bound>,
+    lost: Vec<usize>,
+}
+
+impl std::fmt::Debug for Cluster {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Cluster").field("workers", &self.workers).field("lost", &self.lost).finish_non_exhaustive()
+    }
+}
+
+/// Why a process other than process 0 ended without an exit code.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Left {
+    /// The connection to another process was lost.
+    Lost,
+    /// The process received a signal.
+    Interrupted,
+}
+
+/// The maximum time to wait for the workers to end.
+const LAST_WAIT: Duration = Duration::from_secs(2);
+
+/// The maximum time that a process waits for the end of process 0 after it has lost another process.
+const LINGER: Duration = Duration::from_secs(10);
+
+/// The maximum time to wait for replies after an interrupt.
+const PATIENCE: Duration = Duration::from_millis(300);
+
+/// The maximum time between two checks of the limits while the workers are busy.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Whether a panic with this message, in a thread with this name, is timely's report of a lost connection.
+pub fn is_lost_connection(thread: Option<&str>, message: &str) -> bool {
+    let of_timely = thread.is_some_and(|name| name.starts_with("timely:") || name == ENDING);
+    let signs = ["timely communication error", "MergeQueue poisoned", "MergeQueue mutex poisoned", "thread panic"];
+    of_timely && signs.iter().any(|sign| message.contains(sign))
+}
+
+/// The name of the thread that waits for the workers to end.
+const ENDING: &str = "timely:ending";
+
+impl Cluster {
+    /// Starts the workers of this process. `budget` contains the limits of this process.
+    ///
+    /// # Errors
+    /// Returns an error if the operating system cannot start the threads or set up the connections.
+    pub fn start(layout: Layout, with_system: WithSystem, budget: &Budget) -> Result<Cluster, String> {
+        let Layout { workers, process, connections } = layout;
+        let all = workers * connections.len().max(1);
+        let open = connections.iter().enumerate().filter_map(|(process, stream)| Some((process, stream.as_ref()?)));
+        let handles: io::Result<Vec<_>> = open.map(|(process, stream)| Ok((process, stream.try_clone()?))).collect();
+        let handles = handles.map_err(|error| error.to_string())?;
+        let typed = |workers| {
+            let Hooks { refill, .. } = Hooks::default();
+            ProcessBuilder::new_typed_vector(workers, refill, None)
+        };
+        let (builders, others): (Vec<AllocatorBuilder>, Box<dyn std::any::Any + Send>) = if connections.len() > 1 {
+            let (builders, guard) =
+                initialize_networking_from_sockets(typed(workers), connections, process, workers, Hooks::default())
+                    .map_err(|error| error.to_string())?;
+            (builders.into_iter().map(AllocatorBuilder::Tcp).collect(), Box::new(guard))
+        } else {
+            (typed(workers).into_iter().map(AllocatorBuilder::Process).collect(), Box::new(()))
+        };
+        let (commands, heard) = channel();
+        let (finish, finished) = channel();
+        let (reply, replies) = channel();
+        let channels = Mutex::new(Some((heard, reply)));
+        // Process 0 decides when the time is over, and what an interrupt means.
+        let own = Budget { deadline: None, interrupted: Arc::default(), threads: Threads::default(), ..budget.clone() };
+        let guards = execute_from(builders, others, WorkerConfig::default(), move |worker| {
+            let coordinator = if worker.index() == 0 { lock(&channels).take() } else { None };
+            let _ = finish.send(Service { mail: Mail::new(worker), coordinator }.run(with_system, &own));
+        })?;
+        Ok(Cluster {
+            commands,
+            replies,
+            finished,
+            guards,
+            connections: handles,
+            budget: budget.clone(),
+            for_rounds: budget.clone(),
+            here: workers,
+            workers: all,
+            interrupted: None,
+            failed: None,
+            lost: Vec::new(),
+        })
+    }
+
+    /// The number of workers in all processes.
+    pub fn workers(&self) -> usize {
+        self.workers
+    }
+
+    /// The numbers of the processes whose connections broke. `None` if no worker was lost.
+    pub fn lost(&self) -> Option<&[usize]> {
+        (self.failed == Some(Bound::Process)).then_some(&self.lost)
+    }
+
+    /// Limits the wait for rounds to halfway between the deadline of a search and that of the answer.
+    pub(super) fn begin_search(&mut self, deadline: Option<Instant>) {
+        let halfway = |(search, answer): (Instant, Instant)| search + answer.saturating_duration_since(search) / 2;
+        self.for_rounds.deadline = deadline.zip(self.budget.deadline).map(halfway);
+    }
+
+    /// Sends a command to all workers, and returns their replies.
+    pub(super) fn ask(&mut self, command: &Command) -> Result<Vec<Letter>, Bound> {
+        self.failed.map_or(Ok(()), Err)?;
+        let _ = self.commands.send(Letter::new(command, []));
+        // Workers end a round when the time for the search is over. If one stays silent, keep time for an answer.
+        let budget = if matches!(command, Command::Expand { .. }) { &self.for_rounds } else { &self.budget };
+        let bound = loop {
+            match budget.check() {
+                Err(Bound::Time) => break Bound::Time,
+                Err(Bound::Interrupt) if self.interrupted.get_or_insert_with(Instant::now).elapsed() > PATIENCE => {
+                    break Bound::Interrupt;
+                }
+                _ => {}
+            }
+            match self.replies.recv_timeout(POLL_INTERVAL) {
+                Ok(replies) => return Ok(replies),
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => {
+                    self.lost = self.closed();
+                    break Bound::Process;
+                }
+            }
+        };
+        Err(*self.failed.insert(bound))
+    }
+
+    /// Checks the memory limit of this process.
+    pub(super) fn check_memory(&self) -> Result<(), Bound> {
+        if self.budget.check() == Err(Bound::Memory) { Err(Bound::Memory) } else { Ok(()) }
+    }
+
+    /// Returns the processes that have closed their connection. This discards all unread messages.
+    fn closed(&self) -> Vec<usize> {
+        let is_open = |mut stream: &TcpStream| {
+            let read = stream.set_nonblocking(true).and_then(|()| io::copy(&mut stream, &mut io::sink()));
+            read.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
+        };
+        self.connections.iter().filter(|(_, stream)| !is_open(stream)).map(|&(process, _)| process).collect()
+    }
+
+    /// Ends all processes with this exit code. If the workers no longer reply, they end when this process does.
+    pub fn finish(self, code: u8) {
+        let _ = self.commands.send(Letter::new(&Command::Finish(code), []));
+        let wait = if self.failed.is_some() { PATIENCE } else { LAST_WAIT };
+        let ended = (0..self.here).all(|_| self.finished.recv_timeout(wait).is_ok());
+        end(self.guards, ended);
+    }
+
+    /// Works for process 0 until process 0 finishes. Returns the exit code that process 0 sends.
+    ///
+    /// # Errors
+    /// Returns an error if a connection is lost or if this process is interrupted.
+    pub fn work(self, budget: &Budget) -> Result<u8, Left> {
+        let mut code = 0;
+        for _ in 0..self.here {
+            loop {
+                match self.finished.recv_timeout(Duration::from_millis(100)) {
+                    Ok(said) => {
+                        code = said;
+                        break;
+                    }
+                    Err(RecvTimeoutError::Timeout) if budget.interrupted.load(Ordering::Relaxed) => {
+                        end(self.guards, false);
+                        return Err(Left::Interrupted);
+                    }
+                    Err(RecvTimeoutError::Timeout) => {}
+                    Err(RecvTimeoutError::Disconnected) => {
+                        // Process 0 names the processes that have ended. This one must not seem to be the cause.
+                        let noticed = Instant::now();
+                        while noticed.elapsed() < LINGER && !self.closed().contains(&0) {
+                            std::thread::sleep(POLL_INTERVAL);
+                        }
+                        end(self.guards, false);
+                        return Err(Left::Lost);
+                    }
+                }
+            }
+        }
+        end(self.guards, true);
+        Ok(code)
+    }
+}
+
+/// Waits for the threads of the workers if `ended` is true. Otherwise some of them wait for a lost process; they end
+/// with this process.
+fn end(guards: WorkerGuards<()>, ended: bool) {
+    if !ended {
+        std::mem::forget(guards);
+        return;
+    }
+    let (said, heard) = channel();
+    let joined = std::thread::Builder::new().name(ENDING.to_string()).spawn(move || {
+        // If another process ends while its last messages are read, timely panics here. Nothing is needed from that
+        // process any more.
+        let joining = std::panic::AssertUnwindSafe(|| drop(guards));
+        let _ = std::panic::catch_unwind(joining);
+        let _ = said.send(());
+    });
+    if joined.is_ok() {
+        let _ = heard.recv_timeout(LAST_WAIT);
+    }
+}
+
+/// The thread of a worker.
+struct Service<'w> {
+    mail: Mail<'w>,
+    /// The channels for commands and replies. Only worker 0 has them.
+    coordinator: Option<(Receiver<Letter>, Sender<Vec<Letter>>)>,
+}
+
+impl Service<'_> {
+    /// Works on one search after another, until a command to finish arrives. Returns the exit code.
+    fn run(mut self, with_system: WithSystem, budget: &Budget) -> u8 {
+        let mut command = self.next(&mut || false);
+        loop {
+            match std::mem::replace(&mut command, Command::End) {
+                Command::Start { task, setup } => with_system(&task, budget, &mut |system| {
+                    let mut worker = Worker::new(system, budget, &setup, &self.mail);
+                    let mut reply = Letter::default();
+                    command = loop {
+                        let next = self.reply(reply, &mut || worker.work_ahead());
+                        match worker.obey(next, &mut self.mail) {
+                            Ok(next) => reply = next,
+                            Err(last) => break last,
+                        }
+                    };
+                }),
+                Command::End => command = self.reply(Letter::default(), &mut || false),
+                Command::Finish(code) => return code,
+                _ => unreachable!("internal error: a command without a search"),
+            }
+        }
+    }
+
+    /// Replies to a command, and waits for the next one. For `work`, see [`Mail::receive`].
+    fn reply(&mut self, letter: Letter, work: &mut dyn FnMut() -> bool) -> Command {
+        self.mail.send([letter]);
+        if let Some((_, replies)) = &self.coordinator {
+            let _ = replies.send(self.mail.receive_all(work));
+        }
+        self.next(work)
+    }
+
+    fn next(&mut self, work: &mut dyn FnMut() -> bool) -> Command {
+        if let Some((commands, _)) = &self.coordinator {
+            let command = commands.recv().unwrap_or_else(|_| Letter::new(&Command::Finish(u8::MAX), []));
+            self.mail.send(vec![command; self.mail.workers()]);
+        }
+        self.mail.receive(0, work).value()
+    }
+}

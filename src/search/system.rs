@@ -1,0 +1,305 @@
+//! The transition system of a program (semantics §2), as a trait.
+//!
+//! [`System`] separates what a program does from how its runs are searched. A search sees states as words and choices
+//! as numbers. It learns just enough about a transition to decide which runs are fair and which facts become
+//! permanently true. Searches know nothing about Datalog. The implementation ([`asynchronous`]) knows nothing about
+//! searches.
+//!
+//! Inside a system, reductions change what a search sees in three ways only. [`System::enabled`] lists fewer choices,
+//! [`System::ample`] selects some of them, and [`System::represent`] returns one state for all states that are
+//! symmetric to it.
+
+pub mod portable;
+pub mod team;
+
+use dedalus::program::RuleId;
+use semantics::budget::Bound;
+use semantics::checkpoint::{Reader, Writer};
+use semantics::eval::{EvalError, RuntimeError};
+use std::io;
+
+/// The names of the reductions that [`System::ample`] can return.
+pub const PARTIAL_REDUCTIONS: [&str; 3] = ["eager", "persistent", "batches"];
+
+/// The number of copies of one message in flight. [`OMEGA`] means "more than the cap".
+pub type Copies = u32;
+
+/// The number of copies of a message if there are more than the cap. See [`engine::network`].
+pub const OMEGA: Copies = u32::MAX;
+
+/// The number of a message: an addressee and a fact. The system numbers messages in the order in which the analysis
+/// of a graph meets them.
+pub type Message = u32;
+
+/// A message as its link and its fact. Unlike its number, this is the same in all copies of a system.
+pub type MessageKey = (u32, u32);
+
+/// The number of an output fact at a node. The system numbers output facts in order of first appearance.
+pub type Output = u32;
+
+/// The number of a set of output facts that hold in a step of a node. Equal sets of one node have equal numbers. Each
+/// node has its own numbering.
+pub type OutputSet = u32;
+
+/// Stands for the output facts of a node that has stopped forever. They are not part of an outcome.
+pub const NO_OUTPUTS: OutputSet = OutputSet::MAX;
+
+/// The choice that determines a transition: which node takes a step, what is delivered, and what stays in flight to
+/// that node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct Choice {
+    /// The node that takes the step.
+    pub node: u32,
+    /// The number of the set of delivered facts. 0 is the empty set.
+    pub inbox: u32,
+    /// The number of the node's buffer after the delivery, and before the step sends anything.
+    pub rest: u32,
+    /// The number of the set of faults of the step. 0 is the empty set.
+    pub faults: u32,
+}
+
+/// Why a system cannot compute a transition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize, thiserror::Error)]
+pub enum Stop {
+    /// A limit was reached.
+    #[error("bound: {0}")]
+    Bound(#[from] Bound),
+    /// A rule failed with a runtime error.
+    #[error("rule {} {error}", rule.0)]
+    RuntimeError {
+        /// The rule that failed.
+        rule: RuleId,
+        /// The runtime error.
+        error: RuntimeError,
+    },
+}
+
+impl From<EvalError> for Stop {
+    fn from(error: EvalError) -> Self {
+        match (error.bound(), error) {
+            (None, EvalError::RuntimeError { rule, error }) => Stop::RuntimeError { rule, error },
+            (bound, _) => Stop::Bound(bound.expect("internal error: an error of the evaluation without a reason")),
+        }
+    }
+}
+
+/// A transition system, with what a search needs to judge fairness and ultimate facts.
+///
+/// A state is a slice of [`System::width`] words. Equal states have equal words. Nothing may depend on which words
+/// these are, because threads assign them in any order.
+pub trait System: Send + Sync {
+    /// Returns a copy for another thread, or `None` if the system can be used by one thread only.
+    ///
+    /// States and sets of output facts have the same numbers in all forks, and a state has the same choices in the
+    /// same order. A [`Choice`], a [`Message`] and an [`Output`] have a meaning only for the fork that returned them.
+    fn fork<'s>(&self) -> Option<Box<dyn System + 's>>
+    where
+        Self: 's,
+    {
+        None
+    }
+
+    /// The number of words in a state.
+    fn width(&self) -> usize;
+
+    /// The number of nodes. In a fair run, each node takes infinitely many steps.
+    fn nodes(&self) -> usize;
+
+    /// Whether a node has stopped forever. Then a fair run needs no step of it.
+    fn has_stopped(&self, state: &[u32], node: u32) -> bool {
+        let _ = (state, node);
+        false
+    }
+
+    /// Writes the initial state into `state`, which is cleared first.
+    fn initial(&mut self, state: &mut Vec<u32>);
+
+    /// Writes the choices enabled in `state` into `choices`, which is cleared first. The order is always the same:
+    /// node by node. For each node, the choice that delivers the least comes first, and choices with faults come last.
+    ///
+    /// # Errors
+    /// Returns an error if there are too many choices to list.
+    fn enabled(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<(), Stop>;
+
+    /// Reduces `choices`, which must be all choices enabled in `state`, to a subset that is enough to explore there.
+    ///
+    /// Returns the name of the reduction that left out choices, or `None` if all choices are needed. The remaining
+    /// choices keep their order. The subset is enough only if no run passes `state` infinitely often; the caller must
+    /// check that. For the same state, the result is always the same.
+    ///
+    /// # Errors
+    /// Returns an error if a local step fails.
+    fn ample(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<Option<&'static str>, Stop> {
+        let _ = (state, choices);
+        Ok(None)
+    }
+
+    /// Writes the state after `choice` into `next`, which is cleared first.
+    ///
+    /// Returns whether a `never` relation holds in the step or in the observers' snapshot after it.
+    /// [`System::violated_invariants`] says which one.
+    ///
+    /// # Errors
+    /// Returns an error if the local step fails.
+    fn step(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<bool, Stop>;
+
+    /// Lets [`Self::enabled`] fail instead of listing more than about `max` choices of a node, until a call with `None`.
+    /// This limits the cost of work that the search may never need.
+    fn limit_choices(&mut self, _max: Option<usize>) {}
+
+    /// Announces that the choices of these states are taken next, in order. This affects only the speed.
+    fn prepare(&mut self, _states: &[&[u32]]) {}
+
+    /// Like [`Self::step`], but returns whether the step leads back to `state`. In that case, `next` may have any
+    /// contents. Sets `alarm` if a `never` relation holds.
+    ///
+    /// # Errors
+    /// Returns an error if the step fails.
+    fn loops(&mut self, state: &[u32], choice: &Choice, next: &mut Vec<u32>, alarm: &mut bool) -> Result<bool, Stop> {
+        *alarm |= self.step(state, *choice, next)?;
+        Ok(next == state)
+    }
+
+    /// Replaces a state by the one that stands for all states that are symmetric to it. Returns whether it applied a
+    /// renaming.
+    fn represent(&mut self, state: &mut Vec<u32>) -> bool {
+        let _ = state;
+        false
+    }
+
+    /// Returns which `never` relations hold in this transition, as sorted indices into the program's list of
+    /// properties.
+    ///
+    /// # Errors
+    /// Returns an error if the local step fails.
+    fn violated_invariants(&mut self, state: &[u32], choice: Choice) -> Result<Vec<u32>, Stop>;
+
+    /// Returns the `finally` and `finally never` properties that the snapshot in `state` contradicts, as sorted indices
+    /// into the program's list of properties. A fair run violates such a property if it visits such states infinitely
+    /// often.
+    ///
+    /// # Errors
+    /// Returns an error if an observer rule fails.
+    fn contradicted(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
+        let _ = state;
+        Ok(Vec::new())
+    }
+
+    /// Writes the messages in flight in `state` into `messages`, sorted. `messages` is cleared first.
+    fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(Message, Copies)>);
+
+    /// Whether no message is in flight in `state`.
+    fn at_rest(&self, state: &[u32]) -> bool;
+
+    /// Whether the count of some message in `state` is [`OMEGA`].
+    fn saturated(&self, state: &[u32]) -> bool;
+
+    /// Writes the messages that `choice` delivers and sends, and the output facts that hold in its step, into
+    /// `effect`.
+    ///
+    /// # Errors
+    /// Returns an error if the local step fails.
+    fn effect(&mut self, state: &[u32], choice: Choice, effect: &mut Effect) -> Result<(), Stop>;
+
+    /// Returns the set of output facts that hold in the step of `choice`.
+    ///
+    /// # Errors
+    /// Returns an error if the local step fails.
+    fn outputs(&mut self, state: &[u32], choice: Choice) -> Result<OutputSet, Stop>;
+
+    /// Like [`Self::outputs`] for the step of a node that delivers nothing, in each of many states.
+    ///
+    /// # Errors
+    /// Returns an error if a step fails.
+    fn idle_outputs(&mut self, states: &[&[u32]], node: u32) -> Result<Vec<OutputSet>, Stop> {
+        states.iter().map(|state| self.outputs(state, Choice { node, inbox: 0, rest: 0, faults: 0 })).collect()
+    }
+
+    /// Appends the members of a set of output facts at `node` to `outputs`.
+    fn members(&mut self, node: u32, set: OutputSet, outputs: &mut Vec<Output>);
+
+    /// Returns the intersection and the union of `sets`, which are sets of output facts at `node`. There must be at
+    /// least one set.
+    fn output_bounds(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds;
+
+    /// Returns what steps with these sets of output facts have in common, if a run takes all of them forever: the
+    /// intersection. The union contains a fact that is not in the intersection for each way in which the facts can
+    /// differ if a run takes only some of the steps forever.
+    ///
+    /// If no column merges, these are the bounds of the sets. For a column that merges, the intersection has the
+    /// greatest value that the cell never falls below (lattices §3), and the union has parts of its values.
+    fn common_outputs(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
+        self.output_bounds(node, sets)
+    }
+
+    /// Whether `output` holds wherever `other` does: they are equal, or values of the same cell, and the value of
+    /// `output` is below that of `other`.
+    fn is_below(&self, output: Output, other: Output) -> bool {
+        output == other
+    }
+
+    /// Frees the memory that only a search needs.
+    fn settle(&mut self);
+
+    /// The node at which an output fact holds.
+    fn output_node(&self, output: Output) -> u32;
+
+    /// The number of bytes that the system's own tables may allocate at their next growth. A search can then stop
+    /// before it runs out of memory.
+    fn growth(&self) -> usize;
+
+    /// A number that tells whether two systems can exchange checkpoints: if it differs, one must not resume a search
+    /// of the other. It is 0 if searches are not saved.
+    fn identity(&self) -> u64 {
+        0
+    }
+
+    /// Saves the system's tables, so that a search can be resumed.
+    ///
+    /// # Errors
+    /// Returns an error if writing fails or if this system does not support checkpoints.
+    fn save(&self, to: &mut Writer) -> io::Result<()> {
+        let _ = to;
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    /// Restores the tables that [`System::save`] wrote. This system must be new, and must be created with the same
+    /// arguments as the system that wrote them.
+    ///
+    /// # Errors
+    /// Returns an error if reading fails or if this system does not support checkpoints. After an error, the system
+    /// must not be used.
+    fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
+        let _ = from;
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    /// Whether the search should look for a pumping loop, because the step from `state` to `next` raised the count of
+    /// a message. On every infinite run along which counts grow without bound, this is true infinitely often.
+    fn grew(&self, state: &[u32], next: &[u32]) -> bool;
+
+    /// Compares two states on one path. If `later` has the local states of `earlier` and its buffers strictly cover
+    /// those of `earlier`, returns the messages of which `later` has more copies. Then the part of the run between
+    /// the two states can be repeated forever.
+    fn pumped(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>>;
+}
+
+/// The parts of a transition that fairness and ultimate models depend on.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Effect {
+    /// The messages delivered, sorted. A message appears once, however many copies are delivered.
+    pub delivered: Vec<Message>,
+    /// The messages sent, sorted. Each is sent as one copy.
+    pub sent: Vec<Message>,
+    /// The output facts that hold in the step.
+    pub outputs: OutputSet,
+}
+
+/// The intersection and the union of several sets of output facts at a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct OutputBounds {
+    /// The facts that are in every set.
+    pub intersection: OutputSet,
+    /// The facts that are in at least one set.
+    pub union: OutputSet,
+}

@@ -1,0 +1,17 @@
+//! The definition of Dedalus in code (semantics §2, §3 and §5): the reference evaluator, simulation and replay.
+//!
+//! This crate depends on the language alone, so it shares no code with searches, reductions and fast evaluators. Every
+//! run that an answer shows has passed through [`replay`].
+
+pub mod budget;
+pub mod channels;
+pub mod checkpoint;
+pub mod eval;
+pub mod outcome;
+pub mod replay;
+pub mod simulate;
+pub mod threads;
+pub mod violation;
+
+pub use replay::{LassoError, LassoRun, check_lasso};
+pub use simulate::{Impossible, Simulation, StepRecord};

@@ -1,0 +1,120 @@
+//! Checks that a run violates a property of the program.
+
+use super::replay::{ClaimError, ImpossibleStep, LassoRun, lasso, take};
+use super::simulate::{Impossible, Simulation, StepRecord};
+use crate::budget::Budget;
+use dedalus::program::{Program, Property, PropertyKind, RelationId};
+use dedalus::schedule::Schedule;
+
+/// A run that violates a property.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Violation {
+    /// All steps of the run. For `finally`, these are the steps before the loop and then those of the loop.
+    pub records: Vec<StepRecord>,
+    /// The number of steps before the loop. If there is no loop, this is the number of all steps.
+    pub stem: usize,
+    /// The index of the step after which the property is contradicted. For `finally`, this happens again in each
+    /// iteration of the loop.
+    pub at: usize,
+    /// The facts of the relation in that step or in the global snapshot after it, as the program spells them. Empty for
+    /// `finally r`, because there `r` has no fact.
+    pub facts: Vec<String>,
+}
+
+/// Checks that a schedule violates a property.
+///
+/// For `never`, the schedule must be finite, and the relation must have a fact in its last step. For an observer
+/// relation, this must be true in the last global snapshot. For `finally` and `finally never`, the schedule must be a
+/// fair run, and some snapshot in its loop must contradict the property.
+///
+/// # Errors
+/// Fails if the schedule has the wrong form, if a step cannot be taken, or if the schedule does not violate the
+/// property.
+pub fn check_violation(
+    program: &Program,
+    schedule: &Schedule,
+    property: &Property,
+    budget: &Budget,
+) -> Result<Violation, ClaimError> {
+    violation(&mut Simulation::new(program, budget), schedule, property)
+}
+
+/// Like [`check_violation`], with an existing simulation that is reset first.
+pub fn violation(
+    simulation: &mut Simulation<'_>,
+    schedule: &Schedule,
+    property: &Property,
+) -> Result<Violation, ClaimError> {
+    if property.kind.is_eventual() {
+        return eventual_violation(simulation, schedule, property);
+    }
+    if !schedule.cycle.is_empty() {
+        return Err(ClaimError::NotFinite);
+    }
+    simulation.restart();
+    let program = simulation.program();
+    let records = take(simulation, schedule.stem.iter(), 0).map_err(ClaimError::Impossible)?;
+    let facts: Vec<String> = if program.relation(property.relation).observer {
+        observed(simulation, property.relation, records.last(), records.len())?.unwrap_or_default()
+    } else {
+        let last = records.last().into_iter();
+        last.flat_map(|record| record.derived.iter().map(|fact| (record.node, fact)))
+            .filter(|(_, fact)| fact.relation == property.relation)
+            .map(|(node, fact)| program.show_fact(node, fact))
+            .collect()
+    };
+    if facts.is_empty() {
+        return Err(ClaimError::NotViolated(*property));
+    }
+    let (stem, at) = (records.len(), records.len() - 1);
+    Ok(Violation { records, stem, at, facts })
+}
+
+/// Checks a fair run against a `finally` property.
+///
+/// A snapshot contains the latest step of each node. From the second iteration of the loop on, these are all steps of
+/// the loop, so the snapshots of each iteration are the same. So the snapshots of the second iteration are checked. If
+/// the first iteration has no such snapshot at the same place, it counts as part of the steps before the loop.
+fn eventual_violation(
+    simulation: &mut Simulation<'_>,
+    schedule: &Schedule,
+    property: &Property,
+) -> Result<Violation, ClaimError> {
+    let LassoRun { mut records, stem, .. } = lasso(simulation, schedule).map_err(ClaimError::Lasso)?;
+    let first = records.len();
+    let mut contradicted: Option<(usize, Vec<String>)> = None;
+    for (index, step) in schedule.cycle.iter().enumerate() {
+        records.extend(take(simulation, std::iter::once(step), first + index).map_err(ClaimError::Impossible)?);
+        let facts = observed(simulation, property.relation, records.last(), first + index + 1)?.unwrap_or_default();
+        if contradicted.is_none() && facts.is_empty() == (property.kind == PropertyKind::Finally) {
+            contradicted = Some((index, facts));
+        }
+    }
+    let Some((index, facts)) = contradicted else { return Err(ClaimError::NotViolated(*property)) };
+    simulation.restart();
+    let steps = schedule.steps().take(stem + index + 1);
+    let before = take(simulation, steps, 0).map_err(ClaimError::Impossible)?;
+    let earlier = observed(simulation, property.relation, before.last(), before.len())?;
+    if earlier.is_some_and(|earlier| earlier == facts) {
+        records.truncate(first);
+        return Ok(Violation { records, stem, at: stem + index, facts });
+    }
+    Ok(Violation { records, stem: first, at: first + index, facts })
+}
+
+/// Returns the facts of a relation in the current global snapshot, or `None` if some node has not taken a step. `last`
+/// is the last step, and `steps` is the number of steps so far.
+fn observed(
+    simulation: &mut Simulation<'_>,
+    relation: RelationId,
+    last: Option<&StepRecord>,
+    steps: usize,
+) -> Result<Option<Vec<String>>, ClaimError> {
+    let program = simulation.program();
+    let Some(last) = last else { return Ok(None) };
+    let snapshot = simulation.snapshot(relation).map_err(|error| {
+        let why = Impossible::Observe(error);
+        ClaimError::Impossible(ImpossibleStep { index: steps - 1, node: last.node, step: last.step, why })
+    })?;
+    Ok(snapshot.map(|facts| facts.iter().map(|fact| program.show_global_fact(fact)).collect()))
+}

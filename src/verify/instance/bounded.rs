@@ -1,0 +1,191 @@
+//! Programs whose integers could grow forever by the form of their rules, but do not in any run.
+//!
+//! A term grows with each timeout, `term(T + 1)@next :- timeout(), term(T);`, and there are two timeouts. The rules
+//! alone do not show that, so they have infinitely many instances. Without finitely many instances there are no
+//! reductions.
+//!
+//! So the search first assumes a bound for the results of arithmetic, and checks it. A rule that computes a greater
+//! value does not fire, and a generated relation gets a fact instead. This relation is declared with `never`.
+//! Reductions preserve `never` properties, so the search finds a violation if there is one. If there is none, no rule
+//! was ever kept from firing, and the program with the bound has the same runs as the program itself.
+
+use crate::instance::{Divergence, Findings, Invariant};
+use dedalus::program::{
+    Comparator, Condition, Destination, Expr, Head, HeadTerm, Kind, Program, Property, PropertyKind, Relation,
+    RelationId, Rule, RuleKind, Value, VariableId,
+};
+use semantics::StepRecord;
+use semantics::budget::{Bound, Budget};
+use semantics::replay::check_claim;
+use semantics::violation::check_violation;
+use std::collections::BTreeSet;
+use witness::run::{End, Policy, run};
+
+/// The number of simulated runs that suggest a bound.
+const RUNS: u64 = 16;
+
+/// The maximum number of transitions of such a run, for each node.
+const STEPS: usize = 64;
+
+/// The maximum number of facts in a step of such a run.
+const FACTS: usize = 2_000;
+
+/// The maximum bound. Programs that compute greater values are searched without a bound.
+const MOST: i64 = 1 << 10;
+
+/// Returns the program with a bound for the results of arithmetic, as simulated runs suggest it. Returns `None` if no
+/// rule computes an integer, or if the values seem to grow forever.
+pub fn bounded(program: &Program, budget: &Budget) -> Option<Program> {
+    if program.rules.iter().all(|rule| computed(rule).is_empty()) {
+        return None;
+    }
+    let most = greatest(program, budget).filter(|&most| most <= MOST)?;
+    let exceeded = RelationId(u32::try_from(program.relations.len()).ok()?);
+    let mut bounded = program.clone();
+    let span = program.rules[0].span;
+    bounded.relations.push(Relation {
+        name: "integer_exceeded".to_string(),
+        arity: 0,
+        kind: Kind::Idb,
+        lattice: None,
+        observer: false,
+        builtin: false,
+        normalised: false,
+        span,
+    });
+    bounded.strata.push(program.strata.iter().max().map_or(0, |last| last + 1));
+    bounded.observer_strata.push(0);
+    bounded.integers.push(Vec::new());
+    bounded.properties.push(Property { kind: PropertyKind::Never, relation: exceeded, span, promise: None });
+    for at in 0..program.rules.len() {
+        for value in computed(&program.rules[at]) {
+            let compare = |comparator, bound| Condition::Compare {
+                comparator,
+                left: value.clone(),
+                right: Expr::Constant(Value::Int(bound)),
+                checked: false,
+                span,
+            };
+            for outside in [compare(Comparator::Gt, most), compare(Comparator::Lt, -most)] {
+                let mut rule = Rule { kind: RuleKind::Deductive, ..program.rules[at].clone() };
+                rule.head = Head { relation: exceeded, destination: Destination::Here, terms: Vec::new(), span };
+                rule.conditions.push(outside);
+                bounded.rules.push(rule);
+            }
+            bounded.rules[at].conditions.extend([compare(Comparator::Le, most), compare(Comparator::Ge, -most)]);
+        }
+    }
+    Some(bounded)
+}
+
+/// Returns the findings of a search of the bounded program as findings of `program`. Returns `None` if some run exceeds
+/// the bound, or if this is not known after a complete search.
+///
+/// If a limit cut the search, some run may still exceed the bound. Then only runs that replay in `program` count.
+pub fn accept(program: &Program, mut findings: Findings) -> Option<Findings> {
+    match findings.invariants.pop() {
+        Some(Invariant::Kept) => return Some(findings),
+        Some(Invariant::Unknown) if findings.cut.is_some() => {}
+        _ => return None,
+    }
+    let budget = Budget { max_facts: FACTS, ..Budget::default() };
+    for (invariant, property) in findings.invariants.iter_mut().zip(&program.properties) {
+        let is_real = matches!(invariant, Invariant::Violated(schedule)
+            if check_violation(program, schedule, property, &budget).is_ok());
+        if !is_real {
+            *invariant = Invariant::Unknown;
+        }
+    }
+    let divergence = findings.divergence.filter(|Divergence { fact, holds, lacks }| {
+        let is_real = |schedule, claim| check_claim(program, schedule, fact, claim, &budget).is_ok();
+        is_real(holds, true) && is_real(lacks, false)
+    });
+    Some(Findings {
+        contested: divergence.iter().map(|found| found.fact.clone()).collect(),
+        divergence,
+        invariants: findings.invariants,
+        cut: findings.cut,
+        ..Findings::none(findings.figures)
+    })
+}
+
+/// Returns the expressions of a head whose values a rule computes with arithmetic.
+fn computed(rule: &Rule) -> Vec<Expr> {
+    let mut variables: BTreeSet<VariableId> = BTreeSet::new();
+    for condition in &rule.conditions {
+        if let Condition::Bind { variable, value, .. } = condition
+            && (value.computes() || value.variables().any(|read| variables.contains(&read)))
+        {
+            variables.insert(*variable);
+        }
+    }
+    let is_computed = |value: &&Expr| value.computes() || value.variables().any(|read| variables.contains(&read));
+    let terms = rule.head.terms.iter().filter_map(|term| match term {
+        HeadTerm::Expr(value) => Some(value),
+        HeadTerm::Aggregate(_) => None,
+    });
+    terms.filter(is_computed).cloned().collect()
+}
+
+/// Returns the greatest absolute value of an integer in the facts of some simulated runs. Returns `None` if it still
+/// grows in the second half of a run without a loop, or if a run reaches a limit.
+fn greatest(program: &Program, budget: &Budget) -> Option<i64> {
+    // The runs are short. Their number does not depend on the time that is left, so that the same program is always
+    // searched in the same way.
+    let max_transitions = STEPS * program.nodes.len().max(1);
+    let short = Budget { max_transitions, max_facts: budget.max_facts.min(FACTS), checkpoints: None, ..budget.clone() };
+    let size = |value: &Value| value.integer().map_or(0, i64::saturating_abs);
+    let mut most = program.facts.iter().flat_map(|given| given.fact.values.iter().map(size)).max().unwrap_or(0);
+    for seed in 0..RUNS {
+        let run = run(program, if seed == 0 { Policy::Fifo } else { Policy::Seeded(seed) }, &short);
+        if matches!(run.end, End::Stopped(bound) if bound != Bound::Transitions) {
+            return None;
+        }
+        let greatest = |records: &[StepRecord]| {
+            let facts = records.iter().flat_map(|record| &record.derived);
+            facts.flat_map(|fact| fact.values.iter().map(size)).max().unwrap_or(0)
+        };
+        let (first, second) = run.records.split_at(run.records.len() / 2);
+        most = most.max(greatest(first));
+        let last = greatest(second);
+        if last > most && !matches!(run.end, End::Closed(_)) {
+            return None;
+        }
+        most = most.max(last);
+    }
+    Some(most)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::instance::Cut;
+    use crate::instance::figures::Figures;
+    use crate::read::read;
+    use dedalus::program::{NodeId, resolve};
+    use dedalus::schedule::{Schedule, ScheduledStep};
+    use dedalus::syntax::load::Input;
+
+    /// `one` is true in the first step, and `two` never is.
+    #[test]
+    fn without_a_known_bound_only_runs_that_replay_count() {
+        let text = "nodes a; never one, two; go(#a)@1; one() :- go(); two() :- go(), notin go();".to_string();
+        let input = Input::Text { name: "test.ded".to_string(), text };
+        let (program, _) = read(&[input], &resolve::Options::default()).program.expect("a program");
+        let step = Schedule { stem: vec![ScheduledStep::of(NodeId(0), [])], cycle: Vec::new() };
+        let violated = Invariant::Violated(step);
+        let findings = |last: Invariant, cut: Option<Cut>| Findings {
+            invariants: vec![violated.clone(), violated.clone(), last],
+            cut,
+            ..Findings::none(Figures::default())
+        };
+        let time = || Some(Cut::Bound(Bound::Time));
+        let accepted = accept(&program, findings(Invariant::Unknown, time())).expect("accepted in part");
+        assert_eq!(accepted.invariants, [violated.clone(), Invariant::Unknown]);
+        let kept =
+            Findings { invariants: vec![Invariant::Kept, Invariant::Unknown], ..findings(Invariant::Unknown, time()) };
+        assert_eq!(accept(&program, kept).expect("accepted in part").invariants, [Invariant::Unknown]);
+        assert!(accept(&program, findings(Invariant::Unknown, None)).is_none());
+        assert!(accept(&program, findings(violated.clone(), time())).is_none());
+    }
+}

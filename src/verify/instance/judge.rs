@@ -1,0 +1,517 @@
+//! Evaluates a finished search: which facts are certain or contested, which properties hold, and which runs show it.
+
+use crate::instance::figures::Figures;
+use crate::instance::orbits;
+use crate::instance::part::Part;
+use crate::instance::recheck::{Rechecked, recheck, scheduled};
+use crate::instance::{Cut, Divergence, Findings, Invariant, Options};
+use bitvec::vec::BitVec;
+use dedalus::program::{LocatedFact, Property, PropertyKind};
+use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
+use engine::system::asynchronous::Asynchronous;
+use search::explore::{Exploration, Stopped};
+use search::system::{Choice, Output, Stop, System};
+use search::ultimate::fairness::{Component, Region};
+use search::ultimate::lasso;
+use search::ultimate::lasso::{Claim, Path};
+use search::ultimate::{Analysis, analyse, common, keeping, with_model};
+use semantics::budget::{Bound, Budget};
+use semantics::replay::replay;
+use semantics::simulate::Impossible;
+use std::collections::BTreeSet;
+
+/// A finished search, and what is needed to evaluate it.
+pub(super) struct Judge<'p> {
+    pub part: &'p Part<'p>,
+    pub budget: &'p Budget,
+    pub options: Options,
+    pub system: Asynchronous<'p>,
+    pub found: Exploration,
+    pub figures: Figures,
+}
+
+impl Judge<'_> {
+    pub fn findings(&mut self) -> Findings {
+        let mut cut = self.cut();
+        let exact = self.exact_part();
+        if matches!(cut, Some(Cut::RuntimeError { .. })) {
+            return self.nothing(cut);
+        }
+        let mut invariants = self.invariants(exact.as_ref(), cut.is_none());
+        if cut == Some(Cut::Bound(Bound::Interrupt)) {
+            return Findings { invariants, ..self.nothing(cut) };
+        }
+        let readings = self.readings(exact.as_ref(), cut.is_none());
+        let (under, over) = match readings {
+            Ok(readings) => readings,
+            Err(stop) => {
+                cut = cut.or(Some(match stop {
+                    Stop::Bound(bound) => Cut::Bound(bound),
+                    error @ Stop::RuntimeError { .. } => Cut::RuntimeError { error, schedule: Schedule::default() },
+                }));
+                return Findings { invariants, ..self.nothing(cut) };
+            }
+        };
+        self.figures.components = over.as_ref().unwrap_or(&under).components + self.found.omitted.components;
+        self.eventual(&mut invariants, exact.as_ref(), [&under, over.as_ref().unwrap_or(&under)], cut.is_none());
+        let contested = under.contested();
+        let mut contested_facts = self.facts(&contested);
+        let undecided: Vec<Output> = over.as_ref().map_or_else(Vec::new, |over| {
+            over.contested().into_iter().filter(|fact| contested.binary_search(fact).is_err()).collect()
+        });
+        let mut certain = cut.is_none().then(|| self.facts(&over.as_ref().unwrap_or(&under).certain));
+        // If the whole graph has a single model, all runs have this model. The part with exact counts may have none,
+        // because all its loops may lead above the cap.
+        let only = over.as_ref().map(|over| &over.models).filter(|models| models.complete && models.len() == 1);
+        let listed = only.unwrap_or(&under.models);
+        let models_complete = cut.is_none()
+            && undecided.is_empty()
+            && listed.complete
+            && over.as_ref().is_none_or(|over| over.models.complete && over.models.len() == listed.len());
+        let plain_models: Vec<BTreeSet<LocatedFact>> = (0..listed.len().min(self.options.max_models))
+            .map(|model| {
+                let facts = listed.facts(&mut self.system, model);
+                facts.into_iter().map(|output| self.system.output(output)).collect()
+            })
+            .collect();
+        let mut models_found = self.found.omitted.all_models.unwrap_or(listed.len());
+        let mut models_complete = models_complete && listed.len() <= self.options.max_models;
+        let models = match self.system.symmetric() {
+            None => plain_models,
+            Some(symmetric) => {
+                let plain = |outputs: &[Output]| -> Vec<LocatedFact> {
+                    outputs.iter().map(|&output| self.system.output(output)).collect()
+                };
+                let always = orbits::kept(symmetric, &plain(&under.certain));
+                let mut possible = orbits::images(symmetric, &plain(&under.possible));
+                possible.retain(|fact| always.binary_search(fact).is_err());
+                certain = certain.map(|_| self.located(always));
+                contested_facts = self.located(possible);
+                let (models, whole) = orbits::models(symmetric, plain_models, self.options.max_models);
+                models_found = models_found.max(models.len());
+                models_complete &= whole;
+                models.into_iter().collect()
+            }
+        };
+        let mut models: Vec<BTreeSet<LocatedFact>> =
+            models.into_iter().map(|model| self.located(model).into_iter().collect()).collect();
+        models.sort();
+        // Models that differ only in which nodes have crashed have the same facts.
+        let known = models.len();
+        models.dedup();
+        models_found -= known - models.len();
+        let wanted = self.part.wants_divergence;
+        let divergence = if wanted { self.divergence(&under, exact.as_ref()).ok().flatten() } else { None };
+        let run = match &self.part.wants_run {
+            Some(model) => self.run_of(&under, exact.as_ref(), model).ok().flatten(),
+            None => None,
+        };
+        Findings {
+            certain,
+            contested: contested_facts,
+            chosen: Vec::new(),
+            undecided: self.facts(&undecided),
+            models,
+            models_found,
+            models_complete,
+            divergence,
+            run,
+            invariants,
+            cut,
+            figures: self.figures,
+        }
+    }
+
+    /// Tests the choices that reductions left out.
+    ///
+    /// # Panics
+    /// Panics if a choice must not be left out. That is an internal error, and better than a wrong verdict.
+    pub fn recheck(&mut self) -> Rechecked {
+        let graph = &self.found.graph;
+        let wrong = match recheck(&mut self.system, graph, self.budget) {
+            Ok(rechecked) => return rechecked,
+            Err(wrong) => wrong,
+        };
+        let path = lasso::path_to(graph, &mut self.system, |state| graph.parent(state), wrong.state);
+        let schedule = self.schedule(&path, &[], None).unwrap_or_default();
+        let program = self.part.program();
+        let show = |choice| scheduled(&self.system, self.found.graph.states.get(wrong.state), choice).show(program);
+        panic!(
+            "internal error: the reduction `{}` leaves out a necessary choice. After \"{}\", it leaves out {} and keeps {}: {}",
+            wrong.reduction,
+            schedule.show(self.part.whole_program()),
+            show(wrong.left_out),
+            show(wrong.kept),
+            wrong.why
+        );
+    }
+
+    /// Returns findings that say only why the search was cut.
+    fn nothing(&self, cut: Option<Cut>) -> Findings {
+        let invariants = vec![Invariant::Unknown; self.part.program().properties.len()];
+        Findings { invariants, cut, ..Findings::none(self.figures) }
+    }
+
+    fn output(&self, output: Output) -> LocatedFact {
+        self.part.located(self.system.output(output))
+    }
+
+    /// Converts facts of the searched part to facts of the whole program, sorted.
+    fn located(&self, facts: impl IntoIterator<Item = LocatedFact>) -> Vec<LocatedFact> {
+        let mut facts: Vec<LocatedFact> = facts.into_iter().map(|fact| self.part.located(fact)).collect();
+        facts.sort();
+        facts
+    }
+
+    fn facts(&self, outputs: &[Output]) -> Vec<LocatedFact> {
+        let mut facts: Vec<LocatedFact> = outputs.iter().map(|&output| self.output(output)).collect();
+        facts.sort();
+        facts
+    }
+
+    fn cut(&mut self) -> Option<Cut> {
+        let Some(stopped) = self.found.stopped.clone() else {
+            let states = &self.found.graph.states;
+            let overflows = |state| self.system.overflows(states.get(state));
+            let may_overflow = self.figures.cap > 0 && self.system.is_ordered();
+            return (may_overflow && (0..states.len() as u32).any(overflows)).then_some(Cut::Bound(Bound::Copies));
+        };
+        match stopped {
+            Stopped::Pumped(_) => None,
+            Stopped::At { stop: Stop::Bound(bound), state } => {
+                if bound == Bound::Transitions {
+                    let words = self.found.graph.states.get(state).to_vec();
+                    let listed = self.system.enabled(&words, &mut Vec::new());
+                    let crowded = listed == Err(Stop::Bound(Bound::Transitions));
+                    self.figures.crowd = if crowded { self.system.crowd(&words) } else { None };
+                }
+                Some(Cut::Bound(bound))
+            }
+            Stopped::At { stop, state } => {
+                let graph = &self.found.graph;
+                let mut path = lasso::path_to(graph, &mut self.system, |state| graph.parent(state), state);
+                let (words, mut choices) = (graph.states.get(state), Vec::new());
+                // If the choices cannot be listed, the run below shows no error.
+                let _ = self.system.enabled(words, &mut choices);
+                let fails = |&choice: &Choice| self.system.step(words, choice, &mut Vec::new()) == Err(stop);
+                path.extend(choices.into_iter().find(fails).map(|choice| (state, choice)));
+                let schedule = self.schedule(&path, &[], None).unwrap_or_default();
+                // If the path has approximated message counts, the error may not occur in any real run.
+                let replayed = replay(self.part.program(), &schedule, &Budget::default());
+                let real = replayed.is_err_and(|error| matches!(error.why, Impossible::Eval(_)));
+                Some(if real { Cut::RuntimeError { error: stop, schedule } } else { Cut::Bound(Bound::Copies) })
+            }
+        }
+    }
+
+    /// Returns the states that can be reached without approximated message counts. Returns `None` if these are all
+    /// states.
+    pub fn exact_part(&self) -> Option<BitVec> {
+        let graph = &self.found.graph;
+        let saturated = |state: u32| self.system.saturated(graph.states.get(state));
+        if self.figures.cap == 0 || !(0..graph.states.len() as u32).any(saturated) {
+            return None;
+        }
+        let mut exact = BitVec::repeat(false, graph.states.len());
+        for state in lasso::reach(graph, |state| !saturated(state)).order {
+            exact.set(state as usize, true);
+        }
+        Some(exact)
+    }
+
+    /// Finds the ultimate models of the part with exact message counts. If there are other states and the search is
+    /// complete, also finds the ultimate models of the whole graph.
+    fn readings(&mut self, exact: Option<&BitVec>, complete: bool) -> Result<(Analysis, Option<Analysis>), Stop> {
+        let most = self.options.max_models;
+        let graph = &self.found.graph;
+        let under = analyse(&mut Region::new(graph, &mut self.system, exact, self.budget), most)?;
+        let over = match exact {
+            Some(_) if complete => Some(analyse(&mut Region::new(graph, &mut self.system, None, self.budget), most)?),
+            _ => None,
+        };
+        Ok((under, over))
+    }
+
+    /// Decides the `never` properties. The others stay unknown.
+    pub fn invariants(&mut self, exact: Option<&BitVec>, complete: bool) -> Vec<Invariant> {
+        let properties = self.part.program().properties.clone();
+        let is_decided = |property: &Property| complete && property.kind == PropertyKind::Never;
+        if !self.found.statistics.alarm {
+            let kept = |property| if is_decided(property) { Invariant::Kept } else { Invariant::Unknown };
+            return properties.iter().map(kept).collect();
+        }
+        let (real, mut is_known) = self.violations(exact);
+        let possible = if exact.is_some() && complete {
+            let (possible, is_whole) = self.violations(None);
+            is_known &= is_whole;
+            possible
+        } else {
+            real.clone()
+        };
+        let paths: Vec<_> = real.into_iter().zip(possible).collect();
+        (paths.iter().zip(&properties))
+            .map(|(paths, property)| match paths {
+                (Some(path), _) => self.schedule(path, &[], None).map_or(Invariant::Unknown, Invariant::Violated),
+                (None, None) if is_known && is_decided(property) => Invariant::Kept,
+                _ => Invariant::Unknown,
+            })
+            .collect()
+    }
+
+    /// Decides the `finally` properties. A property is violated if some fair run visits a contradicting state
+    /// infinitely often. `under` describes runs with exact counts, and `over` all runs and perhaps others.
+    fn eventual(
+        &mut self,
+        invariants: &mut [Invariant],
+        exact: Option<&BitVec>,
+        [under, over]: [&Analysis; 2],
+        complete: bool,
+    ) {
+        for (index, invariant) in (0u32..).zip(invariants) {
+            if !self.part.program().properties[index as usize].kind.is_eventual() {
+                continue;
+            }
+            let found = under.contradicted.get(&index);
+            let run = found.and_then(|&state| self.lasso_through(exact, state).ok().flatten());
+            *invariant = match run {
+                Some(schedule) => Invariant::Violated(schedule),
+                None if complete && found.is_none() && !over.contradicted.contains_key(&index) => Invariant::Kept,
+                None => Invariant::Unknown,
+            };
+        }
+    }
+
+    /// Returns a fair run that visits `state` infinitely often. The state must be in a fair component.
+    fn lasso_through(&mut self, exact: Option<&BitVec>, state: u32) -> Result<Option<Schedule>, Stop> {
+        let mut region = Region::new(&self.found.graph, &mut self.system, exact, self.budget);
+        let states = region.strongly_connected_with(state);
+        let whole = region.component(states)?;
+        let parts = region.fair_parts(whole)?;
+        let Some(part) = parts.iter().find(|part| part.states.binary_search(&state).is_ok()) else { return Ok(None) };
+        let cycle = lasso::cycle(&mut region, part, state, Claim::Holds);
+        let Some((stem, _)) = lasso::stem(region.graph, region.system, exact, |other| other == state) else {
+            return Ok(None);
+        };
+        Ok(self.schedule(&stem, &cycle, None))
+    }
+
+    /// Returns a shortest path to a violation for each `never` property, if one is found. Also returns whether the
+    /// search for violations was complete.
+    fn violations(&mut self, exact: Option<&BitVec>) -> (Vec<Option<Path>>, bool) {
+        let mut found: Vec<Option<Path>> = vec![None; self.part.program().properties.len()];
+        let nevers = self.part.program().nevers().count();
+        let graph = &self.found.graph;
+        // Without `exact`, the search has already found the shortest paths, and numbered the states in this order.
+        let reached = exact.map(|exact| lasso::reach(graph, |state| exact[state as usize]));
+        let count = reached.as_ref().map_or(graph.states.len(), |reached| reached.order.len());
+        let (mut choices, mut next) = (Vec::new(), Vec::new());
+        for at in 0..count {
+            let state = reached.as_ref().map_or(at as u32, |reached| reached.order[at]);
+            if !graph.is_expanded(state) || !graph.label(state).has_alarm() {
+                continue;
+            }
+            if found.iter().flatten().count() == nevers {
+                break;
+            }
+            let words = graph.states.get(state);
+            if self.budget.check().is_err() || graph.choices(&mut self.system, state, &mut choices).is_err() {
+                return (found, false);
+            }
+            for &choice in &choices {
+                if self.system.step(words, choice, &mut next) != Ok(true) {
+                    continue;
+                }
+                let Ok(violated) = self.system.violated_invariants(words, choice) else { return (found, false) };
+                for index in violated {
+                    let slot = &mut found[index as usize];
+                    if slot.is_none() {
+                        let parent = |state| match &reached {
+                            Some(reached) => reached.parents[state as usize],
+                            None => graph.parent(state),
+                        };
+                        let mut path = lasso::path_to(graph, &mut self.system, parent, state);
+                        path.push((state, choice));
+                        *slot = Some(path);
+                    }
+                }
+            }
+        }
+        (found, true)
+    }
+
+    /// Returns two runs with different outcomes. If possible, they have the two ultimate models that are nearest to the
+    /// initial state.
+    fn divergence(&mut self, under: &Analysis, exact: Option<&BitVec>) -> Result<Option<Divergence>, Stop> {
+        let Some(nearest) = under.models.nearest_two() else { return self.divergence_of_images(under, exact) };
+        let contested = under.contested();
+        let Some((fact, output, holds, lacks)) = self.difference(under, nearest).or_else(|| {
+            // The two nearest models may differ only in facts of nodes that have crashed in one of the runs.
+            let pairs = || (0..under.models.len()).flat_map(|one| (0..one).map(move |other| (other, one)));
+            if contested.is_empty() { None } else { pairs().find_map(|pair| self.difference(under, pair)) }
+        }) else {
+            return Ok(None);
+        };
+        // If a column merges, the loop of a lasso may have a greater value for a cell than either model. So these runs
+        // must have exactly the two models.
+        let merges = self.part.whole_program().relation(fact.fact.relation).lattice.is_some();
+        let (holds, lacks) = if merges {
+            (self.run_to(under, exact, holds)?, self.run_to(under, exact, lacks)?)
+        } else {
+            (
+                self.lasso(exact, under.models.first_state(holds), Some(output), Claim::Holds, None)?,
+                self.lasso(exact, under.models.first_state(lacks), None, Claim::Lacks(output), None)?,
+            )
+        };
+        Ok(holds.zip(lacks).map(|(holds, lacks)| Divergence { fact, holds, lacks }))
+    }
+
+    /// Returns a fact that is in one of two models and not in the other, with the model that has it and the other one.
+    /// The node of the fact must not have stopped in the runs of the other model.
+    fn difference(
+        &mut self,
+        under: &Analysis,
+        (first, second): (usize, usize),
+    ) -> Option<(LocatedFact, Output, usize, usize)> {
+        let [one, other] = [first, second].map(|model| under.models.facts(&mut self.system, model));
+        let differs = |a: &[Output], b: &[Output], without: usize| {
+            let is_missing = |fact: &&Output| {
+                b.binary_search(fact).is_err() && !under.models.has_stopped(without, self.system.output_node(**fact))
+            };
+            let only: Vec<Output> = a.iter().filter(is_missing).copied().collect();
+            only.into_iter().map(|output| (self.output(output), output)).min()
+        };
+        let found = differs(&one, &other, second).map(|(fact, output)| (fact, output, first, second));
+        found.or_else(|| differs(&other, &one, first).map(|(fact, output)| (fact, output, second, first)))
+    }
+
+    /// Returns two runs with different outcomes if the search found only one ultimate model. The second run is a
+    /// renaming of a run with this model.
+    fn divergence_of_images(&mut self, under: &Analysis, exact: Option<&BitVec>) -> Result<Option<Divergence>, Stop> {
+        if under.models.is_empty() {
+            return Ok(None);
+        }
+        let facts = under.models.facts(&mut self.system, 0);
+        let model: BTreeSet<LocatedFact> = facts.iter().map(|&output| self.system.output(output)).collect();
+        let swaps = self.system.symmetric().map_or_else(Vec::new, |symmetric| symmetric.swaps().cloned().collect());
+        // A swap is its own inverse. So if the model lacks the image of a fact, the image of the model lacks the fact.
+        let lacking = swaps.iter().enumerate().find_map(|(at, swap)| {
+            let fact = model.iter().find(|fact| !model.contains(&swap.located(fact)))?;
+            Some((at, fact.clone(), swap.located(fact)))
+        });
+        let Some((at, fact, image)) = lacking else { return Ok(None) };
+        let (output, lacked) = (self.system.output_of(&fact), self.system.output_of(&image));
+        let state = under.models.first_state(0);
+        let holds = self.lasso(exact, state, Some(output), Claim::Holds, None)?;
+        let lacks = self.lasso(exact, state, None, Claim::Lacks(lacked), Some(at))?;
+        let fact = self.part.located(fact);
+        Ok(holds.zip(lacks).map(|(holds, lacks)| Divergence { fact, holds, lacks }))
+    }
+
+    /// Returns a run with exactly this ultimate model, if the search found the model.
+    fn run_of(
+        &mut self,
+        under: &Analysis,
+        exact: Option<&BitVec>,
+        model: &BTreeSet<LocatedFact>,
+    ) -> Result<Option<Schedule>, Stop> {
+        for found in 0..under.models.len() {
+            let facts = under.models.facts(&mut self.system, found);
+            if facts.iter().map(|&output| self.output(output)).collect::<BTreeSet<_>>() == *model {
+                return self.run_to(under, exact, found);
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns a run with exactly the ultimate model that has this number.
+    fn run_to(&mut self, under: &Analysis, exact: Option<&BitVec>, model: usize) -> Result<Option<Schedule>, Stop> {
+        let facts = under.models.facts(&mut self.system, model);
+        let mut region = Region::new(&self.found.graph, &mut self.system, exact, self.budget);
+        let states = region.strongly_connected_with(under.models.first_state(model));
+        let whole = region.component(states)?;
+        let mut found = None;
+        for part in region.fair_parts(whole)? {
+            if let Some(part) = with_model(&mut region, part, &facts)? {
+                found = path_into(&mut region, exact, &part, Claim::Exactly);
+                break;
+            }
+        }
+        Ok(found.and_then(|(stem, cycle)| self.schedule(&stem, &cycle, None)))
+    }
+
+    /// Returns a run with a loop in the maximal fair component around `anchor`. With `keep`, the loop stays in the part
+    /// of the component where this fact always holds. With `swap`, returns the image of this run under the swap.
+    fn lasso(
+        &mut self,
+        exact: Option<&BitVec>,
+        anchor: u32,
+        keep: Option<Output>,
+        claim: Claim,
+        swap: Option<usize>,
+    ) -> Result<Option<Schedule>, Stop> {
+        let mut region = Region::new(&self.found.graph, &mut self.system, exact, self.budget);
+        let states = region.strongly_connected_with(anchor);
+        let whole = region.component(states)?;
+        let around = |parts: Vec<Component>| {
+            let mut parts = parts;
+            let at = parts.iter().position(|part| part.states.binary_search(&anchor).is_ok()).unwrap_or(0);
+            (at < parts.len()).then(|| parts.swap_remove(at))
+        };
+        let Some(mut part) = around(region.fair_parts(whole)?) else { return Ok(None) };
+        if let Some(fact) = keep
+            && !common(&mut region, &part).keeps(region.system, fact)
+        {
+            let Some(inner) = around(keeping(&mut region, &part, fact)?) else { return Ok(None) };
+            part = inner;
+        }
+        let found = path_into(&mut region, exact, &part, claim);
+        Ok(found.and_then(|(stem, cycle)| self.schedule(&stem, &cycle, swap)))
+    }
+
+    /// Returns the schedule of a path and a loop, with the copies that the program really delivers. With `swap`,
+    /// returns the image of the run under the swap.
+    fn schedule(&mut self, stem: &[(u32, Choice)], cycle: &[(u32, Choice)], swap: Option<usize>) -> Option<Schedule> {
+        let found = Schedule { stem: self.steps(stem, swap)?, cycle: self.steps(cycle, swap)? };
+        self.part.schedule(found, &self.system, self.budget)
+    }
+
+    /// Converts a path of the search to the steps of a run. If there are symmetries, a state of the path stands for all
+    /// its renamings. Then the steps are renamed so that the run leads to the last state of the path, or to its image
+    /// under `swap`.
+    fn steps(&mut self, path: &[(u32, Choice)], swap: Option<usize>) -> Option<Vec<ScheduledStep>> {
+        let renames = self.options.reductions.mutation != Some(engine::reduce::Mutation::Unrenamed);
+        let last = self.system.symmetric().filter(|_| renames).map(|symmetric| {
+            let same = symmetric.identity();
+            swap.map_or(same.clone(), |swap| symmetric.after(&same, &[swap]))
+        });
+        let graph = &self.found.graph;
+        let renamings = match last {
+            Some(last) => self.system.renamings(path, |state| graph.states.get(state), last).ok()?,
+            None => Vec::new(),
+        };
+        let system = &self.system;
+        let step = |(at, &(state, choice)): (usize, &(u32, Choice))| {
+            let node = dedalus::program::NodeId(choice.node);
+            let copies = system.delivered_copies(graph.states.get(state), choice).into_iter();
+            let renamed = |fact| match (system.symmetric(), renamings.get(at)) {
+                (Some(symmetric), Some(renaming)) => {
+                    symmetric.image(renaming, self.part.program(), &LocatedFact { node, fact })
+                }
+                _ => LocatedFact { node, fact },
+            };
+            let none = dedalus::program::Fact { relation: dedalus::program::RelationId(0), values: [].into() };
+            let copies = copies.map(|(fact, from, copies)| Delivered { fact: renamed(fact).fact, from, copies });
+            ScheduledStep::of(renamed(none).node, copies).with_faults(system.faults(choice))
+        };
+        Some(path.iter().enumerate().map(step).collect())
+    }
+}
+
+/// Returns a path to a fair component, and a loop in it that is fair by itself. With `exact`, the path uses only these
+/// states.
+fn path_into(region: &mut Region<'_>, exact: Option<&BitVec>, part: &Component, claim: Claim) -> Option<(Path, Path)> {
+    let inside = |state: u32| part.states.binary_search(&state).is_ok();
+    let (stem, start) = lasso::stem(region.graph, region.system, exact, inside)?;
+    let cycle = lasso::cycle(region, part, start, claim);
+    Some((stem, cycle))
+}

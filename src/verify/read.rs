@@ -1,0 +1,173 @@
+//! Reads files, and returns a checked and analyzed program.
+
+pub mod bare;
+pub mod open;
+
+use crate::read::bare::Bare;
+use crate::read::open::Open;
+use analysis::{Analysis, analyse};
+use dedalus::diagnostic::{Diagnostic, any_error, codes};
+use dedalus::program::{Program, resolve};
+use dedalus::source::SourceMap;
+use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
+use dedalus::syntax::load::{Input, Loaded, load};
+use dedalus::syntax::unknowns::Unknowns;
+use logic::laws;
+use rustc_hash::FxHashMap;
+
+/// The result of reading a program.
+#[derive(Debug)]
+pub struct Read {
+    /// The texts of the program.
+    pub sources: SourceMap,
+    /// The program and its analysis. `None` if there are errors or unknown inputs.
+    pub program: Option<(Program, Analysis)>,
+    /// All errors and warnings.
+    pub diagnostics: Vec<Diagnostic>,
+    /// The program if it has unknown inputs. Then `program` is `None`, and a diagnostic says that values are needed.
+    pub open: Option<Box<Open>>,
+}
+
+/// Loads `inputs` as one program, checks it and analyzes it.
+pub fn read(inputs: &[Input], options: &resolve::Options) -> Read {
+    read_loaded(load(inputs), options)
+}
+
+/// Like [`read()`], but also returns the syntax trees of the program.
+pub fn read_trees(inputs: &[Input], options: &resolve::Options) -> (Read, Vec<Ast>) {
+    let loaded = load(inputs);
+    let trees = loaded.trees.clone();
+    (read_loaded(loaded, options), trees)
+}
+
+/// Like [`read_trees`], but also returns the program without its instance.
+pub fn read_trees_bare(inputs: &[Input], options: &resolve::Options) -> (Read, Vec<Ast>, Option<Bare>) {
+    let loaded = load(inputs);
+    let trees = loaded.trees.clone();
+    let read = read_loaded(loaded.clone(), options);
+    let bare = read.program.as_ref().map(|(program, _)| Bare::new(&loaded, program, options));
+    (read, trees, bare)
+}
+
+/// Like [`read()`], but also returns the program without its instance.
+pub fn read_bare(inputs: &[Input], options: &resolve::Options) -> (Read, Option<Bare>) {
+    let loaded = load(inputs);
+    let read = read_loaded(loaded.clone(), options);
+    let bare = read.program.as_ref().map(|(program, _)| Bare::new(&loaded, program, options));
+    (read, bare)
+}
+
+/// Like [`read()`], but also returns the program with its unknown inputs. There may be none.
+pub fn read_open(inputs: &[Input], options: &resolve::Options) -> (Read, Option<Open>) {
+    let loaded = load(inputs);
+    let mut read = read_loaded(loaded.clone(), options);
+    let open = match (read.open.take(), &read.program) {
+        (Some(open), _) => Some(*open),
+        (None, Some((program, analysis))) => {
+            Some(Open::new(loaded, options.clone(), Default::default(), program.clone(), analysis.clone()))
+        }
+        (None, None) => None,
+    };
+    (read, open)
+}
+
+fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
+    let (unknowns, misplaced) = Unknowns::collect(&loaded.trees);
+    let closed = unknowns.is_empty().then(|| std::mem::take(&mut loaded.trees));
+    let stand_ins = unknowns.stand_ins(&loaded.trees);
+    let trees = closed.unwrap_or_else(|| stand_ins.apply(&loaded.trees));
+    let (program, mut resolving) = resolve::resolve(&loaded.sources, &trees, options);
+    let mut diagnostics = std::mem::take(&mut loaded.diagnostics);
+    diagnostics.extend(misplaced);
+    diagnostics.extend(several_networks(&trees));
+    let broken = any_error(&diagnostics);
+    if broken {
+        forgive_absence(&loaded.sources, &mut resolving);
+    }
+    // In two cases, errors about the meaning of the program would be misleading. If a file cannot be read, what it
+    // declares seems to be missing. If all items with `#` have syntax errors, they are not in the trees, and locations
+    // would be read in the other spelling.
+    let without_file = diagnostics.iter().any(|diagnostic| diagnostic.is_error() && diagnostic.primary.is_none());
+    let marked = || loaded.sources.files().any(|(_, file)| file.text.contains('#'));
+    let respelled = broken && !trees.iter().any(Ast::marks_locations) && marked();
+    if !without_file && !respelled {
+        diagnostics.extend(resolving);
+    }
+    let mut program = program.filter(|_| !broken).map(|program| {
+        laws::prove(&program, &mut diagnostics);
+        let analysis = analyse(&program);
+        (program, analysis)
+    });
+    let mut open = None;
+    let sources = loaded.sources.clone();
+    if !unknowns.is_empty() {
+        // Symbols have replaced the unknown constants, so this diagnostic does not apply to them.
+        let of_unknown = |diagnostic: &Diagnostic| {
+            diagnostic.code == codes::SYMBOL_AMONG_INTEGERS
+                && diagnostic.primary.as_ref().is_some_and(|label| sources.text(label.span).starts_with('?'))
+        };
+        diagnostics.retain(|diagnostic| !of_unknown(diagnostic));
+        if let Some((program, analysis)) = program.take() {
+            diagnostics.push(values_needed(&unknowns));
+            open = Some(Box::new(Open::new(loaded, options.clone(), (unknowns, stand_ins), program, analysis)));
+        }
+    }
+    Read { sources, program, diagnostics, open }
+}
+
+/// Returns a warning if several files declare a network, because they are probably separate programs.
+fn several_networks(trees: &[Ast]) -> Option<Diagnostic> {
+    let is_network = |item: &&Item| matches!(item.kind, ItemKind::Declaration(Declaration::Nodes(_)));
+    let mut networks = trees.iter().filter_map(|tree| tree.items.iter().find(is_network));
+    let (first, second) = (networks.next()?, networks.next()?);
+    let message = "several files declare a network, but all files are read as one program";
+    Some(
+        Diagnostic::at(codes::SEVERAL_NETWORKS, second.span, message, "declared here")
+            .with(first.span, "and here")
+            .help("to check several programs, run the command once for each, or use `watershed test`"),
+    )
+}
+
+fn values_needed(unknowns: &Unknowns) -> Diagnostic {
+    let finding = match unknowns.constants.first() {
+        Some((name, span)) => {
+            let message = format!("the facts have unknown constants, such as `?{name}`, but values are needed here");
+            Diagnostic::at(codes::VALUES_NEEDED, *span, message, "not known")
+        }
+        None => {
+            let message = "it is unknown whether some facts are given, but this must be known here";
+            match unknowns.facts.first() {
+                Some(fact) => Diagnostic::at(codes::VALUES_NEEDED, fact.span, message, "not known"),
+                None => Diagnostic::new(codes::VALUES_NEEDED, message),
+            }
+        }
+    };
+    finding.help(
+        "choose values with `--valuation '?v == 1, …'`; only `check`, `explore` and `equiv` answer for all values",
+    )
+}
+
+/// Removes errors about missing items that may only be missing because of a syntax error. These are relations whose
+/// names occur elsewhere in the texts, and errors that depend on the network.
+fn forgive_absence(sources: &SourceMap, diagnostics: &mut Vec<Diagnostic>) {
+    let mut words: FxHashMap<&str, usize> = FxHashMap::default();
+    for (_, file) in sources.files() {
+        for word in file.text.split(|c: char| !in_name(c)) {
+            *words.entry(word).or_default() += 1;
+        }
+    }
+    diagnostics.retain(|diagnostic| match diagnostic.code {
+        codes::UNKNOWN_RELATION | codes::NEVER_DERIVED | codes::NEVER_UNDERIVABLE => {
+            let Some(label) = &diagnostic.primary else { return true };
+            let text = &sources.file(label.span.file).text[label.span.start as usize..];
+            let name = text.split(|c: char| !in_name(c)).next().unwrap_or_default();
+            words.get(name).is_none_or(|&times| times < 2)
+        }
+        codes::EMPTY_NETWORK | codes::RULE_OUTSIDE | codes::NODE_UNKNOWN => false,
+        _ => true,
+    });
+}
+
+fn in_name(c: char) -> bool {
+    c.is_ascii_alphanumeric() || c == '_' || c == '?'
+}

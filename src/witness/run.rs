@@ -1,0 +1,409 @@
+//! Simulates one fair run of a program until it repeats itself.
+//!
+//! A [`Chooser`] selects the first steps: nothing (`fifo`), a random generator, or a person. Then the run is finished
+//! in rounds. In each round, every node in order takes one step that delivers everything in flight to it, or several
+//! steps with one message each.
+//!
+//! Rounds contain no choices. So once all events are over, two round boundaries with equal carried facts and messages
+//! in flight enclose a loop. The run is fair, because every node takes a step in the loop and no message survives two
+//! rounds. [`check_lasso`] confirms this. If a node has infinitely many states, the run may never repeat, and a limit
+//! ends it.
+
+use dedalus::program::{Fact, NodeId, Order, Program};
+use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
+use rand::rngs::ChaCha8Rng;
+use rand::{RngExt, SeedableRng};
+use semantics::budget::{Bound, Budget};
+use semantics::eval::EvalError;
+use semantics::replay::{LassoError, LassoRun, check_lasso};
+use semantics::simulate::{Impossible, Moment, SettledState, Simulation, StepRecord};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How the steps before the rounds are chosen.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Policy {
+    /// No such steps: the run consists of rounds from the start.
+    Fifo,
+    /// Random steps of random nodes, determined by this seed.
+    Seeded(u64),
+}
+
+/// A simulated run.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Run {
+    /// The choices of the run. It has a loop if the run was closed.
+    pub schedule: Schedule,
+    /// The steps of the run.
+    pub records: Vec<StepRecord>,
+    /// How the run ended.
+    pub end: End,
+}
+
+/// The reason why a simulation ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum End {
+    /// The run repeats a loop forever and is fair.
+    Closed(LassoRun),
+    /// The simulation reached a limit.
+    Stopped(Bound),
+    /// A rule failed with a runtime error in this step, which is not part of the run.
+    RuntimeError(ScheduledStep, EvalError),
+    /// The chooser ended the run.
+    Left,
+}
+
+/// The steps that a chooser can select.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Choices {
+    /// The possible steps of each node, in order.
+    pub nodes: Vec<NodeChoices>,
+    /// Whether the last step can be undone.
+    pub undo: bool,
+}
+
+/// The possible steps of one node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NodeChoices {
+    /// The node.
+    pub node: NodeId,
+    /// The number of its next local step, counted from 1.
+    pub step: u64,
+    /// The messages in flight to the node, with the number of copies.
+    pub in_flight: Vec<Delivered>,
+    /// The messages on ordered channels, by sender and connection. Each channel has one set for each step that sent
+    /// something, the oldest first.
+    pub channels: Vec<(NodeId, Vec<BTreeSet<Fact>>)>,
+    /// Whether the node receives at most one message in each step.
+    pub serial: bool,
+    /// Whether the node has crashed.
+    pub crashed: bool,
+}
+
+impl NodeChoices {
+    /// One step that delivers everything, or one step for each copy if the node receives one message at a time.
+    fn together(&self) -> Vec<ScheduledStep> {
+        if self.crashed {
+            return Vec::new();
+        }
+        if !self.serial || self.in_flight.is_empty() {
+            return vec![ScheduledStep::of(self.node, self.in_flight.clone())];
+        }
+        let ordered = self.channels.iter().flat_map(|(from, sets)| {
+            sets.iter().flatten().map(|fact| Delivered { fact: fact.clone(), from: Some(*from), copies: 1 })
+        });
+        let others = self.unordered().flat_map(|copies| {
+            (0..copies.copies).map(|_| Delivered { copies: 1, ..copies.clone() }).collect::<Vec<_>>()
+        });
+        ordered.chain(others).map(|copy| ScheduledStep::of(self.node, [copy])).collect()
+    }
+
+    /// The messages in flight that are not on an ordered channel.
+    pub fn unordered(&self) -> impl Iterator<Item = &Delivered> {
+        self.in_flight.iter().filter(|copies| copies.from.is_none())
+    }
+
+    /// A step that delivers nothing, then one step for each message.
+    fn apart(&self) -> Vec<ScheduledStep> {
+        if self.serial || self.crashed {
+            return self.together();
+        }
+        let one = |copies: &Delivered| ScheduledStep::of(self.node, [copies.clone()]);
+        std::iter::once(ScheduledStep::of(self.node, [])).chain(self.in_flight.iter().map(one)).collect()
+    }
+}
+
+/// A choice of a [`Chooser`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Choice {
+    /// Take this step.
+    Step(ScheduledStep),
+    /// Undo the last step.
+    Undo,
+    /// End the run with a loop over some of its last steps. Refused unless this gives a fair run.
+    Close,
+    /// Continue in rounds until the run repeats itself.
+    Finish,
+    /// Like [`Choice::Finish`], but with several steps in each round. Every node takes an empty step, and then one step
+    /// for each message in flight to it, with all copies.
+    ///
+    /// With ordered channels, this is the same as [`Choice::Finish`], because the number of copies would grow.
+    FinishApart,
+    /// End the run here.
+    Leave,
+}
+
+/// The reason why a choice was refused.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Refusal {
+    /// The step delivers a message that is not in flight, or that its channel does not allow yet.
+    Impossible(Impossible),
+    /// There is no step to undo.
+    NothingToUndo,
+    /// No loop can end here. Contains the reason for the longest loop whose reason is not a pending event.
+    NoLoop(LassoError),
+}
+
+/// Selects the steps of a run.
+pub trait Chooser {
+    /// Returns the next choice. `records` has the steps of the run so far.
+    fn choose(&mut self, program: &Program, records: &[StepRecord], choices: &Choices) -> Choice;
+
+    /// Reports that the last choice was refused. [`Chooser::choose`] is called again afterwards.
+    fn refused(&mut self, program: &Program, why: &Refusal);
+}
+
+/// Simulates one fair run according to `policy`.
+pub fn run(program: &Program, policy: Policy, budget: &Budget) -> Run {
+    match policy {
+        Policy::Fifo => interact(program, &mut Rounds, budget),
+        Policy::Seeded(seed) => interact(program, &mut Random::new(program, seed), budget),
+    }
+}
+
+/// Simulates one run whose first steps `chooser` selects.
+pub fn interact(program: &Program, chooser: &mut dyn Chooser, budget: &Budget) -> Run {
+    let mut progress = Progress::new(program, budget);
+    loop {
+        let choices = progress.choices();
+        let refusal = match chooser.choose(program, &progress.records, &choices) {
+            Choice::Step(step) => match progress.take(&step) {
+                Ok(()) => continue,
+                Err(Stop::End(end)) => return progress.end(end),
+                Err(Stop::Refused(why)) => Refusal::Impossible(why),
+            },
+            Choice::Undo => match progress.undo() {
+                Some(()) => continue,
+                None => Refusal::NothingToUndo,
+            },
+            Choice::Close => match progress.close() {
+                Ok(run) => return run,
+                Err(error) => Refusal::NoLoop(error),
+            },
+            Choice::Finish => return progress.finish(NodeChoices::together),
+            Choice::FinishApart if program.order == Order::Any => return progress.finish(NodeChoices::apart),
+            Choice::FinishApart => return progress.finish(NodeChoices::together),
+            Choice::Leave => return progress.end(End::Left),
+        };
+        chooser.refused(program, &refusal);
+    }
+}
+
+/// A run that is being simulated.
+struct Progress<'p> {
+    simulation: Simulation<'p>,
+    budget: Budget,
+    records: Vec<StepRecord>,
+    moments: Vec<Moment>,
+}
+
+/// The reason why a step was not taken.
+enum Stop {
+    End(End),
+    Refused(Impossible),
+}
+
+impl<'p> Progress<'p> {
+    fn new(program: &'p Program, budget: &Budget) -> Self {
+        let simulation = Simulation::new(program, budget);
+        Progress { simulation, budget: budget.clone(), records: Vec::new(), moments: Vec::new() }
+    }
+
+    fn choices(&self) -> Choices {
+        let nodes = self.simulation.program().node_ids().map(|node| self.choices_of(node)).collect();
+        Choices { nodes, undo: !self.moments.is_empty() }
+    }
+
+    fn choices_of(&self, node: NodeId) -> NodeChoices {
+        NodeChoices {
+            node,
+            step: self.simulation.steps_taken(node) + 1,
+            in_flight: self.simulation.in_flight_to(node),
+            channels: (self.simulation.channels().iter())
+                .filter(|&(&(_, to, _), _)| to == node)
+                .map(|(&(from, ..), sets)| (from, sets.clone()))
+                .collect(),
+            serial: self.simulation.program().is_serial(node),
+            crashed: self.simulation.has_crashed(node),
+        }
+    }
+
+    fn take(&mut self, step: &ScheduledStep) -> Result<(), Stop> {
+        let moment = self.simulation.moment();
+        self.step(step)?;
+        self.moments.push(moment);
+        Ok(())
+    }
+
+    fn step(&mut self, step: &ScheduledStep) -> Result<(), Stop> {
+        if self.records.len() >= self.budget.max_transitions {
+            return Err(Stop::End(End::Stopped(Bound::Transitions)));
+        }
+        let record = self.simulation.deliver(step).map_err(|why| match (why.bound(), why) {
+            (Some(bound), _) => Stop::End(End::Stopped(bound)),
+            (None, Impossible::Eval(error) | Impossible::Observe(error)) => {
+                Stop::End(End::RuntimeError(step.clone(), error))
+            }
+            (None, why) => Stop::Refused(why),
+        })?;
+        self.records.push(record);
+        Ok(())
+    }
+
+    fn undo(&mut self) -> Option<()> {
+        let moment = self.moments.pop()?;
+        self.records.pop();
+        self.simulation.rewind(moment);
+        Some(())
+    }
+
+    fn schedule(&self, stem: usize) -> Schedule {
+        let steps = |records: &[StepRecord]| records.iter().map(StepRecord::scheduled).collect();
+        let (stem, cycle) = self.records.split_at(stem);
+        Schedule { stem: steps(stem), cycle: steps(cycle) }
+    }
+
+    fn end(self, end: End) -> Run {
+        Run { schedule: self.schedule(self.records.len()), records: self.records, end }
+    }
+
+    /// Ends the run with the longest loop that ends here and gives a fair run.
+    fn close(&mut self) -> Result<Run, LassoError> {
+        let mut first = None;
+        for stem in 0..self.records.len() {
+            let schedule = self.schedule(stem);
+            match check_lasso(self.simulation.program(), &schedule, &self.budget) {
+                Ok(run) => return Ok(closed(schedule, run)),
+                // A loop that starts before the last event is always refused for that reason. The first other reason is
+                // more helpful.
+                Err(LassoError::EventDue { .. }) => {}
+                Err(error) => {
+                    first.get_or_insert(error);
+                }
+            }
+        }
+        Err(first.unwrap_or(LassoError::NoLoop))
+    }
+
+    /// Continues in rounds until a round boundary is equal to an earlier one. `round` returns the steps of one node in
+    /// a round; together they deliver everything in flight to it.
+    fn finish(mut self, round: fn(&NodeChoices) -> Vec<ScheduledStep>) -> Run {
+        let program = self.simulation.program();
+        let mut boundaries: BTreeMap<SettledState, usize> = BTreeMap::new();
+        loop {
+            if let Some(state) = self.simulation.settled() {
+                if let Some(&stem) = boundaries.get(&state) {
+                    let schedule = self.schedule(stem);
+                    match check_lasso(program, &schedule, &self.budget) {
+                        Ok(run) => return closed(schedule, run),
+                        Err(LassoError::Impossible(step)) => {
+                            let bound = step.why.bound().expect("internal error: a step that was taken is impossible");
+                            return self.end(End::Stopped(bound));
+                        }
+                        // The network has no nodes, so the loop has no steps.
+                        Err(_) => return self.end(End::Left),
+                    }
+                }
+                if boundaries.len() >= self.budget.max_states {
+                    return self.end(End::Stopped(Bound::States));
+                }
+                boundaries.insert(state, self.records.len());
+            }
+            for node in program.node_ids() {
+                for step in round(&self.choices_of(node)) {
+                    match self.step(&step) {
+                        Ok(()) => {}
+                        Err(Stop::End(end)) => return self.end(end),
+                        // The node waits for the others, and takes the remaining steps in the next round.
+                        Err(Stop::Refused(Impossible::TooFarAhead { .. })) => break,
+                        Err(Stop::Refused(_)) => unreachable!("internal error: what is in flight cannot be delivered"),
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn closed(schedule: Schedule, run: LassoRun) -> Run {
+    Run { schedule, records: run.records.clone(), end: End::Closed(run) }
+}
+
+/// A chooser that selects no steps, so that the run consists of rounds.
+#[derive(Debug)]
+pub struct Rounds;
+
+impl Chooser for Rounds {
+    fn choose(&mut self, _: &Program, _: &[StepRecord], _: &Choices) -> Choice {
+        Choice::Finish
+    }
+
+    fn refused(&mut self, _: &Program, _: &Refusal) {}
+}
+
+/// A chooser that selects random steps of random nodes. A seed gives the same run on every machine.
+#[derive(Debug)]
+pub struct Random {
+    generator: ChaCha8Rng,
+    left: usize,
+}
+
+impl Random {
+    /// Maximum number of random steps per node.
+    const STEPS: usize = 12;
+
+    /// Creates the chooser for a seed.
+    pub fn new(program: &Program, seed: u64) -> Self {
+        let mut generator = ChaCha8Rng::seed_from_u64(seed);
+        let left = generator.random_range(0..=Self::STEPS.saturating_mul(program.nodes.len()));
+        Random { generator, left }
+    }
+
+    fn deliver(&mut self, order: Order, of: &NodeChoices) -> Vec<Delivered> {
+        // One third of the steps deliver nothing, so that messages wait. The others deliver some copies of some
+        // messages.
+        if self.generator.random_range(0..3) == 0 {
+            return Vec::new();
+        }
+        if of.serial {
+            let steps = of.together();
+            return steps[self.generator.random_range(0..steps.len())].deliver.clone();
+        }
+        let mut deliver = Vec::new();
+        if order == Order::Fifo {
+            of.channels.iter().for_each(|(from, sets)| self.draw(*from, sets, &mut deliver));
+        }
+        for Delivered { fact, copies, .. } in of.unordered() {
+            let number =
+                if self.generator.random_range(0..2) == 0 { 0 } else { self.generator.random_range(1..=*copies) };
+            if number > 0 {
+                deliver.push(Delivered { fact: fact.clone(), from: None, copies: number });
+            }
+        }
+        deliver
+    }
+
+    /// Delivers part of a channel in order: some complete sets and a part of the next one.
+    fn draw(&mut self, from: NodeId, sets: &[BTreeSet<Fact>], deliver: &mut Vec<Delivered>) {
+        let whole = self.generator.random_range(0..=sets.len());
+        for (index, set) in sets.iter().enumerate().take(whole + 1) {
+            for fact in set {
+                if index < whole || self.generator.random_range(0..2) == 0 {
+                    deliver.push(Delivered { fact: fact.clone(), from: Some(from), copies: 1 });
+                }
+            }
+        }
+    }
+}
+
+impl Chooser for Random {
+    fn choose(&mut self, program: &Program, _: &[StepRecord], choices: &Choices) -> Choice {
+        if self.left == 0 || choices.nodes.is_empty() {
+            return Choice::Finish;
+        }
+        self.left -= 1;
+        let of = &choices.nodes[self.generator.random_range(0..choices.nodes.len())];
+        let deliver = self.deliver(program.order, of);
+        Choice::Step(ScheduledStep::of(of.node, deliver))
+    }
+
+    fn refused(&mut self, _: &Program, _: &Refusal) {}
+}

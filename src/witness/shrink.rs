@@ -1,0 +1,149 @@
+//! Shortens a schedule that shows a claim, so that it still shows the claim.
+//!
+//! As in delta debugging, it removes sequences of steps, first long ones and then ever shorter ones down to single
+//! steps. Then it removes single deliveries. This repeats until nothing more can be removed. Every attempt is replayed
+//! with the reference evaluator, so the result is always checked. The loop is shortened first, because readers have to
+//! imagine that it repeats.
+
+use dedalus::program::{LocatedFact, Program, Property};
+use dedalus::schedule::{Schedule, ScheduledStep};
+use semantics::budget::Budget;
+use semantics::outcome::{OutcomeClaim, shows};
+use semantics::replay::{claim, lasso};
+use semantics::simulate::Simulation;
+use semantics::violation::violation;
+
+/// What a schedule shows, and must still show when it is shorter.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Claim {
+    /// The schedule is a fair run in which the fact becomes permanently true (`holds`) or does not.
+    Lasso {
+        /// The fact.
+        fact: LocatedFact,
+        /// Whether the fact becomes permanently true.
+        holds: bool,
+    },
+    /// The schedule violates this property.
+    Violation(Property),
+    /// The schedule is a fair run whose outcome meets this claim.
+    Outcome(OutcomeClaim),
+}
+
+impl Claim {
+    /// Returns whether the schedule shows the claim.
+    pub fn shown_by(&self, program: &Program, schedule: &Schedule, budget: &Budget) -> bool {
+        self.shown_in(&mut Simulation::new(program, budget), schedule)
+    }
+
+    fn shown_in(&self, simulation: &mut Simulation<'_>, schedule: &Schedule) -> bool {
+        match self {
+            Claim::Lasso { fact, holds } => claim(simulation, schedule, fact, *holds).is_ok(),
+            Claim::Violation(property) => violation(simulation, schedule, property).is_ok(),
+            Claim::Outcome(claim) => {
+                let program = simulation.program();
+                lasso(simulation, schedule).is_ok_and(|run| shows(program, &run, claim, &Budget::default()).is_ok())
+            }
+        }
+    }
+}
+
+/// Maximum number of local steps that are replayed.
+const MOST_STEPS: usize = 200_000;
+
+/// Shortens a schedule that shows `claim`. A schedule that does not show it is returned unchanged.
+///
+/// The result is locally minimal: it no longer shows the claim if any single step or delivered copy is removed. One
+/// pass replays O(n) schedules of n steps, and passes repeat as long as they remove something. After a fixed amount of
+/// work, the shortest schedule found so far is returned; it may not be minimal.
+pub fn shrink_loop(program: &Program, schedule: &Schedule, claim: &Claim, budget: &Budget) -> Schedule {
+    let mut shrinker =
+        Shrinker { simulation: Simulation::remembering(program, budget), claim, budget, left: MOST_STEPS };
+    let mut best = schedule.clone();
+    if !shrinker.shows(&best) {
+        return best;
+    }
+    loop {
+        let before = best.clone();
+        shrinker.drop_steps(&mut best, Part::Cycle);
+        shrinker.drop_copies(&mut best, Part::Cycle);
+        shrinker.drop_steps(&mut best, Part::Stem);
+        shrinker.drop_copies(&mut best, Part::Stem);
+        if best == before {
+            return best;
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+enum Part {
+    Stem,
+    Cycle,
+}
+
+fn part(schedule: &mut Schedule, which: Part) -> &mut Vec<ScheduledStep> {
+    match which {
+        Part::Stem => &mut schedule.stem,
+        Part::Cycle => &mut schedule.cycle,
+    }
+}
+
+struct Shrinker<'a> {
+    simulation: Simulation<'a>,
+    claim: &'a Claim,
+    budget: &'a Budget,
+    left: usize,
+}
+
+impl Shrinker<'_> {
+    fn shows(&mut self, schedule: &Schedule) -> bool {
+        let cost = schedule.stem.len() + schedule.cycle.len();
+        if cost > self.left || self.budget.check().is_err() {
+            self.left = 0;
+            return false;
+        }
+        self.left -= cost;
+        self.claim.shown_in(&mut self.simulation, schedule)
+    }
+
+    fn drop_steps(&mut self, best: &mut Schedule, which: Part) {
+        let mut length = part(best, which).len();
+        while length > 0 {
+            // Start at the end, so that removing steps does not move those that are still to be tried.
+            let mut end = part(best, which).len();
+            while end > 0 {
+                let start = end.saturating_sub(length);
+                let mut candidate = best.clone();
+                part(&mut candidate, which).drain(start..end);
+                if self.shows(&candidate) {
+                    *best = candidate;
+                }
+                end = start;
+            }
+            length /= 2;
+        }
+    }
+
+    fn drop_copies(&mut self, best: &mut Schedule, which: Part) {
+        for step in (0..part(best, which).len()).rev() {
+            for fact in (0..part(best, which)[step].deliver.len()).rev() {
+                let copies = part(best, which)[step].deliver[fact].copies;
+                for keep in [0, 1] {
+                    if keep >= copies {
+                        break;
+                    }
+                    let mut candidate = best.clone();
+                    let deliver = &mut part(&mut candidate, which)[step].deliver;
+                    if keep == 0 {
+                        deliver.remove(fact);
+                    } else {
+                        deliver[fact].copies = keep;
+                    }
+                    if self.shows(&candidate) {
+                        *best = candidate;
+                        break;
+                    }
+                }
+            }
+        }
+    }
+}

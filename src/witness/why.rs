@@ -1,0 +1,574 @@
+//! Explains why a fact holds in a step of a run, or why it does not.
+//!
+//! A *claim* says that a fact holds in a step, or that no fact of a pattern holds. A fact that holds has one of these
+//! explanations:
+//!
+//! - a rule derives it, from facts of the lowest rank ([`crate::provenance::moment`]),
+//! - a message delivered it, and a rule sent that message,
+//! - an inductive rule derived it in the previous step of the node,
+//! - the program text gives it.
+//!
+//! A fact that does not hold is explained by every rule that could derive it, each with the first literal that fails.
+//! In addition, it is explained by the messages that could deliver it. They are still in flight, were delivered earlier
+//! and not persisted, or were sent too late.
+//!
+//! Each claim is explained once, so the explanation is a graph. Claims that a fact holds have no cycles, because each
+//! depends on facts of lower rank or of earlier steps. The explanation is computed from the steps of a replayed run and
+//! the rules, with the matching of the reference evaluator. It does not depend on any search.
+
+pub mod firsthand;
+pub mod readings;
+
+use crate::provenance::rules::{Addressee, failures};
+use crate::provenance::{self, Failure, Firing, Moment, Pattern, Reasons, Site};
+use dedalus::program::{
+    Fact, Fault, InitialFact, LocatedFact, NodeId, Program, RelationId, Rule, RuleKind, Value, When,
+};
+use dedalus::source::Span;
+use semantics::budget::Budget;
+use semantics::simulate::boots;
+use semantics::{LassoRun, StepRecord};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A point in a run to which a claim refers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Moments {
+    /// The step with this index.
+    Step(usize),
+    /// The global snapshot that observer rules see after the last step.
+    Snapshot,
+}
+
+/// A claim that can be explained. Facts and patterns have their location as first value.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub enum Claim {
+    /// The fact holds.
+    Holds(Fact, Moments),
+    /// No fact that matches the pattern holds.
+    Absent(Pattern, Moments),
+    /// The rule with this index derives no fact that matches the pattern. For a snapshot, the index refers to the
+    /// observer rules.
+    Fails(usize, Pattern, Moments),
+    /// A message that could provide the missing fact is not delivered at the right time.
+    Supplies {
+        /// The message, with its location as first value.
+        fact: Fact,
+        /// The index of the step in which the fact is missing.
+        missed: usize,
+        /// The index of the step that sends the message.
+        sent: usize,
+        /// The index of the step that delivers the message, or `None` if no step of the run does.
+        at: Option<usize>,
+    },
+    /// The step with this index derives the missing fact for the next step of its node, by the rule at this position.
+    /// The fact has its location as first value.
+    Later(Fact, usize, Span),
+    /// A fault in the step with this index loses the missing fact: a message, or what its node forgets in a restart.
+    /// The fact has its location as first value.
+    Lost(Fact, usize),
+    /// A node that could send the missing fact crashes in the step with this index.
+    Crashes(usize),
+    /// The rule derives this fact instead. Its first value is its location.
+    Instead(Fact, Moments),
+    /// The condition at this position does not hold.
+    Condition(Span),
+}
+
+/// The kind of explanation of a claim.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum How {
+    /// The program text gives the fact, or the fact is built in.
+    Given,
+    /// The rule at this position derives the fact. For a [`Claim::Fails`], this is the rule that fails.
+    Rule(Span),
+    /// The fact was delivered. The step with this index sent it, by the rule at this position.
+    Sent(usize, Span),
+    /// The rule at this position has persisted the fact since the step with this index.
+    Kept(usize, Span),
+    /// No rule and no message could provide the fact.
+    Nothing,
+    /// Each dependency is a rule that does not derive the fact, or a message that does not provide it.
+    NoRule,
+    /// The claim needs no explanation: a literal, a delivery, or another head.
+    Literal,
+    /// The claim is not explained, because the explanation became too large.
+    Cut,
+}
+
+/// A claim with its explanation.
+pub type Reason = provenance::Reason<Claim, How>;
+
+/// A complete explanation. The first reason explains the requested fact.
+#[derive(Debug, Clone)]
+pub struct Why {
+    /// All reasons. They refer to each other by index.
+    pub reasons: Vec<Reason>,
+}
+
+impl Why {
+    /// Returns whether the requested fact holds.
+    pub fn holds(&self) -> bool {
+        matches!(self.reasons[0].claim, Claim::Holds(..))
+    }
+}
+
+/// Maximum number of claims in an explanation.
+const MOST_REASONS: usize = 5_000;
+/// Maximum number of failures that are listed for one rule.
+const MOST_FAILURES: usize = 4;
+/// Maximum number of messages that are listed for one pattern.
+const MOST_MESSAGES: usize = 4;
+
+/// Explains why a fact holds in a step of its node, or why it does not.
+///
+/// `records` contains the steps of a run from its start. Claims that are not explained when the budget is exhausted
+/// have the explanation [`How::Cut`].
+///
+/// # Panics
+/// Panics if the step belongs to another node or is not in the run.
+pub fn why(program: &Program, records: &[StepRecord], fact: &LocatedFact, step: usize, budget: &Budget) -> Why {
+    assert!(records[step].node == fact.node, "a fact is explained in a step of its node");
+    let located = located(program, fact.node, &fact.fact);
+    let claim = if records[step].derived.contains(&fact.fact) {
+        Claim::Holds(located, Moments::Step(step))
+    } else {
+        Claim::Absent(Pattern::of(&located), Moments::Step(step))
+    };
+    explain(program, records, claim, budget)
+}
+
+/// Explains why a relation has a fact after the last step. For an observer relation, the fact is from the global
+/// snapshot after that step. If there are several facts, the first one is explained. Returns `None` if there is none.
+pub fn why_last(program: &Program, records: &[StepRecord], relation: RelationId, budget: &Budget) -> Option<Why> {
+    let last = records.len().checked_sub(1)?;
+    let claim = if program.relation(relation).observer {
+        let mut explainer = Explainer::new(program, records);
+        let seen = &explainer.moment(Moments::Snapshot).facts;
+        Claim::Holds(seen.iter().find(|fact| fact.relation == relation)?.clone(), Moments::Snapshot)
+    } else {
+        let fact = records[last].derived.iter().find(|fact| fact.relation == relation)?;
+        Claim::Holds(located(program, records[last].node, fact), Moments::Step(last))
+    };
+    Some(explain(program, records, claim, budget))
+}
+
+/// Explains why a relation has no fact at any node after the last step.
+pub fn why_none(program: &Program, records: &[StepRecord], relation: RelationId, budget: &Budget) -> Why {
+    let columns = program.relation(relation).arity + 1;
+    let pattern = Pattern { relation, values: vec![None; columns], equal: Vec::new() };
+    explain(program, records, Claim::Absent(pattern, Moments::Snapshot), budget)
+}
+
+/// Explains why a fact becomes permanently true in a lasso, or why it does not. In the first case, it explains a step
+/// of the loop in which the fact holds, otherwise one in which it does not. If the node has crashed, it explains the
+/// last such step before the loop.
+///
+/// # Panics
+/// Panics if no step shows this. That is impossible, because every node takes a step in the loop or crashes in a step
+/// before.
+pub fn why_ultimate(program: &Program, run: &LassoRun, fact: &LocatedFact, budget: &Budget) -> Why {
+    let holds = run.holds(fact);
+    let fits = |step: &usize| {
+        let record = &run.records[*step];
+        record.node == fact.node && record.derived.contains(&fact.fact) == holds
+    };
+    let in_loop = (run.stem..run.records.len()).find(fits);
+    let step = in_loop.or_else(|| (0..run.stem).rev().find(fits)).expect("internal error: no step shows the claim");
+    why(program, &run.records, fact, step, budget)
+}
+
+/// Returns the steps of a run, and those of a second round of its loop. `stem` is the number of steps before the loop.
+///
+/// In the first round, a fact can be missing only because it takes some steps to derive it. In the second round, it is
+/// missing for a lasting reason.
+pub fn with_second_round(records: &[StepRecord], stem: usize) -> Vec<StepRecord> {
+    let cycle = &records[stem..];
+    let steps = |node: NodeId| cycle.iter().filter(|record| record.node == node).count() as u64;
+    let again = cycle.iter().map(|record| StepRecord { step: record.step + steps(record.node), ..record.clone() });
+    records.iter().cloned().chain(again).collect()
+}
+
+fn explain(program: &Program, records: &[StepRecord], claim: Claim, budget: &Budget) -> Why {
+    Explainer::new(program, records).explain(claim, MOST_REASONS, budget)
+}
+
+fn located(program: &Program, node: NodeId, fact: &Fact) -> Fact {
+    let values = std::iter::once(program.node_value(node)).chain(fact.values.iter().copied());
+    Fact { relation: fact.relation, values: values.collect() }
+}
+
+fn without_location(fact: &Fact) -> Fact {
+    Fact { relation: fact.relation, values: fact.values.iter().skip(1).copied().collect() }
+}
+
+struct Explainer<'p> {
+    program: &'p Program,
+    records: &'p [StepRecord],
+    moments: BTreeMap<Moments, Moment<'p>>,
+}
+
+type Explained = (How, Vec<Claim>);
+
+impl<'p> Explainer<'p> {
+    fn new(program: &'p Program, records: &'p [StepRecord]) -> Self {
+        Explainer { program, records, moments: BTreeMap::new() }
+    }
+
+    /// Explains a claim and its dependencies. At most `most` claims are explained.
+    fn explain(&mut self, claim: Claim, most: usize, budget: &Budget) -> Why {
+        let mut reasons = Reasons::of(claim, How::Cut);
+        let mut at = 0;
+        while at < reasons.len() && at < most && budget.check().is_ok() {
+            let (how, parts) = self.explained(reasons.claim(at));
+            reasons.explain(at, how, parts);
+            at += 1;
+        }
+        Why { reasons: reasons.into_list() }
+    }
+
+    fn explained(&mut self, claim: &Claim) -> Explained {
+        match claim {
+            Claim::Holds(fact, Moments::Step(step)) => self.present(fact, *step),
+            Claim::Holds(fact, Moments::Snapshot) => self.seen(fact),
+            Claim::Absent(pattern, Moments::Step(step)) => self.absent(pattern, *step),
+            Claim::Absent(pattern, Moments::Snapshot) => self.unseen(pattern),
+            Claim::Fails(rule, pattern, when) => self.failing(*rule, pattern, *when),
+            Claim::Supplies { .. }
+            | Claim::Later(..)
+            | Claim::Lost(..)
+            | Claim::Crashes(_)
+            | Claim::Instead(..)
+            | Claim::Condition(_) => (How::Literal, Vec::new()),
+        }
+    }
+
+    /// Returns the previous step of the same node.
+    fn before(&self, step: usize) -> Option<usize> {
+        (0..step).rev().find(|&earlier| self.records[earlier].node == self.records[step].node)
+    }
+
+    /// Returns the last step of a node before the step `before`.
+    fn last_of(&self, node: NodeId, before: usize) -> Option<usize> {
+        (0..before).rev().find(|&step| self.records[step].node == node)
+    }
+
+    fn location(&self, step: usize) -> Value {
+        self.program.node_value(self.records[step].node)
+    }
+
+    fn is_given(&self, fact: &Fact, step: usize) -> bool {
+        let record = &self.records[step];
+        let gives = |given: &InitialFact| {
+            given.node == record.node
+                && given.fact == *fact
+                && (given.when == When::Always || given.when == When::Step(record.step))
+        };
+        let is_restarted = || self.before(step).is_some_and(|before| self.has_fault(before, Fault::Restart));
+        self.program.relation(fact.relation).builtin
+            || self.program.facts.iter().any(gives)
+            || is_restarted()
+                && boots(self.program, fact.relation)
+                && self
+                    .program
+                    .facts
+                    .iter()
+                    .any(|given| given.node == record.node && given.fact == *fact && given.when == When::Step(1))
+    }
+
+    fn has_fault(&self, step: usize, fault: Fault) -> bool {
+        self.records[step].faults.contains(&fault)
+    }
+
+    fn moment(&mut self, when: Moments) -> &Moment<'p> {
+        match when {
+            Moments::Snapshot if !self.moments.contains_key(&when) => {
+                self.moments.insert(when, self.snapshot());
+            }
+            Moments::Snapshot => {}
+            // A moment depends on the node's previous moment. They are computed from the first one, without recursion,
+            // because runs can be long.
+            Moments::Step(step) => {
+                let known = |step: &usize| self.moments.contains_key(&Moments::Step(*step));
+                let chain = std::iter::successors(Some(step), |&step| self.before(step));
+                let missing: Vec<usize> = chain.take_while(|step| !known(step)).collect();
+                for step in missing.into_iter().rev() {
+                    let moment = self.moment_of(step);
+                    self.moments.insert(Moments::Step(step), moment);
+                }
+            }
+        }
+        &self.moments[&when]
+    }
+
+    fn moment_of(&mut self, step: usize) -> Moment<'p> {
+        let (program, record) = (self.program, &self.records[step]);
+        let mut first: BTreeSet<Fact> = record.delivered.iter().map(|delivered| delivered.fact.clone()).collect();
+        if let Some(before) = self.before(step) {
+            let before = self.moment(Moments::Step(before));
+            let handed = before.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive);
+            first.extend(handed.flat_map(|rule| before.fired(rule)).map(|firing| firing.head));
+        }
+        first.extend(record.derived.iter().filter(|fact| self.is_given(fact, step)).cloned());
+        first.retain(|fact| record.derived.contains(fact));
+        let at = Some(program.node_value(record.node));
+        Moment::new(&program.rules, &program.strata, at, record.derived.clone(), first)
+    }
+
+    /// Returns the facts of each node's latest step, and what the observer rules derive from them. All facts have their
+    /// location as first value.
+    fn snapshot(&self) -> Moment<'p> {
+        let program = self.program;
+        let mut first = BTreeSet::new();
+        for node in program.node_ids() {
+            let last = self.last_of(node, self.records.len());
+            first.extend(last.iter().flat_map(|&last| &self.records[last].derived).map(|f| located(program, node, f)));
+        }
+        let snapshot: Vec<Option<&BTreeSet<Fact>>> = program
+            .node_ids()
+            .map(|node| self.last_of(node, self.records.len()).map(|last| &self.records[last].derived))
+            .collect();
+        // If an observer rule fails, the caller that ran the program has reported it.
+        let observed = semantics::eval::naive::observe(program, &snapshot).unwrap_or_default();
+        let facts = first.iter().cloned().chain(observed).collect();
+        Moment::new(&program.observers, &program.observer_strata, None, facts, first)
+    }
+
+    fn present(&mut self, fact: &Fact, step: usize) -> Explained {
+        let local = without_location(fact);
+        let moment = self.moment(Moments::Step(step));
+        if moment.rank_of(&local).is_some_and(|rank| rank > 0) {
+            let Some((rule, firing)) = moment.derivation(&local) else { return (How::Nothing, Vec::new()) };
+            return (How::Rule(rule.span), self.parts(&firing, Moments::Step(step)));
+        }
+        if self.is_given(&local, step) {
+            return (How::Given, Vec::new());
+        }
+        self.handed_on(fact, &local, step).or_else(|| self.brought(&local, step)).unwrap_or((How::Nothing, Vec::new()))
+    }
+
+    /// Explains a fact by an inductive rule of the node's previous step. If that rule only persists the fact, finds the
+    /// step since which it does.
+    fn handed_on(&mut self, fact: &Fact, local: &Fact, step: usize) -> Option<Explained> {
+        let mut since = step;
+        let mut keeper: Option<Span> = None;
+        while let Some(before) = self.before(since) {
+            let moment = self.moment(Moments::Step(before));
+            let Some((rule, firing)) = moment.handed(local) else { break };
+            let only_keeps = firing.holding.len() == 1 && firing.holding.contains(local) && firing.absent.is_empty();
+            if !only_keeps {
+                if keeper.is_none() {
+                    return Some((How::Rule(rule.span), self.parts(&firing, Moments::Step(before))));
+                }
+                break;
+            }
+            keeper = Some(rule.span);
+            since = before;
+        }
+        let keeper = keeper?;
+        Some((How::Kept(since, keeper), vec![Claim::Holds(fact.clone(), Moments::Step(since))]))
+    }
+
+    /// Explains a fact by the message that delivered it.
+    fn brought(&mut self, local: &Fact, step: usize) -> Option<Explained> {
+        let message = LocatedFact { node: self.records[step].node, fact: local.clone() };
+        let sent = self.copies(&message).into_iter().find(|&(_, at)| at == Some(step))?.0;
+        let (rule, firing) = self.sending(&message, sent)?;
+        Some((How::Sent(sent, rule.span), self.parts(&firing, Moments::Step(sent))))
+    }
+
+    /// Returns the copies of a message in the order of sending: the step that sends each copy and the step that
+    /// delivers it. If the run does not distinguish copies, the oldest one is assumed to arrive first.
+    fn copies(&self, message: &LocatedFact) -> Vec<(usize, Option<usize>)> {
+        let mut arrivals: Vec<(usize, Option<NodeId>, u64)> = Vec::new();
+        for (index, record) in self.records.iter().enumerate().filter(|(_, record)| record.node == message.node) {
+            let of = record.delivered.iter().filter(|delivered| delivered.fact == message.fact);
+            arrivals.extend(of.map(|delivered| (index, delivered.from, delivered.copies)));
+        }
+        let sends = (0..self.records.len()).filter(|&index| self.records[index].sent.contains(message));
+        let sends = sends.flat_map(|index| (0..self.records[index].copies(message)).map(move |_| index));
+        let mut arrive = |sent: usize| {
+            let is_its = |from: Option<NodeId>| from.is_none_or(|from| from == self.records[sent].node);
+            let its = arrivals.iter_mut().find(|(_, from, left)| *left > 0 && is_its(*from))?;
+            its.2 -= 1;
+            Some(its.0)
+        };
+        sends.map(|sent| (sent, arrive(sent))).collect()
+    }
+
+    /// Returns the first rule that sends a message in a step.
+    fn sending(&mut self, message: &LocatedFact, step: usize) -> Option<(&'p Rule, Firing)> {
+        let (program, node) = (self.program, self.records[step].node);
+        let arrives = |addressee: Addressee| match addressee {
+            Addressee::Here => node == message.node,
+            Addressee::At(value) => program.node_of(value) == Some(message.node),
+            Addressee::Everywhere => true,
+        };
+        let moment = self.moment(Moments::Step(step));
+        let rules = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
+        rules.filter(|rule| rule.head.relation == message.fact.relation).find_map(|rule| {
+            let fired = moment.fired(rule).into_iter();
+            fired.filter(|firing| firing.head == message.fact && arrives(firing.addressee)).map(|f| (rule, f)).next()
+        })
+    }
+
+    /// Returns the claims on which a derivation depends.
+    fn parts(&self, firing: &Firing, when: Moments) -> Vec<Claim> {
+        let holding = firing.holding.iter().map(|fact| match when {
+            Moments::Step(step) => Claim::Holds(located(self.program, self.records[step].node, fact), when),
+            Moments::Snapshot => Claim::Holds(fact.clone(), when),
+        });
+        holding.chain(firing.absent.iter().map(|pattern| self.denied(pattern, when))).collect()
+    }
+
+    /// Returns the claim that no fact matches a pattern where a rule looks for it.
+    fn denied(&self, pattern: &Pattern, when: Moments) -> Claim {
+        match when {
+            Moments::Step(step) => Claim::Absent(pattern.located(Some(self.location(step))), when),
+            Moments::Snapshot => Claim::Absent(pattern.clone(), when),
+        }
+    }
+
+    fn seen(&mut self, fact: &Fact) -> Explained {
+        let moment = self.moment(Moments::Snapshot);
+        if moment.rank_of(fact).is_some_and(|rank| rank > 0) {
+            let Some((rule, firing)) = moment.derivation(fact) else { return (How::Nothing, Vec::new()) };
+            return (How::Rule(rule.span), self.parts(&firing, Moments::Snapshot));
+        }
+        let node = fact.values.first().and_then(|&value| self.program.node_of(value));
+        match node.and_then(|node| self.last_of(node, self.records.len())) {
+            Some(last) => self.present(fact, last),
+            None => (How::Nothing, Vec::new()),
+        }
+    }
+
+    fn unseen(&mut self, pattern: &Pattern) -> Explained {
+        let mut parts: Vec<Claim> = self.failing_rules(Moments::Snapshot, pattern, |_| true);
+        let location = pattern.values.first().copied().flatten();
+        if !self.program.relation(pattern.relation).observer {
+            for node in self.program.node_ids() {
+                let value = self.program.node_value(node);
+                let Some(last) = self.last_of(node, self.records.len()) else { continue };
+                if location.is_none_or(|location| location == value) {
+                    let mut here = pattern.clone();
+                    here.values[0] = Some(value);
+                    parts.push(Claim::Absent(here, Moments::Step(last)));
+                }
+            }
+        }
+        (if parts.is_empty() { How::Nothing } else { How::NoRule }, parts)
+    }
+
+    fn absent(&mut self, pattern: &Pattern, step: usize) -> Explained {
+        let Some((_, local)) = pattern.split_location() else { return (How::Nothing, Vec::new()) };
+        let now = Moments::Step(step);
+        let mut parts = self.failing_rules(now, pattern, |kind| kind == RuleKind::Deductive);
+        if let Some(before) = self.before(step) {
+            parts.extend(self.failing_rules(Moments::Step(before), pattern, |kind| kind == RuleKind::Inductive));
+        }
+        let messages = self.messages(&local, step);
+        if messages.is_empty() {
+            // No step of the run sends the fact. So for each node, explain why its async rules do not send it in the
+            // last step that could have done so.
+            for node in self.program.node_ids() {
+                if let Some(last) = self.last_of(node, step) {
+                    let failing = self.failing_rules(Moments::Step(last), pattern, |kind| kind == RuleKind::Async);
+                    if self.has_fault(last, Fault::Crash) && !failing.is_empty() {
+                        parts.push(Claim::Crashes(last));
+                    }
+                    parts.extend(failing);
+                }
+            }
+        }
+        parts.extend(messages);
+        if let Some(before) = self.before(step).filter(|&before| self.has_fault(before, Fault::Restart)) {
+            parts.extend(self.handed(&local, before).map(|(fact, _)| Claim::Lost(fact, before)));
+        }
+        if !self.has_fault(step, Fault::Restart) {
+            parts.extend(self.handed(&local, step).map(|(fact, span)| Claim::Later(fact, step, span)));
+        }
+        (if parts.is_empty() { How::Nothing } else { How::NoRule }, parts)
+    }
+
+    /// Returns a fact that a step derives for the next step of its node, and the rule that does.
+    fn handed(&mut self, local: &Pattern, step: usize) -> Option<(Fact, Span)> {
+        let (program, node) = (self.program, self.records[step].node);
+        let moment = self.moment(Moments::Step(step));
+        let rules = program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive);
+        rules.filter(|rule| rule.head.relation == local.relation).find_map(|rule| {
+            let firing = moment.fired(rule).into_iter().find(|firing| local.matches(&firing.head))?;
+            Some((located(program, node, &firing.head), rule.span))
+        })
+    }
+
+    /// Returns the messages that could provide a missing fact in a step. Each message is represented by one copy. A
+    /// copy that is in flight at that time is preferred, then one that was delivered earlier, then the first one that
+    /// is sent later.
+    fn messages(&self, local: &Pattern, step: usize) -> Vec<Claim> {
+        let node = self.records[step].node;
+        let sent = self.records.iter().flat_map(|record| &record.sent);
+        let like: BTreeSet<&LocatedFact> = sent.filter(|m| m.node == node && local.matches(&m.fact)).collect();
+        let mut found = BTreeSet::new();
+        for message in like {
+            let order = |&(sent, at): &(usize, Option<usize>)| match at {
+                _ if sent >= step => 2,
+                Some(at) if at < step => 1,
+                _ => 0,
+            };
+            if let Some((sent, at)) = self.copies(message).into_iter().min_by_key(|copy| (order(copy), copy.0)) {
+                found.insert((order(&(sent, at)), sent, located(self.program, node, &message.fact), Some(at)));
+            } else if let Some(sent) = self.records[..step].iter().position(|record| record.sent.contains(message)) {
+                found.insert((0, sent, located(self.program, node, &message.fact), None));
+            }
+        }
+        let claims = found.into_iter().map(|(_, sent, fact, copy)| match copy {
+            Some(at) => Claim::Supplies { fact, missed: step, sent, at },
+            None => Claim::Lost(fact, sent),
+        });
+        claims.take(MOST_MESSAGES).collect()
+    }
+
+    /// Returns the rules of some kinds that could derive a fact, but do not. The pattern has the location as first
+    /// value.
+    fn failing_rules(&mut self, when: Moments, pattern: &Pattern, kinds: impl Fn(RuleKind) -> bool) -> Vec<Claim> {
+        let rules = match when {
+            Moments::Step(_) => &self.program.rules,
+            Moments::Snapshot => &self.program.observers,
+        };
+        let could = |rule: &Rule| rule.head.relation == pattern.relation && kinds(rule.kind);
+        let numbers: Vec<usize> = (0..rules.len()).filter(|&number| could(&rules[number])).collect();
+        let fail = numbers.into_iter().filter(|&number| !self.failures(number, pattern, when).is_empty());
+        fail.map(|number| Claim::Fails(number, pattern.clone(), when)).collect()
+    }
+
+    fn failures(&mut self, rule: usize, pattern: &Pattern, when: Moments) -> Vec<Failure> {
+        let Moments::Step(step) = when else {
+            let moment = self.moment(when);
+            return failures(&moment.rules[rule], Site::default(), pattern, &moment.facts, MOST_FAILURES);
+        };
+        let Some((to, local)) = pattern.split_location() else { return Vec::new() };
+        let site = Site { at: Some(self.location(step)), to };
+        let moment = self.moment(when);
+        failures(&moment.rules[rule], site, &local, &moment.facts, MOST_FAILURES)
+    }
+
+    fn failing(&mut self, rule: usize, pattern: &Pattern, when: Moments) -> Explained {
+        let found = self.failures(rule, pattern, when);
+        let (program, records) = (self.program, self.records);
+        let place = |fact: Fact| match when {
+            Moments::Step(step) => located(program, records[step].node, &fact),
+            Moments::Snapshot => fact,
+        };
+        let of = match when {
+            Moments::Step(_) => &program.rules[rule],
+            Moments::Snapshot => &program.observers[rule],
+        };
+        let parts = found.into_iter().map(|failure| match failure {
+            Failure::Missing(pattern) => self.denied(&pattern, when),
+            Failure::Present(fact) => Claim::Holds(place(fact), when),
+            Failure::Condition(span) => Claim::Condition(span),
+            Failure::Other(fact) if of.kind == RuleKind::Deductive => Claim::Holds(place(fact), when),
+            Failure::Other(fact) => Claim::Instead(place(fact), when),
+        });
+        (How::Rule(of.span), parts.collect())
+    }
+}
