@@ -11,16 +11,15 @@ use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::Path;
-use verify::question::{Answer, Basis, Verdict};
-use verify::question::{Options, check};
 use verify::read::read;
+use verify::{Answer, Basis, Plan, Problem, Verdict, decide};
 
 fn answer(text: &str, budget: &Budget) -> Answer {
     let input = Input::Text { name: "construction.ded".to_string(), text: text.to_string() };
     let read = read(&[input], &resolve::Options::default());
     let why: Vec<_> = read.diagnostics.iter().map(|finding| finding.message.clone()).collect();
     let (program, analysis) = read.program.unwrap_or_else(|| panic!("{why:?}\n{text}"));
-    check(&program, &analysis, budget, Options::default(), &mut |_| ())
+    decide(&Problem::new(&program, &analysis), Plan::CHECK.without_proofs(), budget, &mut |_| ())
         .unwrap_or_else(|_| panic!("a rule errs\n{text}"))
 }
 

@@ -17,8 +17,8 @@ use semantics::budget::Budget;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use verify::instance::Options;
-use verify::question::{Verdict, check};
 use verify::read::{read, read_trees};
+use verify::{Problem, Verdict, decide};
 
 struct Subject {
     name: String,
@@ -272,8 +272,10 @@ fn sealed_text(name: &str, how: Acknowledge) -> (Subject, String) {
 fn answer(text: &str) -> (Verdict, Option<usize>) {
     let read = read(&[Input::Text { name: "sealed.ded".to_string(), text: text.to_string() }], &Default::default());
     let (program, analysis) = read.program.unwrap_or_else(|| panic!("{:?}\n{text}", read.diagnostics));
-    let answer = check(&program, &analysis, &budget(), Default::default(), &mut |_| ()).expect("no rule errs");
-    (answer.verdict, answer.findings.models.first().map(|model| model.len()))
+    let answer =
+        decide(&Problem::new(&program, &analysis), verify::Plan::CHECK.without_proofs(), &budget(), &mut |_| ())
+            .expect("no rule errs");
+    (answer.verdict, answer.known.models.first().map(|model| model.len()))
 }
 
 /// The check of the rewritten program detects mistakes in the rewrite.

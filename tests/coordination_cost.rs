@@ -11,9 +11,8 @@ use cost::cost;
 use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
 use semantics::budget::Budget;
-use verify::question::Options;
-use verify::question::{Verdict, check};
 use verify::read::read;
+use verify::{Plan, Problem, Verdict, decide};
 
 /// `paper-artifacts/blazes-2014` contains the generated programs. `WATERSHED_BLESS=1` updates them.
 #[test]
@@ -69,7 +68,8 @@ fn coordinated_word_count_is_confluent() {
         let text = word_count(1, coordination);
         let read = read(&[Input::Text { name: "generated.ded".to_string(), text }], &resolve::Options::default());
         let (program, analysis) = read.program.unwrap_or_else(|| panic!("{:#?}", read.diagnostics));
-        let answer = check(&program, &analysis, &Budget::default(), Options::default(), &mut |_| ());
+        let answer =
+            decide(&Problem::new(&program, &analysis), Plan::CHECK.without_proofs(), &Budget::default(), &mut |_| ());
         assert_eq!(answer.expect("no rule errs").verdict, expected, "{}", coordination.name());
     }
 }

@@ -14,7 +14,7 @@ use family::{Family, Receiver, Votes};
 use semantics::budget::Budget;
 use std::path::Path;
 use verify::instance;
-use verify::question::{Answer, Options, check};
+use verify::{Answer, Plan, Problem, decide};
 
 fn resolved(text: &str) -> Program {
     let mut sources = SourceMap::new();
@@ -31,10 +31,10 @@ fn figures(text: &str, reductions: Reductions) -> (&'static str, &'static str, u
     let program = resolved(text);
     let analysis = analyse(&program);
     let instance = instance::Options { reductions, ..instance::Options::default() };
-    let options = Options { theorems: false, instance, enough: None, ..Default::default() };
-    let answer: Answer =
-        check(&program, &analysis, &Budget::default(), options, &mut |_| {}).expect("no rule of these programs errs");
-    let found = answer.findings.figures;
+    let options = Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested).searching(instance);
+    let answer: Answer = decide(&Problem::new(&program, &analysis), options, &Budget::default(), &mut |_| {})
+        .expect("no rule of these programs errs");
+    let found = answer.known.figures;
     (analysis.classification.class.name(), answer.verdict.name(), found.states, found.transitions)
 }
 

@@ -8,10 +8,9 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 use verify::instances::{Bounds, Outcome, search};
-use verify::question::Verdict;
-use verify::question::{Options, check};
 use verify::read::bare::Bare;
 use verify::read::read_bare;
+use verify::{Plan, Problem, Verdict, decide};
 
 /// The EDB relations of a program. Each has a name, a number of columns, and whether its facts are events.
 type Schema = &'static [(&'static str, usize, bool)];
@@ -86,13 +85,21 @@ fn read(text: &str) -> (Program, Bare) {
     (read.program.unwrap_or_else(|| panic!("{text}: {messages:?}")).0, bare.expect("a program"))
 }
 
-fn options() -> Options {
-    Options { theorems: false, ..Options::default() }
+fn options() -> Plan {
+    Plan::CHECK.without_theorems()
 }
 
 fn searched(text: &str, bounds: Bounds) -> Outcome {
     let (program, bare) = read(text);
-    search(&program, &bare, bounds, &Budget::default(), options(), &mut |_| {}).expect("a search")
+    search(
+        &Problem::new(&program, &analysis::analyse(&program)),
+        &bare,
+        bounds,
+        options(),
+        &Budget::default(),
+        &mut |_| {},
+    )
+    .expect("a search")
 }
 
 /// Returns all facts at some nodes with any of `values` in each column.
@@ -131,7 +138,10 @@ fn least_by_force(text: &str, schema: Schema) -> Option<usize> {
             }
             let read = bare.with(&format!("nodes {}; {}", network.join(", "), set.join(" ")));
             let (program, analysis) = read.program.expect("an instance");
-            let Ok(answer) = check(&program, &analysis, &Budget::default(), options(), &mut |_| {}) else { continue };
+            let Ok(answer) = decide(&Problem::new(&program, &analysis), options(), &Budget::default(), &mut |_| {})
+            else {
+                continue;
+            };
             match answer.verdict {
                 Verdict::Diffluent => least = Some(set.len()),
                 Verdict::Confluent => {}
@@ -186,7 +196,7 @@ fn instances_are_counted_up_to_renaming() {
     let text = format!("nodes a; {}", PROGRAMS[1].2);
     let outcome = searched(&text, Bounds { nodes: 2, values: 2, facts: 3, steps: 1 });
     assert_eq!(outcome.answer.verdict, Verdict::Confluent);
-    assert_eq!(outcome.searched.instances, classes);
+    assert_eq!(outcome.searched.expect("no theorem is used").instances, classes);
 }
 
 #[test]
@@ -194,7 +204,9 @@ fn a_bound_leaves_the_question_open() {
     let (program, bare) = read(&format!("nodes a; {}", PROGRAMS[1].2));
     let bounds = Bounds { nodes: 2, values: 2, facts: 2, steps: 1 };
     let budget = Budget { max_states: 3, ..Budget::default() };
-    let outcome = search(&program, &bare, bounds, &budget, options(), &mut |_| {}).expect("a search");
+    let outcome =
+        search(&Problem::new(&program, &analysis::analyse(&program)), &bare, bounds, options(), &budget, &mut |_| {})
+            .expect("a search");
     assert_eq!(outcome.answer.verdict, Verdict::Inconclusive);
     assert_eq!(outcome.answer.basis.to_string(), "bound:states");
 }
@@ -234,6 +246,6 @@ fn relations_that_nothing_reads_are_there_without_facts() {
         "nodes a; output p, e; never f; p(A, X)@next :- q(A, X), notin p(A, _); q(a, 1); e(a, 2)@1; f(a, 3, 4);",
     ] {
         let outcome = searched(text, Bounds { nodes: 1, values: 1, facts: 1, steps: 1 });
-        assert!(outcome.searched.instances > 1, "{text}");
+        assert!(outcome.searched.expect("no theorem is used").instances > 1, "{text}");
     }
 }

@@ -55,9 +55,9 @@ use rayon::prelude::*;
 use semantics::replay::check_claim;
 use semantics::violation::check_violation;
 use std::collections::BTreeSet;
+use verify::Verdict;
 use verify::datalog_model;
-use verify::instance::{Divergence, Invariant};
-use verify::question::Verdict;
+use verify::knowledge::{Divergence, Status};
 
 /// The maximum number of copies of a message that brute force counts. The first number is enough for most programs that
 /// do not resend messages. If it is not, the second one is tried.
@@ -141,7 +141,7 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
         Err(Refused::Fault) => return Err("a local step has no outcome, and the library found none such".to_string()),
     };
     let least = under.ultimate();
-    let claims = |index: usize| &found.invariants[index];
+    let claims = |index: usize| &found.properties[index];
     if !under.exceeded {
         tally.count("definition: exact");
         tally.count_if(under.states() > 100, "definition: exact and over 100 states");
@@ -158,8 +158,8 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
         within(&program, "contested facts are the library's", &least.contested(), &contested)?;
         within(&program, "the library is undecided", &undecided, &Facts::new())?;
         for index in 0..program.properties.len() {
-            let violated = matches!(claims(index), Invariant::Violated(_));
-            if violated != under.violated.contains(&index) || *claims(index) == Invariant::Unknown {
+            let violated = matches!(claims(index), Status::Fails(_));
+            if violated != under.violated.contains(&index) || *claims(index) == Status::Open {
                 return Err(format!("assertion {index} is {:?}", claims(index)));
             }
             tally.count_if(violated, "definition: exact, an assertion violated");
@@ -200,8 +200,7 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
     for index in 0..program.properties.len() {
         let violated = under.violated.contains(&index);
         let possible = over.as_ref().is_none_or(|over| over.violated.contains(&index));
-        if (violated && !matches!(claims(index), Invariant::Violated(_)))
-            || (!possible && *claims(index) != Invariant::Kept)
+        if (violated && !matches!(claims(index), Status::Fails(_))) || (!possible && *claims(index) != Status::EXPLORED)
         {
             return Err(format!("assertion {index} is {:?}", claims(index)));
         }
@@ -273,7 +272,7 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Ok(program) = library::program(&model.text()) else { return Ok(()) };
     let found = library::explore(&program);
     let budget = library::budget();
-    match &found.divergence {
+    match found.outcome.counterexample() {
         Some(Divergence { fact, holds, lacks }) => {
             tally.count("two schedules replayed");
             for (schedule, claim) in [(holds, true), (lacks, false)] {
@@ -292,25 +291,21 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
         None if !found.contested.is_empty() => return Err("contested facts and no witness".to_string()),
         None => {}
     }
-    for (property, invariant) in program.properties.iter().zip(&found.invariants) {
-        if let Invariant::Violated(schedule) = invariant {
+    for (property, invariant) in program.properties.iter().zip(&found.properties) {
+        if let Status::Fails(schedule) = invariant {
             tally.count("violations replayed");
             check_violation(&program, schedule, property, &budget)
                 .map_err(|e| format!("{e:?}\n{}", schedule.show(&program)))?;
         }
     }
     let analysis = analysis::analyse(&program);
-    let options = verify::question::Options {
-        theorems: false,
-        outcome: true,
-        instance: library::WHOLE,
-        enough: None,
-        ..Default::default()
-    };
-    let answer = verify::question::check(&program, &analysis, &budget, options, &mut |_| ());
+    let plan =
+        verify::Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested).searching(library::WHOLE);
+    let answer =
+        verify::decide(&verify::Problem::new(&program, &analysis).with_single_outcome(), plan, &budget, &mut |_| ());
     let answer = answer.map_err(|failure| format!("a rule fails: {:?}", failure.error))?;
-    let violated = found.invariants.iter().any(|i| matches!(i, Invariant::Violated(_)));
-    let unknown = found.cut.is_some() || !found.undecided.is_empty() || found.invariants.contains(&Invariant::Unknown);
+    let violated = found.properties.iter().any(|i| matches!(i, Status::Fails(_)));
+    let unknown = found.cut.is_some() || !found.undecided.is_empty() || found.properties.contains(&Status::Open);
     let expected = match (violated, found.contested.is_empty(), unknown) {
         (true, _, _) => Verdict::Violated,
         (false, false, _) => Verdict::Diffluent,
@@ -323,7 +318,7 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
         tally.count("shown by runs");
         return Ok(());
     }
-    if answer.verdict != expected || answer.witness.is_some() != found.divergence.is_some() {
+    if answer.verdict != expected || answer.witness.is_some() != found.outcome.fails() {
         return Err(format!("verdict {:?}, expected {expected:?}", answer.verdict));
     }
     Ok(())

@@ -7,9 +7,7 @@ use questions::check::points::{Place, Points, points};
 use semantics::budget::Budget;
 use semantics::replay::check_claim;
 use std::collections::BTreeSet;
-use verify::instance;
-use verify::question::{Answer, Options, check};
-use verify::question::{Basis, Scope, Verdict};
+use verify::{Answer, Basis, Plan, Problem, Scope, Verdict, decide};
 
 struct Asked {
     program: Program,
@@ -18,12 +16,12 @@ struct Asked {
     points: Points,
 }
 
-fn ask(text: &str, options: Options, budget: &Budget) -> Asked {
+fn ask(text: &str, options: Plan, budget: &Budget) -> Asked {
     let loaded = load(&[Input::Text { name: "test.ded".to_string(), text: text.to_string() }]);
     let (program, diagnostics) = resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
     let program = program.unwrap_or_else(|| panic!("{text}\n{diagnostics:?}"));
     let analysis = analyse(&program);
-    let mut answer = check(&program, &analysis, budget, options, &mut |_| ()).expect("no rule errs");
+    let mut answer = decide(&Problem::new(&program, &analysis), options, budget, &mut |_| ()).expect("no rule errs");
     let points = points(&program, &analysis, &mut answer, budget);
     let asked = Asked { program, text: text.to_string(), answer, points };
     asked.holds_what_it_says();
@@ -33,7 +31,7 @@ fn ask(text: &str, options: Options, budget: &Budget) -> Asked {
 fn of_corpus(name: &str) -> Asked {
     let file = format!("{}/benchmarks/programs/{name}.ded", env!("CARGO_MANIFEST_DIR"));
     let text = std::fs::read_to_string(&file).unwrap_or_else(|error| panic!("{file}: {error}"));
-    ask(&text, Options::default(), &Budget::default())
+    ask(&text, Plan::CHECK.without_proofs(), &Budget::default())
 }
 
 impl Asked {
@@ -159,7 +157,7 @@ fn a_literal_that_keeps_a_rule_from_firing_is_real_too() {
 fn a_literal_that_passes_on_what_was_decided_is_no_race() {
     let text = "output calm; nodes a; go(#a, x)@1; go(#a, y)@1; m(#a, X)@async :- go(X); m(X)@next :- m(X);
         late() :- m(x), notin m(y); late()@next :- late(); end() :- m(x), m(y); calm() :- end(), notin late();";
-    let asked = ask(text, Options::default(), &Budget::default());
+    let asked = ask(text, Plan::CHECK.without_proofs(), &Budget::default());
     assert_eq!(asked.answer.verdict, Verdict::Diffluent);
     assert_eq!(asked.literals(), named([("m(y)", true), ("late()", false)]));
     assert_eq!(asked.racing(0), [set(["m(#a, y) from a"]), set(["m(#a, x) from a"])]);
@@ -171,7 +169,7 @@ fn what_a_reading_causes_does_not_race_with_it() {
     let text = "output first; nodes a, b; go(#a)@1; m(#b)@async :- go(); seen()@next :- m(); seen()@next :- seen();
         first() :- m(), notin seen(); first()@next :- first(); ack(#a)@async :- first(); ack()@next :- ack();
         re(#b)@async :- ack(); re()@next :- re(); first() :- m(), notin re();";
-    let asked = ask(text, Options { theorems: false, ..Options::default() }, &Budget::default());
+    let asked = ask(text, Plan::CHECK.without_theorems(), &Budget::default());
     assert_eq!((asked.answer.verdict, asked.points.races().count()), (Verdict::Confluent, 0));
 }
 
@@ -193,8 +191,8 @@ fn a_race_decides_what_a_bound_left_open() {
     let program = program.expect("a program");
     let analysis = analyse(&program);
     let budget = Budget { max_transitions: 3, ..Budget::default() };
-    let options = Options { instance: instance::Options::default(), ..Options::default() };
-    let mut answer = check(&program, &analysis, &budget, options, &mut |_| ()).expect("no rule errs");
+    let options = Plan::CHECK.without_proofs();
+    let mut answer = decide(&Problem::new(&program, &analysis), options, &budget, &mut |_| ()).expect("no rule errs");
     assert_eq!(answer.verdict, Verdict::Inconclusive);
     let points = points(&program, &analysis, &mut answer, &Budget::default());
     assert_eq!(points.races().count(), 2);

@@ -4,8 +4,9 @@ use dedalus::program::{Program, resolve};
 use dedalus::syntax::load::{Input, load};
 use engine::reduce::{Mutation, Reductions};
 use semantics::budget::Budget;
-use verify::instance::verify::{Verified, verify};
-use verify::instance::{Findings, Options, explore_instance};
+use verify::Knowledge;
+use verify::instance::{Options, explore_instance};
+use verify::unreduced::{Verified, compare};
 
 fn program(text: &str) -> Program {
     let loaded = load(&[Input::Text { name: "test.ded".to_string(), text: text.to_string() }]);
@@ -14,24 +15,25 @@ fn program(text: &str) -> Program {
 }
 
 /// Searches with reductions, and compares the answer with a search without them.
-fn explored(text: &str) -> Findings {
+fn explored(text: &str) -> Knowledge {
     explored_with(text, Options::default())
 }
 
-fn explored_with(text: &str, options: Options) -> Findings {
+fn explored_with(text: &str, options: Options) -> Knowledge {
     let program = program(text);
     let found = explore_instance(&program, &Budget::default(), options, &mut |_| ());
-    let verified = verify(&program, &Budget::default(), options, &found, &mut |_| ());
+    let unreduced = Options { reductions: Reductions::NONE, ..options };
+    let verified = compare(&program, &explore_instance(&program, &Budget::default(), unreduced, &mut |_| ()), &found);
     assert_eq!(verified, Verified::Same, "{text}");
     found
 }
 
-fn reduced(text: &str) -> Findings {
+fn reduced(text: &str) -> Knowledge {
     explore_instance(&program(text), &Budget::default(), Options::default(), &mut |_| ())
 }
 
 /// Searches with a mutation of the reductions.
-fn with_flaw(text: &str, mutation: Mutation) -> Findings {
+fn with_flaw(text: &str, mutation: Mutation) -> Knowledge {
     let options =
         Options { reductions: Reductions { mutation: Some(mutation), ..Reductions::ALL }, ..Options::default() };
     explore_instance(&program(text), &Budget::default(), options, &mut |_| ())
@@ -129,8 +131,8 @@ fn a_message_that_is_carried_for_one_step_is_delivered() {
     assert_eq!(explored(text).figures.eager_messages, 0);
     let program = program(text);
     let analysis = analysis::analyse(&program);
-    let options = verify::question::Options { theorems: false, instance, enough: None, ..Default::default() };
-    let answer = verify::question::check(&program, &analysis, &Budget::default(), options, &mut |_| ());
+    let options = verify::Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested).searching(instance);
+    let answer = verify::decide(&verify::Problem::new(&program, &analysis), options, &Budget::default(), &mut |_| ());
     assert!(answer.expect("no rule errs").witness.is_some());
 }
 
@@ -251,7 +253,7 @@ fn observers_see_the_order_of_steps_of_different_nodes() {
         blink()@next :- go(); o() :- blink();
         both() :- blink(#a), blink(#b);";
     let found = explored(text);
-    assert!(matches!(found.invariants[0], verify::instance::Invariant::Violated(_)));
+    assert!(matches!(found.properties[0], verify::knowledge::Status::Fails(_)));
 }
 
 /// Returns a program with a race at each of n nodes: whether it waits for a step before its message arrives.
@@ -345,11 +347,12 @@ fn a_run_of_a_slice_goes_on_with_the_rest_of_the_program() {
         }
         let program = program(&text);
         let analysis = analysis::analyse(&program);
-        let options = verify::question::Options { theorems: false, ..Default::default() };
-        let answer = verify::question::check(&program, &analysis, &Budget::default(), options, &mut |_| ());
+        let options = verify::Plan::CHECK.without_theorems();
+        let answer =
+            verify::decide(&verify::Problem::new(&program, &analysis), options, &Budget::default(), &mut |_| ());
         let answer = answer.expect("no rule errs");
-        assert!(answer.witness.is_some() && answer.findings.contested.len() == 1);
-        answer.findings.figures.slices
+        assert!(answer.witness.is_some() && answer.known.contested.len() == 1);
+        answer.known.figures.slices
     };
     assert_eq!(answered(&[]), 1);
     assert_eq!(answered(&[2, 3, 5]), 1);
@@ -372,7 +375,7 @@ fn a_slice_that_is_decided_is_decided() {
         explore_instance(&program, &budget, Options::default(), &mut |_| ())
     };
     let cut = found(20);
-    assert!(cut.cut.is_some() && cut.certain.is_none() && cut.divergence.is_some());
+    assert!(cut.cut.is_some() && cut.certain.is_none() && cut.outcome.fails());
     assert_eq!((cut.contested.len(), cut.models.len(), cut.models_complete), (1, 2, false));
     let whole = found(usize::MAX);
     assert!(whole.cut.is_none() && whole.contested.len() > 1 && whole.models_complete);

@@ -8,7 +8,7 @@ use analysis::Class;
 use analysis::{Analysis, analyse};
 use dedalus::program::{Fact, InitialFact, Kind, Program, RelationId, Value, When, resolve};
 use dedalus::syntax::load::Input;
-use questions::prove::question::{Outcome, prove};
+use questions::prove::question::{Found, prove};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
@@ -20,7 +20,8 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use verify::instance;
-use verify::instance::{Cut, explore_instance};
+use verify::instance::explore_instance;
+use verify::knowledge::Cut;
 use verify::read::read;
 
 /// The name of each data type, its file, and whether it is proved.
@@ -86,11 +87,11 @@ fn with_lattices() -> String {
         for (proved, file) in proved.iter_mut().zip([plain, merging]) {
             let (program, analysis) = load(file);
             let answer = match outcome(&program, &analysis) {
-                Outcome::Proved(_) => {
+                found if found.theorem().is_some() => {
                     *proved += 1;
                     "proved"
                 }
-                outcome if outcome.is_refuted() => "refused",
+                found if found.own.witness.is_some() => "refused",
                 _ => "this instance",
             };
             let _ = write!(page, "| `{file}` | {} | {answer} ", lines(file));
@@ -112,9 +113,9 @@ fn load(file: &str) -> (Program, Analysis) {
     read.program.unwrap_or_else(|| panic!("{file}: {:?}", read.diagnostics))
 }
 
-fn outcome(program: &Program, analysis: &Analysis) -> Outcome {
+fn outcome(program: &Program, analysis: &Analysis) -> Found {
     let found = prove(program, analysis, None, &Budget::default(), instance::Options::default(), &mut |_| ());
-    found.unwrap_or_else(|failure| panic!("a rule fails: {:?}", failure.error)).outcome
+    found.unwrap_or_else(|failure| panic!("a rule fails: {:?}", failure.error))
 }
 
 // Some proofs need the solver.
@@ -135,22 +136,22 @@ fn the_table_says_what_prove_finds() {
     let mut beyond = 0;
     for (name, file, proved) in TYPES {
         let (program, analysis) = load(file);
-        let (answer, by) = match outcome(&program, &analysis) {
-            Outcome::Proved(theorem) => {
+        let found = outcome(&program, &analysis);
+        let (answer, by) = match found.theorem() {
+            Some(theorem) => {
                 assert!(proved, "{name} is proved");
                 beyond += usize::from(analysis.classification.class != Class::DedalusPlus);
                 ("proved".to_string(), theorem.basis().replace(':', " "))
             }
-            Outcome::Explored(explored) => {
+            None => {
                 assert!(!proved, "{name} is not proved");
-                let witness = explored.witness.unwrap_or_else(|| panic!("{name} is refused without two runs"));
+                let witness = found.own.witness.unwrap_or_else(|| panic!("{name} is refused without two runs"));
                 for (schedule, holds) in witness.schedules.iter().zip([true, false]) {
                     check_claim(&program, schedule, &witness.fact, holds, &Budget::default()).expect("it replays");
                 }
                 let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
                 ("refused".to_string(), format!("`{fact}` becomes permanently true in some runs only"))
             }
-            Outcome::NoInstance => panic!("{name} has no nodes"),
         };
         let class = analysis.classification.class.name();
         let _ = writeln!(page, "| {name} | `{file}` | {class} | {answer} | {by} |");
@@ -172,7 +173,7 @@ fn the_table_says_what_prove_finds() {
 #[test]
 fn the_marriage_is_refused() {
     let (program, analysis) = load("papers/marriage.ded");
-    assert!(outcome(&program, &analysis).is_refuted());
+    assert!(outcome(&program, &analysis).own.witness.is_some());
 }
 
 /// Returns the program with random facts of EDB relations. Their values occur in the same column of the file. They are

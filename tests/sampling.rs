@@ -3,21 +3,43 @@
 use crate::properties::generator;
 use dedalus::program::{Order, resolve};
 use dedalus::syntax::load::Input;
+use engine::system::asynchronous::Asynchronous;
 use generator::Fragment;
+use search::explore::{Exploration, Supervisor, explore};
 use semantics::budget::{Bound, Budget};
 use semantics::violation::check_violation;
-use std::sync::Arc;
-use verify::instance::{Cut, Invariant};
-use verify::question::Options;
-use verify::question::{Answer, Basis, Verdict, check};
+use verify::decision::{Context, decide_in};
+use verify::instance::searcher::{Alone, Searcher, Task};
+use verify::knowledge::{Cut, Status};
+use verify::plan::Until;
 use verify::read::read;
+use verify::{Answer, Basis, Plan, Problem, Verdict};
 
-fn answer(text: &str, order: Order, budget: &Budget, enough: Option<usize>) -> Option<Answer> {
+fn answer(text: &str, order: Order, budget: &Budget, until: Until) -> Option<Answer> {
+    answer_by(&mut Alone::default(), text, order, budget, until)
+}
+
+fn answer_by(searcher: &mut dyn Searcher, text: &str, order: Order, budget: &Budget, until: Until) -> Option<Answer> {
     let input = Input::Text { name: "test.ded".to_string(), text: text.to_string() };
     let read = read(&[input], &resolve::Options { order: Some(order), ..resolve::Options::default() });
     let (program, analysis) = read.program.filter(|(program, _)| !program.nodes.is_empty())?;
-    let options = Options { theorems: false, enough, ..Options::default() };
-    check(&program, &analysis, budget, options, &mut |_| {}).ok()
+    let context = Context { budget, searcher, watch: &mut |_| (), on_violation: &mut |_| () };
+    decide_in(&Problem::new(&program, &analysis), Plan::CHECK.without_theorems().until(until), context).ok()
+}
+
+/// Gives up every search at its first state, so that only single runs can answer.
+struct GivingUp;
+
+impl Searcher for GivingUp {
+    fn explore(
+        &mut self,
+        system: &mut Asynchronous<'_>,
+        _: Task<'_>,
+        budget: &Budget,
+        _: &mut Supervisor<'_>,
+    ) -> Exploration {
+        explore(system, &Budget { max_states: 1, ..budget.clone() }, &mut |_| ())
+    }
 }
 
 /// Returns a program with a register that keeps the last of n writes.
@@ -32,11 +54,12 @@ fn register(writes: usize) -> String {
 #[test]
 fn a_register_with_more_writes_than_can_be_ordered_is_diffluent() {
     for (writes, order) in [(24, Order::Any), (60, Order::Any), (60, Order::Fifo)] {
-        let answer = answer(&register(writes), order, &Budget::default(), None).expect("a program in order");
+        let answer =
+            answer(&register(writes), order, &Budget::default(), Until::AllContested).expect("a program in order");
         assert_eq!((answer.verdict, answer.basis), (Verdict::Diffluent, Basis::Runs), "{writes} writes, {order:?}");
-        assert_eq!(answer.findings.cut, Some(Cut::Bound(Bound::Transitions)));
-        assert_eq!(answer.findings.contested.len(), writes);
-        assert!(answer.findings.certain.is_none() && !answer.findings.models_complete);
+        assert_eq!(answer.known.cut, Some(Cut::Bound(Bound::Transitions)));
+        assert_eq!(answer.known.contested.len(), writes);
+        assert!(answer.known.certain.is_none() && !answer.known.models_complete);
         let witness = answer.witness.expect("two runs");
         assert!(witness.schedules.iter().all(|schedule| schedule.stem.len() + schedule.cycle.len() <= 6));
     }
@@ -44,20 +67,20 @@ fn a_register_with_more_writes_than_can_be_ordered_is_diffluent() {
 
 #[test]
 fn a_search_ends_when_enough_is_known() {
-    let all = answer(&register(8), Order::Any, &Budget::default(), Some(1)).expect("a program in order");
-    assert_eq!(all.findings.cut, None, "no runs are taken of what is small");
-    let enough = answer(&register(16), Order::Any, &Budget::default(), Some(1 << 19)).expect("a program in order");
+    let all = answer(&register(8), Order::Any, &Budget::default(), Until::Violated).expect("a program in order");
+    assert_eq!(all.known.cut, None, "no runs are taken of what is small");
+    let enough = answer(&register(16), Order::Any, &Budget::default(), Until::Violated).expect("a program in order");
     assert_eq!(enough.verdict, Verdict::Diffluent);
-    assert!(enough.findings.figures.transitions < 1 << 20, "{} transitions", enough.findings.figures.transitions);
-    assert_eq!(enough.findings.contested.len(), 16);
+    assert!(enough.known.figures.transitions < 1 << 21, "{} transitions", enough.known.figures.transitions);
+    assert_eq!(enough.known.contested.len(), 16);
 }
 
 #[test]
 fn a_violation_in_a_system_too_large_is_found() {
     let text = format!("{}\nnever lost; lost() :- value(7), set(3);", register(40));
-    let answer = answer(&text, Order::Any, &Budget::default(), None).expect("a program in order");
+    let answer = answer(&text, Order::Any, &Budget::default(), Until::AllContested).expect("a program in order");
     assert_eq!(answer.verdict, Verdict::Violated);
-    assert!(matches!(answer.findings.invariants[..], [Invariant::Violated(_)]));
+    assert!(matches!(answer.known.properties[..], [Status::Fails(_)]));
     assert_eq!(answer.violations.len(), 1);
 }
 
@@ -76,7 +99,7 @@ fn a_violation_is_reported_although_the_search_found_two_outcomes() {
         text += &format!("link(#n{node}, n{});", node + 1);
         text.extend((1..=9).map(|number| format!("number(#n{node}, {number});")));
     }
-    let answer = answer(&text, Order::Any, &Budget::default(), Options::default().enough).expect("a valid program");
+    let answer = answer(&text, Order::Any, &Budget::default(), Until::Violated).expect("a valid program");
     assert_eq!((answer.verdict, answer.basis), (Verdict::Violated, Basis::Runs));
 }
 
@@ -85,9 +108,9 @@ fn a_violation_is_reported_although_the_search_found_two_outcomes() {
 fn a_distant_violation_ends_the_search_and_has_no_needless_step() {
     let raft = include_str!("sampling/raft-two-changes.ded");
     for text in [raft, &raft.replace("output agreed;", "")] {
-        let answer = answer(text, Order::Any, &Budget::default(), Options::default().enough).expect("a valid program");
+        let answer = answer(text, Order::Any, &Budget::default(), Until::Violated).expect("a valid program");
         assert_eq!(answer.verdict, Verdict::Violated);
-        let transitions = answer.findings.figures.transitions;
+        let transitions = answer.known.figures.transitions;
         assert!((1 << 18..1 << 19).contains(&transitions), "{transitions} transitions");
         let input = Input::Text { name: "raft.ded".to_string(), text: text.to_string() };
         let (program, _) = read(&[input], &resolve::Options::default()).program.expect("a valid program");
@@ -106,21 +129,21 @@ fn a_distant_violation_ends_the_search_and_has_no_needless_step() {
 fn runs_never_say_more_than_a_whole_search_and_find_most_of_what_it_finds() {
     let count = std::env::var("WATERSHED_RANDOM").ok().and_then(|count| count.parse().ok()).unwrap_or(120);
     let whole = Budget { max_states: 20_000, max_transitions: 100_000, max_facts: 10_000, ..Budget::default() };
-    let none = || Budget { enough: Arc::new(true.into()), ..whole.clone() };
     let (mut diffluent, mut shown) = (0, 0);
     for seed in 0..count {
         let fragment = if seed % 4 == 0 { Fragment::DedalusS } else { Fragment::Dedalus };
         let text = generator::program(seed, fragment).text();
         let order = if seed % 5 == 4 { Order::Fifo } else { Order::Any };
-        let Some(found) = answer(&text, order, &whole, None).filter(|answer| answer.findings.cut.is_none()) else {
+        let Some(found) = answer(&text, order, &whole, Until::AllContested).filter(|answer| answer.known.cut.is_none())
+        else {
             continue;
         };
-        let cut = answer(&text, order, &none(), None).expect("no rule errs");
-        let findings = &found.findings;
+        let cut = answer_by(&mut GivingUp, &text, order, &whole, Until::AllContested).expect("no rule errs");
+        let findings = &found.known;
         let is_open = |fact| findings.contested.contains(fact) || findings.undecided.contains(fact);
-        assert!(cut.findings.contested.iter().all(is_open), "{text}");
-        for (known, found) in findings.invariants.iter().zip(&cut.findings.invariants) {
-            assert!(*known != Invariant::Kept || !matches!(found, Invariant::Violated(_)), "{text}");
+        assert!(cut.known.contested.iter().all(is_open), "{text}");
+        for (known, found) in findings.properties.iter().zip(&cut.known.properties) {
+            assert!(*known != Status::EXPLORED || !matches!(found, Status::Fails(_)), "{text}");
         }
         if found.verdict == Verdict::Diffluent {
             diffluent += 1;

@@ -11,11 +11,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
-use verify::question::{Basis, Scope, Verdict};
-use verify::question::{Options, check};
 use verify::read::open::Open;
 use verify::read::read;
 use verify::valuations::{NoAnswer, Outcome, search};
+use verify::{Basis, Plan, Problem, Scope, Verdict, decide};
 
 fn open_text(text: &str) -> Open {
     let input = Input::Text { name: "p.ded".to_string(), text: text.to_string() };
@@ -30,8 +29,15 @@ fn open_file(name: &str) -> Open {
 }
 
 fn answer(open: &Open, every: bool) -> Outcome {
-    let options = Options { theorems: false, ..Options::default() };
-    search(open, every, &Budget::default(), options, &mut |_| ()).expect("an answer")
+    let options = Plan::CHECK.without_theorems();
+    search(
+        open,
+        Problem::new(&open.program, &open.analysis).goals,
+        if every { Plan::EXPLORE } else { options },
+        &Budget::default(),
+        &mut |_| (),
+    )
+    .expect("an answer")
 }
 
 fn verdict_of(text: &str) -> (Verdict, usize) {
@@ -42,8 +48,8 @@ fn verdict_of(text: &str) -> (Verdict, usize) {
 fn of_values(open: &Open, valuation: &Valuation) -> Verdict {
     let read = open.with(valuation);
     let (program, analysis) = read.program.as_ref().expect("a program");
-    let options = Options { theorems: false, ..Options::default() };
-    check(program, analysis, &Budget::default(), options, &mut |_| ()).expect("no rule errs").verdict
+    let options = Plan::CHECK.without_theorems();
+    decide(&Problem::new(program, analysis), options, &Budget::default(), &mut |_| ()).expect("no rule errs").verdict
 }
 
 /// Returns integer values for all ways in which `unknowns` can be ordered relative to each other and to zero.
@@ -175,13 +181,24 @@ fn assumptions_affect_the_verdict() {
 #[test]
 fn assumptions_that_nothing_meets_are_no_proof() {
     let open = open_text(&format!("{FIRST} put(#a, ?x)@1; put(#b, ?y)@1; assume ?x < ?y, ?y < ?x;"));
-    let options = Options { theorems: false, ..Options::default() };
-    let outcome = search(&open, true, &Budget::default(), options, &mut |_| ());
+    let outcome = search(
+        &open,
+        Problem::new(&open.program, &open.analysis).goals,
+        Plan::EXPLORE,
+        &Budget::default(),
+        &mut |_| (),
+    );
     assert!(matches!(outcome, Err(NoAnswer::Contradictory)));
     let open = open_text(
         r#"nodes a; output p; p(X)@next :- q(X), notin p(X); q(#a, ?x); assume ?x > s, ?x < "s\u{0}"; q(#a, s);"#,
     );
-    let outcome = search(&open, true, &Budget::default(), options, &mut |_| ());
+    let outcome = search(
+        &open,
+        Problem::new(&open.program, &open.analysis).goals,
+        Plan::EXPLORE,
+        &Budget::default(),
+        &mut |_| (),
+    );
     assert!(matches!(outcome, Err(NoAnswer::Contradictory)), "no symbol lies between");
 }
 
@@ -202,8 +219,13 @@ fn an_integer_that_may_be_too_great_is_a_bound() {
 #[test]
 fn a_runtime_error_is_reported_with_the_values_that_cause_it() {
     let open = open_text("nodes a; output p; p(10 / X)@next :- q(X), notin p(_); q(#a, ?x)@1;");
-    let options = Options { theorems: false, ..Options::default() };
-    let outcome = search(&open, true, &Budget::default(), options, &mut |_| ());
+    let outcome = search(
+        &open,
+        Problem::new(&open.program, &open.analysis).goals,
+        Plan::EXPLORE,
+        &Budget::default(),
+        &mut |_| (),
+    );
     let Err(NoAnswer::RuntimeError(_, _, valuation)) = outcome else { panic!("{outcome:?}") };
     assert_eq!(valuation, "?x == 0");
 }

@@ -25,7 +25,19 @@
 use crate::classify::{Class, Classification};
 use crate::infinite::{Counter, Extent};
 use crate::polarity::Polarity;
-use dedalus::program::Program;
+use dedalus::program::{Feature, Program};
+
+/// Returns whether the theorems cover programs with a feature. Restrictions only remove runs, a `choice` only weakens the
+/// question, and no output depends on a property.
+pub fn supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        Serial | Fifo | Drift => true,
+        Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
+        // The arguments need every message to arrive, and every node to keep its facts and to continue.
+        Omissions | Crashes | Restarts | Duplications => false,
+    }
+}
 
 /// How it is known that a theorem applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

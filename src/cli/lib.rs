@@ -29,4 +29,4 @@ mod library;
 pub mod session;
 
 pub use library::{Answer, Error, check, explore};
-pub use verify::question::{Scope, Verdict};
+pub use verify::{Scope, Verdict};

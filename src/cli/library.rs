@@ -12,13 +12,13 @@ use report::terminal;
 use report::words::shown;
 use semantics::budget::Budget;
 use std::fmt;
-use verify::question::{Options, Scope, Verdict, check as search};
 use verify::read::{Read, read};
+use verify::{Plan, Problem, Scope, Verdict, decide};
 
 /// The answer to a question about a program.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Answer {
-    /// Whether the outcome depends on when messages arrive.
+    /// Whether the outcome depends on when messages arrive, and whether the properties hold.
     pub verdict: Verdict,
     /// Whether the verdict holds for every network and every input, or only for those in the program.
     pub scope: Scope,
@@ -68,7 +68,7 @@ pub enum Error {
 /// # Errors
 /// Returns an error if the text is not a valid program, or if a rule fails in a reachable step.
 pub fn check(text: &str) -> Result<Answer, Error> {
-    ask("check", text)
+    ask("check", Plan::CHECK, text)
 }
 
 /// Finds all outcomes of a program by exhaustive search, without theorems.
@@ -76,42 +76,23 @@ pub fn check(text: &str) -> Result<Answer, Error> {
 /// # Errors
 /// Returns the same errors as [`check`].
 pub fn explore(text: &str) -> Result<Answer, Error> {
-    ask("explore", text)
+    ask("explore", Plan::EXPLORE, text)
 }
 
-fn ask(command: &str, text: &str) -> Result<Answer, Error> {
+fn ask(command: &str, plan: Plan, text: &str) -> Result<Answer, Error> {
     let (sources, program, analysis) = load(text)?;
-    let theorems = command == "check";
-    let enough = if theorems { Options::default().enough } else { None };
-    let options = Options { theorems, proofs: theorems, enough, ..Options::default() };
-    let found = search(&program, &analysis, &Budget::default(), options, &mut |_| {})
+    let found = decide(&Problem::new(&program, &analysis), plan, &Budget::default(), &mut |_| {})
         .map_err(|failure| Error::RuntimeError { schedule: failure.schedule.show(&program) })?;
     let files = ["program.ded".to_string()];
-    let case = Case {
-        command,
-        files: &files,
-        shell_words: &files,
-        sources: &sources,
-        program: &program,
-        analysis: &analysis,
-        answer: &found,
-        explained: None,
-        points: None,
-        race: None,
-        fewer: None,
-        idle: &[],
-        instances: None,
-        instance: None,
-        valuations: None,
-    };
+    let case = Case::new(command, [&files, &files], &sources, (&program, &analysis), &found);
     let pair = found.witness.iter().flat_map(|witness| &witness.schedules);
     let schedules = found.violations.iter().map(|violation| &violation.schedule).chain(pair);
     Ok(Answer {
         verdict: found.verdict,
         scope: found.scope,
         basis: found.basis.to_string(),
-        contested: shown(&program, &found.findings.contested),
-        certain: found.findings.certain.as_ref().map(|certain| shown(&program, certain)),
+        contested: shown(&program, &found.known.contested),
+        certain: found.known.certain.as_ref().map(|certain| shown(&program, certain)),
         schedules: schedules.map(|schedule| schedule.show(&program)).collect(),
         text: terminal::print(&view::document(&case, &Statistics::default(), false), Style::plain(), false),
     })

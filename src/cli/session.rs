@@ -77,6 +77,15 @@ pub struct Loaded {
     pub analysis: Analysis,
 }
 
+impl Loaded {
+    /// Replaces the program by the same program with another instance.
+    pub fn replace(&mut self, read: Read) {
+        if let Some((program, analysis)) = read.program {
+            *self = Loaded { sources: read.sources, program, analysis };
+        }
+    }
+}
+
 /// A program, with or without unknown inputs.
 #[derive(Debug)]
 pub enum Input {

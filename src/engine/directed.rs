@@ -11,12 +11,23 @@
 mod goals;
 
 use crate::eval::ground::{Ground, GroundStep};
-use dedalus::program::{NodeId, Order, Program, RelationId, RuleKind};
+use dedalus::program::{Feature, NodeId, Program, RelationId, RuleKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use search::words::Slices;
 use semantics::budget::Budget;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+
+/// Returns whether the search finds real runs of programs with a feature. Its runs have no faults.
+pub fn supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        Serial | Omissions | Crashes | Restarts | Duplications => true,
+        Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
+        // The states have no channels, and do not count steps.
+        Fifo | Drift => false,
+    }
+}
 
 /// Copies of a message are counted up to this number.
 const MOST_COPIES: usize = 3;
@@ -69,7 +80,7 @@ impl Lists {
 /// Returns a schedule after which a fact of `relation` holds, if the search finds one among `most` states. The search
 /// ignores negated atoms and comparisons of observer rules, so `is_real` must confirm the schedule.
 ///
-/// Returns `None` also if the program cannot be grounded, or if its deliveries are restricted by channels or `drift`.
+/// Returns `None` also if the program cannot be grounded, or has a feature that is not [supported](supports).
 pub fn reach(
     program: &Program,
     relation: RelationId,
@@ -77,7 +88,7 @@ pub fn reach(
     is_real: &dyn Fn(&Schedule) -> bool,
     budget: &Budget,
 ) -> Option<Schedule> {
-    if program.order != Order::Any || program.delivery.drift.is_some() {
+    if !program.is_within(supports) {
         return None;
     }
     let ground = Ground::new(program, budget)?;

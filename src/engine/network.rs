@@ -23,10 +23,10 @@ pub mod fifo;
 pub mod traffic;
 
 use rustc_hash::FxHashSet;
+use search::checkpoint::{Reader, Writer};
 use search::system::{Copies, OMEGA, Stop};
 use search::words::{SharedSlices, Slices, growth_of, number};
 use semantics::budget::{Bound, Budget};
-use semantics::checkpoint::{Reader, Writer};
 use std::io;
 
 /// The maximum number of deliveries to list for one buffer. If a buffer allows more, the search ends with

@@ -51,7 +51,8 @@ pub mod stale;
 pub mod symmetry;
 mod thresholds;
 
-use dedalus::program::{Order, Program};
+use dedalus::program::Program;
+use dedalus::program::feature::Supports;
 use search::system::{Choice, Stop, System};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -152,6 +153,17 @@ pub type Selection = fn(&mut dyn System, &[u32], &mut Vec<Choice>, &mut Vec<u32>
 /// The selections, each with the reduction that it belongs to. They are applied in this order.
 const SELECTIONS: [(&str, Selection); 1] = [("batches", idle::without_idle_steps)];
 
+/// The arguments in this module that apply to a whole search, each with the features that it supports.
+pub const SUPPORT: [(&str, Supports); 7] = [
+    ("eager", eager::supports),
+    ("stale", stale::supports),
+    ("once", once::supports),
+    ("absorbed", absorbed::supports),
+    ("persistent", persistent::supports),
+    ("batches", idle::supports),
+    ("symmetry", symmetry::supports),
+];
+
 /// Finds the switch of a reduction.
 type Switch = fn(&mut Reductions) -> &mut bool;
 
@@ -191,23 +203,13 @@ impl Reductions {
         Some(only)
     }
 
-    /// Returns the reductions whose arguments cover the restrictions and the faults of a program.
-    ///
-    /// - `drift` limits how many steps a node can take before the others. All reductions of single states add steps, leave
-    ///   steps out or change their order.
-    /// - A fault has an effect only in its step. If a message is delivered earlier, its consequences may be sent in a step
-    ///   with a fault, or forgotten in a restart. So no message is eager if there can be faults.
-    /// - For persistent sets, omissions, duplications and crashes are choices of the node that takes the step. Their limits
-    ///   count all nodes together, so the order of steps does not matter. After a restart, a node may send what the
-    ///   argument rules out, because guarded atoms become false. So there are no persistent sets if nodes can restart.
-    /// - Batches are compared for steps without faults. All choices with faults are kept. On ordered channels, nothing is
-    ///   compared.
+    /// Returns those of the reductions that support all features of a program.
     pub fn possible(self, program: &Program) -> Reductions {
-        let (drifts, faults) = (program.delivery.drift.is_some(), &program.faults);
         Reductions {
-            eager: self.eager && !drifts && !faults.allow_any(),
-            persistent: self.persistent && !drifts && !(faults.allow_any() && faults.restarts > 0),
-            batches: self.batches && !drifts && program.order == Order::Any,
+            eager: self.eager && program.is_within(eager::supports),
+            persistent: self.persistent && program.is_within(persistent::supports),
+            batches: self.batches && program.is_within(idle::supports),
+            symmetry: self.symmetry && program.is_within(symmetry::supports),
             ..self
         }
     }

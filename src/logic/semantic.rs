@@ -14,8 +14,21 @@ use analysis::polarity::Granted;
 use analysis::recurrence::Recurrence;
 use analysis::theorem::Known;
 use analysis::{Analysis, Polarity, Theorem};
-use dedalus::program::{Program, RelationId};
+use dedalus::program::{Feature, Program, RelationId};
 use semantics::budget::Budget;
+
+/// Returns whether the proofs cover programs with a feature.
+pub fn supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        Serial | Fifo | Drift => true,
+        Outcome | Choice | LocalNever | GlobalNever | Finally => true,
+        // A proof ends with the theorem of temporal polarity, which does not cover faults.
+        Omissions | Crashes | Restarts | Duplications => false,
+        // The formulas know only integers and symbols.
+        Lattices => false,
+    }
+}
 
 /// The theorem for programs that are proved with [`apparent`] alone.
 pub const APPARENT: Theorem = Theorem {

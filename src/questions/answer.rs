@@ -53,17 +53,17 @@ pub use why::{ClaimObject, WhyObject};
 
 use crate::check::Case;
 use crate::view::advice;
-use dedalus::program::{FaultLimits, Program};
+use dedalus::program::{Program, Property};
 use engine::reduce::Reductions;
 use report::words::{shown, shown_models};
 use schemars::JsonSchema;
 use semantics::budget::Bound;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use verify::instance::Invariant;
 use verify::instance::figures::Figures;
 use verify::instance::recheck::Rechecked;
-use verify::question::{Basis, Verdict};
+use verify::{Basis, Goal, Ruling, Verdict};
+use witness::file::restrictions::FaultLimitsObject;
 use witness::file::{InvariantObject, WitnessObject};
 
 /// The version of the format of all objects.
@@ -146,6 +146,8 @@ pub struct CheckObject {
     /// The costs of the answer.
     pub statistics: Statistics,
 
+    /// The answer to the question of confluence alone. `null` if it is open, or if it was not asked.
+    pub confluent: Option<bool>,
     /// The order in which the network delivers messages: `any` or `fifo`.
     #[schemars(extend("enum" = ["any", "fifo"]))]
     pub network: &'static str,
@@ -200,29 +202,6 @@ pub struct CheckObject {
     /// The cases of unknown inputs. Only for programs that have any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub valuations: Option<ValuationsObject>,
-}
-
-/// The maximum number of faults of each kind in a run.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct FaultLimitsObject {
-    /// The maximum number of lost messages.
-    pub omissions: u32,
-    /// The maximum number of crashes.
-    pub crashes: u32,
-    /// The maximum number of restarts.
-    pub restarts: u32,
-    /// The maximum number of duplicated messages.
-    pub duplications: u32,
-    /// The nodes whose steps can have faults. `null` if all can.
-    pub faulty: Option<Vec<String>>,
-}
-
-impl FaultLimitsObject {
-    fn new(program: &Program) -> Option<Self> {
-        let FaultLimits { omissions, crashes, restarts, duplications, ref nodes, .. } = program.faults;
-        let faulty = nodes.as_ref().map(|nodes| nodes.iter().map(|&node| program.show_node(node)).collect());
-        program.faults.allow_any().then_some(FaultLimitsObject { omissions, crashes, restarts, duplications, faulty })
-    }
 }
 
 /// What reductions left out of a search.
@@ -298,7 +277,7 @@ impl CheckObject {
     /// Creates the object for the answer of `check` or `explore`.
     pub fn new(case: &Case<'_>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
         let Case { program, analysis, answer, sources, .. } = *case;
-        let findings = &answer.findings;
+        let findings = &answer.known;
         let figures = &findings.figures;
         let complete =
             (findings.certain.is_some() && findings.undecided.is_empty()) || matches!(answer.basis, Basis::Theorem(_));
@@ -324,6 +303,7 @@ impl CheckObject {
             invariants: invariants(case),
             diagnostics,
             statistics,
+            confluent: answer.ruling(Goal::Outcome).holds(),
             network: program.order.name(),
             serial: program
                 .node_ids()
@@ -382,18 +362,18 @@ pub fn witness(case: &Case<'_>) -> Option<WitnessObject> {
 /// Returns the answer for each property.
 pub fn invariants(case: &Case<'_>) -> Vec<InvariantObject> {
     let program = case.program;
-    let mut found = case.answer.findings.invariants.iter();
-    (program.properties.iter())
-        .map(|property| match found.next() {
-            Some(Invariant::Kept) => InvariantObject::new(program, property, Some(true)),
-            Some(Invariant::Violated(_)) => {
-                let violation = case.answer.violations.iter().find(|violation| violation.property == *property);
-                let violation = violation.expect("internal error: a violation that was not replayed");
-                InvariantObject::violated(program, property, &violation.violation)
-            }
-            Some(Invariant::Unknown) | None => InvariantObject::new(program, property, None),
-        })
-        .collect()
+    let object = |(index, property): (usize, &Property)| match case.answer.ruling(Goal::Property(index)) {
+        Ruling::Fails => {
+            let violation = case.answer.violations.iter().find(|violation| violation.property == *property);
+            let violation = violation.expect("internal error: a violation that was not replayed");
+            InvariantObject::violated(program, property, &violation.violation)
+        }
+        Ruling::FailsFor(other) => {
+            InvariantObject { case: Some(other.to_string()), ..InvariantObject::new(program, property, Some(false)) }
+        }
+        ruling => InvariantObject::new(program, property, ruling.holds()),
+    };
+    program.properties.iter().enumerate().map(object).collect()
 }
 
 /// The object of a command without an answer. Its input is wrong, or a limit ended it.

@@ -12,8 +12,8 @@ use crate::check::points::{Place, Points, Race};
 use analysis::Analysis;
 use dedalus::program::{Program, Rule};
 use dedalus::source::SourceMap;
+use verify::Answer;
 use verify::instances::Searched;
-use verify::question::Answer;
 use verify::valuations::Searched as Cases;
 
 /// A program and the answer of `check` or `explore`, with everything that the output shows.
@@ -50,4 +50,34 @@ pub struct Case<'a> {
     pub instance: Option<&'a str>,
     /// The cases of the unknown inputs. `program` and `answer` are about the case that was found, if there is one.
     pub valuations: Option<&'a Cases>,
+}
+
+impl<'a> Case<'a> {
+    /// Creates the case of an answer about a single instance, without explanations. `names` has the files, and then the
+    /// arguments that pass the program to another command.
+    pub fn new(
+        command: &'a str,
+        [files, shell_words]: [&'a [String]; 2],
+        sources: &'a SourceMap,
+        (program, analysis): (&'a Program, &'a Analysis),
+        answer: &'a Answer,
+    ) -> Self {
+        Case {
+            command,
+            files,
+            shell_words,
+            sources,
+            program,
+            analysis,
+            answer,
+            explained: None,
+            points: None,
+            race: None,
+            fewer: None,
+            idle: &[],
+            instances: None,
+            instance: None,
+            valuations: None,
+        }
+    }
 }

@@ -1,8 +1,7 @@
-//! Proves that a program is confluent for every network and every input, or finds a counterexample.
+//! Proves the goals of a program for every network and every input, or finds a counterexample.
 
 pub mod obligations;
 pub mod proof;
 pub mod question;
 pub mod reached;
-pub mod small;
 pub mod view;

@@ -25,7 +25,8 @@ use report::document::Headline;
 use semantics::budget::Bound;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use verify::question::{Basis, Verdict};
+use verify::answer::ReplayedViolation;
+use verify::{Basis, Verdict};
 
 const SCHEMA: &str = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json";
 
@@ -78,20 +79,7 @@ fn of_diagnostic(diagnostic: &DiagnosticObject) -> Finding {
 pub fn of_verdict(case: &Case<'_>) -> Vec<Finding> {
     let (program, answer) = (case.program, case.answer);
     let place = |span| PlaceObject::new(case.sources, span);
-    let mut findings = Vec::new();
-    for violation in &answer.violations {
-        findings.push(Finding {
-            rule: "violated",
-            title: "a run violates a property of the program".to_string(),
-            level: "error",
-            message: format!(
-                "this run violates `{}`: {}",
-                program.show_property(&violation.property),
-                violation.schedule.show(program)
-            ),
-            places: vec![place(violation.property.span)],
-        });
-    }
+    let mut findings = of_violations(program, case.sources, &answer.violations);
     if let Some(witness) = &answer.witness {
         let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
         let relation = witness.fact.fact.relation;
@@ -121,6 +109,18 @@ pub fn of_verdict(case: &Case<'_>) -> Vec<Finding> {
     }
     findings.extend(of_points(case));
     findings
+}
+
+/// Returns a result for each violated property.
+pub fn of_violations(program: &Program, sources: &SourceMap, violations: &[ReplayedViolation]) -> Vec<Finding> {
+    let finding = |ReplayedViolation { property, schedule, .. }: &ReplayedViolation| Finding {
+        rule: "violated",
+        title: "a run violates a property of the program".to_string(),
+        level: "error",
+        message: format!("this run violates `{}`: {}", program.show_property(property), schedule.show(program)),
+        places: vec![PlaceObject::new(sources, property.span)],
+    };
+    violations.iter().map(finding).collect()
 }
 
 /// Returns the results of testing the points of order. Empty without `--points`.

@@ -15,10 +15,11 @@ mod part;
 pub mod reference;
 
 use crate::system::{MessageKey, PARTIAL_REDUCTIONS, Stop};
-pub use breadth_first::explore;
+pub use breadth_first::{Saving, explore, explore_until};
 pub use graph::Graph;
 use part::Expansion;
 use serde::{Deserialize, Serialize};
+use std::ops::ControlFlow;
 
 /// The result of a search.
 #[derive(Debug)]
@@ -63,6 +64,8 @@ pub struct Statistics {
     pub folded: bool,
     /// Whether a `never` relation holds in some transition.
     pub alarm: bool,
+    /// Whether this happens in a state whose message counts are all exact.
+    pub exact_alarm: bool,
     /// Whether the count of some message grew. Then an unexplored loop may pump that message.
     pub grew: bool,
 }
@@ -97,6 +100,7 @@ impl Statistics {
         self.mapped += expansion.mapped as usize;
         self.folded |= expansion.folded;
         self.alarm |= expansion.label.has_alarm();
+        self.exact_alarm |= expansion.label.has_exact_alarm();
     }
 
     fn add(&mut self, more: &Statistics) {
@@ -108,6 +112,7 @@ impl Statistics {
         self.mapped += more.mapped;
         self.folded |= more.folded;
         self.alarm |= more.alarm;
+        self.exact_alarm |= more.exact_alarm;
         self.grew |= more.grew;
     }
 }
@@ -124,7 +129,12 @@ pub enum Stopped {
     },
     /// A self-covering loop pumps these messages.
     Pumped(Vec<MessageKey>),
+    /// The caller does not need the rest of the search ([`Supervisor`]).
+    Dismissed,
 }
+
+/// Sees the progress of a search between two rounds, and says whether the search goes on.
+pub type Supervisor<'a> = dyn FnMut(Progress) -> ControlFlow<()> + 'a;
 
 /// The progress of a search, for display.
 #[derive(Debug, Clone, Copy, Default)]
@@ -138,7 +148,8 @@ pub struct Progress {
     /// The estimated fraction of all states that are expanded, based on how levels shrink. `None` if there is no
     /// basis for an estimate.
     pub share: Option<f64>,
-    /// Whether a `never` relation was true in some step so far, perhaps only with approximated message counts.
+    /// Whether a property may be violated. A search sets this if a `never` relation holds in a step from a state with
+    /// exact message counts. Only a replay shows that the violation is real.
     pub alarm: bool,
 }
 

@@ -12,9 +12,9 @@
 pub mod portable;
 pub mod team;
 
+use crate::checkpoint::{Reader, Writer};
 use dedalus::program::RuleId;
 use semantics::budget::Bound;
-use semantics::checkpoint::{Reader, Writer};
 use semantics::eval::{EvalError, RuntimeError};
 use std::io;
 
@@ -247,12 +247,6 @@ pub trait System: Send + Sync {
     /// The number of bytes that the system's own tables may allocate at their next growth. A search can then stop
     /// before it runs out of memory.
     fn growth(&self) -> usize;
-
-    /// A number that tells whether two systems can exchange checkpoints: if it differs, one must not resume a search
-    /// of the other. It is 0 if searches are not saved.
-    fn identity(&self) -> u64 {
-        0
-    }
 
     /// Saves the system's tables, so that a search can be resumed.
     ///

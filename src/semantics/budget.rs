@@ -1,6 +1,5 @@
 //! Limits for a computation, and the name of the limit that ended it.
 
-use crate::checkpoint::Checkpoints;
 use crate::threads::Threads;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -44,6 +43,9 @@ pub enum Bound {
     /// The solver could not decide a condition.
     #[error("solver")]
     Solver,
+    /// No counterexample was found, and no proof that covers all instances.
+    #[error("proof")]
+    Proof,
     /// Another process of a distributed search was lost, and its states with it.
     #[error("process")]
     Process,
@@ -67,15 +69,10 @@ pub struct Budget {
     pub deadline: Option<Instant>,
     /// Whether the computation must stop. A signal handler sets this flag.
     pub interrupted: Arc<AtomicBool>,
-    /// Whether the search has already found what it is for. A search that sees this flag stops with
-    /// [`Bound::Transitions`].
-    pub enough: Arc<AtomicBool>,
     /// Returns the number of bytes in use. Returns 0 if the process does not count them.
     pub memory: fn() -> usize,
     /// The threads that the computation may use. The answer does not depend on their number.
     pub threads: Threads,
-    /// Where searches are saved, so that an interrupted answer can be resumed. `None` if `--checkpoint` is not given.
-    pub checkpoints: Option<Checkpoints>,
 }
 
 impl Default for Budget {
@@ -87,20 +84,13 @@ impl Default for Budget {
             max_memory: usize::MAX,
             deadline: None,
             interrupted: Arc::new(AtomicBool::new(false)),
-            enough: Arc::new(AtomicBool::new(false)),
             memory: || 0,
             threads: Threads::default(),
-            checkpoints: None,
         }
     }
 }
 
 impl Budget {
-    /// Whether the search has already found what it is for, and may stop.
-    pub fn is_enough(&self) -> bool {
-        self.enough.load(Ordering::Relaxed)
-    }
-
     /// Returns the budget for a search: three quarters of the remaining time, and seven tenths of the maximum memory.
     /// The rest is for judging what the search finds.
     #[must_use]
@@ -130,6 +120,15 @@ impl Budget {
         Budget { interrupted: Arc::default(), deadline: Some(Instant::now() + MOMENT), ..self.clone() }
     }
 
+    /// Returns the budget for replaying a run that was found. There is no verdict without the replay, so it ignores an
+    /// interrupt, and has a moment even after the deadline.
+    #[must_use]
+    pub fn with_grace_period(&self) -> Budget {
+        const MOMENT: Duration = Duration::from_millis(400);
+        let deadline = self.deadline.map(|deadline| deadline.max(Instant::now()) + MOMENT);
+        Budget { max_facts: self.max_facts, deadline, ..Budget::default() }
+    }
+
     /// Returns the same budget with half of the remaining time.
     #[must_use]
     pub fn half(&self) -> Budget {
@@ -152,16 +151,6 @@ impl Budget {
     /// # Errors
     /// Returns the first limit that is reached.
     pub fn check_growth(&self, bytes: usize) -> Result<(), Bound> {
-        let checked = self.outside_bound(bytes);
-        if checked.is_err()
-            && let Some(checkpoints) = &self.checkpoints
-        {
-            checkpoints.note_cut();
-        }
-        checked
-    }
-
-    fn outside_bound(&self, bytes: usize) -> Result<(), Bound> {
         if self.interrupted.load(Ordering::Relaxed) {
             return Err(Bound::Interrupt);
         }

@@ -5,7 +5,7 @@
 
 pub mod budget;
 pub mod channels;
-pub mod checkpoint;
+pub mod divergence;
 pub mod eval;
 pub mod outcome;
 pub mod replay;

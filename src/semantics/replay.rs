@@ -63,7 +63,7 @@ use super::simulate::{Buffer, Impossible, Simulation, StepRecord};
 use crate::budget::{Bound, Budget};
 use crate::eval::EvalError;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Fact, LocatedFact, NodeId, Program, Property, Rule};
+use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program, Property, RelationId, Rule};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use std::collections::BTreeSet;
 
@@ -91,8 +91,7 @@ impl LassoRun {
 
     /// Returns the ultimate model of the run: the facts of output relations that become permanently true.
     pub fn ultimate_model(&self, program: &Program) -> BTreeSet<LocatedFact> {
-        let outputs: BTreeSet<_> = program.outputs.iter().copied().collect();
-        self.ultimate.iter().filter(|fact| outputs.contains(&fact.fact.relation)).cloned().collect()
+        self.ultimate_of(&program.outputs)
     }
 }
 
@@ -491,6 +490,16 @@ pub enum ClaimError {
     },
     /// An observer rule fails on the permanently true facts.
     Observer(EvalError),
+    /// A step of this node has a fault that the limits do not allow.
+    FaultNotAllowed(NodeId, Fault),
+    /// The runs differ in this relation, but the program does not ask about its outcome.
+    NotCompared(RelationId),
+    /// The runs may differ only because this node crashes and has no outcome.
+    Crashed(NodeId),
+    /// Only one of the runs has this fact of a `choice` relation.
+    OtherChoice(LocatedFact),
+    /// The program does not declare the property.
+    NotDeclared(Property),
 }
 
 impl ClaimError {
@@ -525,6 +534,23 @@ impl ClaimError {
             ClaimError::Observer(error) => {
                 format!("the observer rules fail on the outcome of this run: {error}")
             }
+            ClaimError::FaultNotAllowed(node, fault) => {
+                let (node, fault) = (program.show_node(*node), fault.show(program));
+                format!("the limits on faults do not allow `{fault}` in a step of {node}")
+            }
+            ClaimError::NotCompared(relation) => {
+                format!("the runs differ in `{}`, which is not an output", program.relation(*relation).name)
+            }
+            ClaimError::Crashed(node) => {
+                format!("the runs may differ only because {} crashes and has no outcome", program.show_node(*node))
+            }
+            ClaimError::OtherChoice(fact) => {
+                let fact = program.show_fact(fact.node, &fact.fact);
+                format!("the runs make different choices, which `choice` allows: only one of them has {fact}")
+            }
+            ClaimError::NotDeclared(property) => {
+                format!("the program does not declare `{}`", program.show_property(property))
+            }
         }
     }
 
@@ -533,6 +559,8 @@ impl ClaimError {
         match self {
             ClaimError::Lasso(error) => error.diagnostic(program),
             ClaimError::Impossible(step) => step.diagnostic(program),
+            ClaimError::NotCompared(_) => Diagnostic::new(codes::CLAIM_NOT_REPRODUCED, self.describe(program))
+                .help("if the runs were found with `--output`, replay them with the same option"),
             _ => Diagnostic::new(codes::CLAIM_NOT_REPRODUCED, self.describe(program)),
         }
     }

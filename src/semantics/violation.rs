@@ -39,6 +39,50 @@ pub fn check_violation(
     violation(&mut Simulation::new(program, budget), schedule, property)
 }
 
+/// Returns `false` if the steps alone show that a run does not violate a property, which saves a replay.
+pub fn may_violate(program: &Program, records: &[StepRecord], property: &Property) -> bool {
+    let mut facts = records.iter().flat_map(|record| &record.derived);
+    program.is_global(property) || facts.any(|fact| fact.relation == property.relation)
+}
+
+/// Returns the part of a run that violates a property, or `None` if the run does not violate it.
+///
+/// For `never`, this is the run up to the first step that violates the property. For `finally` and `finally never`, it is
+/// the whole schedule, which must be a fair run.
+///
+/// # Errors
+/// Returns the first step that cannot be taken, or after which an observer rule fails.
+pub fn violating_part(
+    program: &Program,
+    schedule: &Schedule,
+    property: &Property,
+    budget: &Budget,
+) -> Result<Option<Schedule>, ImpossibleStep> {
+    let simulation = &mut Simulation::new(program, budget);
+    let unless_impossible = |error: ClaimError| error.impossible().cloned().map_or(Ok(None), Err);
+    if property.kind.is_eventual() {
+        return eventual_violation(simulation, schedule, property)
+            .map_or_else(unless_impossible, |_| Ok(Some(schedule.clone())));
+    }
+    // The second iteration of a loop can have snapshots that the first one does not have.
+    let steps = || schedule.steps().chain(&schedule.cycle);
+    for (index, step) in steps().enumerate() {
+        let record = take(simulation, std::iter::once(step), index)?.pop();
+        let is_violated = if program.is_global(property) {
+            match observed(simulation, property.relation, record.as_ref(), index + 1) {
+                Ok(facts) => facts.is_some_and(|facts| !facts.is_empty()),
+                Err(error) => return unless_impossible(error),
+            }
+        } else {
+            record.iter().flat_map(|record| &record.derived).any(|fact| fact.relation == property.relation)
+        };
+        if is_violated {
+            return Ok(Some(Schedule { stem: steps().take(index + 1).cloned().collect(), cycle: Vec::new() }));
+        }
+    }
+    Ok(None)
+}
+
 /// Like [`check_violation`], with an existing simulation that is reset first.
 pub fn violation(
     simulation: &mut Simulation<'_>,

@@ -8,57 +8,49 @@
 //! - The part without ω contains only real runs, but none with more than K copies in flight. So what is contested there
 //!   is contested.
 //!
-//! If neither decides a fact, K grows, up to [`MOST_COPIES`], or further if a node is `serial`. If a limit then cuts the
+//! If neither decides a fact, K grows, up to [`MAX_COPIES`], or further if a node is `serial`. If a limit then cuts the
 //! search, its exactly counted part still counts.
 
-mod bounded;
 mod extend;
 pub mod figures;
-mod joint;
 mod judge;
-mod losses;
 mod orbits;
-mod part;
+pub(crate) mod part;
 pub mod recheck;
 mod recount;
-mod relaxation;
-pub mod sampling;
 pub mod searcher;
-mod slices;
-pub mod verify;
 #[cfg(feature = "timely")]
 pub mod workers;
 
 use crate::instance::figures::Figures;
 use crate::instance::judge::Judge;
-use crate::instance::losses::explore_losses;
 use crate::instance::part::Part;
 use crate::instance::searcher::{Alone, Searcher, Task};
-use crate::instance::slices::explore_slices;
-use dedalus::program::{LocatedFact, Program};
+use crate::knowledge::{Cut, Knowledge, Model};
+use crate::simplify::{OF_RUNS, Solver, Subject, relaxation};
+use dedalus::program::{NodeId, Program};
 use dedalus::schedule::Schedule;
 use engine::eval::ground::Ground;
-use engine::reduce::slices::Slices;
 use engine::reduce::{Mutation, Reductions};
-use engine::system::asynchronous::Counting;
-use search::explore::{Progress, Stopped, explore};
+use engine::system::asynchronous::{Asynchronous, Counting};
+use search::explore::{Exploration, Progress, Stopped, explore_until};
 use search::system::{Stop, System};
 use semantics::budget::{Bound, Budget};
-use semantics::checkpoint::Checkpoints;
 use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 use std::time::Instant;
 
 /// The greatest cap on copies of a pumped message. If it is reached, facts may remain undecided.
-pub const MOST_COPIES: u32 = 4;
+pub const MAX_COPIES: u32 = 4;
 
 /// The greatest cap if a node is `serial` and the last search had at most [`FEW_STATES`] states. While such a node
 /// receives other messages one by one, the copies of a pumped message pile up. All of them stay in flight in the loop.
-const MOST_SERIAL_COPIES: u32 = 16;
+const MAX_SERIAL_COPIES: u32 = 16;
 const FEW_STATES: usize = 10_000;
 
-fn most_copies(program: &Program, last: &Figures) -> u32 {
+fn max_copies(program: &Program, last: &Figures) -> u32 {
     let is_serial = program.node_ids().any(|node| program.is_serial(node));
-    if is_serial && last.states <= FEW_STATES { MOST_SERIAL_COPIES } else { MOST_COPIES }
+    if is_serial && last.states <= FEW_STATES { MAX_SERIAL_COPIES } else { MAX_COPIES }
 }
 
 /// What to compute of an instance.
@@ -76,127 +68,27 @@ pub struct Options {
     pub recheck: bool,
 }
 
+impl Options {
+    /// The options of a command line without options.
+    pub const DEFAULT: Options =
+        Options { max_models: 1000, reductions: Reductions::ALL, every_model: false, recheck: false };
+}
+
 impl Default for Options {
     fn default() -> Self {
-        Options { max_models: 1000, reductions: Reductions::ALL, every_model: false, recheck: false }
+        Options::DEFAULT
     }
 }
 
-/// Two runs with different outcomes.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Divergence {
-    /// The fact that becomes permanently true in the first run, but not in the second.
-    pub fact: LocatedFact,
-    /// A fair run in which the fact becomes permanently true.
-    pub holds: Schedule,
-    /// A fair run in which it does not.
-    pub lacks: Schedule,
-}
-
-/// The answer for one property.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Invariant {
-    /// The property holds in every run.
-    Kept,
-    /// This run violates the property. For `never`, it is a shortest run to a violation, unless only the reduced system
-    /// could be searched.
-    Violated(Schedule),
-    /// Not known. A limit was reached, or only a run with approximated message counts violates the property.
-    Unknown,
-}
-
-/// Why a search is not complete.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Cut {
-    /// A limit was reached.
-    Bound(Bound),
-    /// A rule fails with a runtime error at the end of this run.
-    RuntimeError {
-        /// The rule and the error.
-        error: Stop,
-        /// The run. Its last step is the one that fails.
-        schedule: Schedule,
-    },
-}
-
-/// Everything found about an instance.
-#[derive(Debug, Clone)]
-pub struct Findings {
-    /// The facts that become permanently true in every fair run, sorted. `None` if the search was cut.
-    pub certain: Option<Vec<LocatedFact>>,
-    /// The facts that become permanently true in some fair runs but not in others, sorted. Runs with exact message
-    /// counts show this for each of them. If the search was cut, there may be more.
-    pub contested: Vec<LocatedFact>,
-    /// The facts that differ between runs only because a race decides a `choice` relation, sorted.
-    pub chosen: Vec<LocatedFact>,
-    /// The facts that only runs with approximated message counts show to be contested, sorted.
-    pub undecided: Vec<LocatedFact>,
-    /// The first distinct ultimate models found, sorted.
-    pub models: Vec<BTreeSet<LocatedFact>>,
-    /// The number of distinct ultimate models found.
-    pub models_found: usize,
-    /// Whether `models` contains all ultimate models of the instance.
-    pub models_complete: bool,
-    /// Two runs with different outcomes, if there is a contested fact.
-    pub divergence: Option<Divergence>,
-    /// A run with the requested ultimate model ([`run_with_model`]).
-    pub run: Option<Schedule>,
-    /// The answer for each property, in the order in which the program declares them.
-    pub invariants: Vec<Invariant>,
-    /// Why the search is not complete. `None` if it is.
-    pub cut: Option<Cut>,
-    /// The search statistics.
-    pub figures: Figures,
-}
-
-impl Findings {
-    /// Creates findings that contain nothing but search statistics.
-    pub fn none(figures: Figures) -> Self {
-        Findings {
-            certain: None,
-            contested: Vec::new(),
-            chosen: Vec::new(),
-            undecided: Vec::new(),
-            models: Vec::new(),
-            models_found: 0,
-            models_complete: false,
-            divergence: None,
-            run: None,
-            invariants: Vec::new(),
-            cut: None,
-            figures,
-        }
-    }
-
-    /// Adds the findings of a search with a greater cap that a limit has cut. Its exactly counted part consists of real
-    /// runs. So what is contested or violated there is contested or violated in the program. All other findings stay
-    /// valid, because they come from a complete search.
-    fn admit(&mut self, cut: Findings, options: Options) {
-        self.contested.extend(cut.contested);
-        self.contested.sort();
-        self.contested.dedup();
-        self.undecided.retain(|fact| self.contested.binary_search(fact).is_err());
-        self.divergence = self.divergence.take().or(cut.divergence);
-        self.run = self.run.take().or(cut.run);
-        for (mine, found) in self.invariants.iter_mut().zip(cut.invariants) {
-            if *mine == Invariant::Unknown && matches!(found, Invariant::Violated(_)) {
-                *mine = found;
-            }
-        }
-        let models: BTreeSet<BTreeSet<LocatedFact>> = self.models.drain(..).chain(cut.models).collect();
-        self.models_found = self.models_found.max(cut.models_found).max(models.len());
-        self.models = models.into_iter().take(options.max_models).collect();
-    }
-}
-
-/// Searches the runs of `program`, separately for each slice if there are slices.
+/// Searches all runs of `program` for its ultimate models and its violations. This is for questions that need the models
+/// themselves: it ignores `choice`, and replays no run. Verdicts come from [`crate::decide`].
 pub fn explore_instance(
     program: &Program,
     budget: &Budget,
     options: Options,
     watch: &mut dyn FnMut(Progress),
-) -> Findings {
-    explore_instance_with(program, budget, options, &mut Alone, watch)
+) -> Knowledge {
+    explore_instance_with(program, budget, options, &mut Alone::default(), watch)
 }
 
 /// Like [`explore_instance`], but `searcher` makes the searches.
@@ -206,36 +98,16 @@ pub fn explore_instance_with(
     options: Options,
     searcher: &mut dyn Searcher,
     watch: &mut dyn FnMut(Progress),
-) -> Findings {
-    let ground = Ground::new(program, budget);
-    if ground.is_none()
-        && options.reductions != Reductions::NONE
-        && let Some(bounded) = bounded::bounded(program, budget)
-        && Ground::new(&bounded, budget).is_some()
-        && let Some(findings) =
-            bounded::accept(program, explore_instance_with(&bounded, budget, options, searcher, watch))
-    {
-        return findings;
+) -> Knowledge {
+    Solver { simplifications: OF_RUNS, ..Solver::new(budget, options, searcher, &mut only_watching(watch)) }
+        .solve(program)
+}
+
+fn only_watching(watch: &mut dyn FnMut(Progress)) -> impl FnMut(Progress) -> ControlFlow<()> {
+    move |progress| {
+        watch(Progress { alarm: false, ..progress });
+        ControlFlow::Continue(())
     }
-    let alone = Options { reductions: Reductions { slices: false, ..options.reductions }, ..options };
-    // A run of a slice becomes a run of the program by delivering all other messages immediately (see `extend`).
-    // Restrictions may forbid that. A slice does not know the facts with which a node restarts. And the limits on
-    // faults apply to all slices together.
-    if options.reductions.slices
-        && !program.is_restricted()
-        && !program.faults.allow_any()
-        && let Some(ground) = &ground
-        && let Some(slices) = Slices::new(program, ground, options.reductions)
-        && let Some(findings) = explore_slices(program, ground, &slices, budget, alone, searcher, watch)
-    {
-        return findings;
-    }
-    if let Some(ground) = &ground
-        && let Some(findings) = explore_losses(program, ground, budget, options, searcher, watch)
-    {
-        return findings;
-    }
-    explore_part(&Part::whole(program, ground), budget, alone, searcher, watch)
 }
 
 /// Returns a fair run of `program` with exactly this ultimate model. The search uses neither slices nor symmetry. The run
@@ -245,154 +117,204 @@ pub fn explore_instance_with(
 /// If there is no such run, returns the limit that the search reached, if it reached one.
 pub fn run_with_model(
     program: &Program,
-    model: &BTreeSet<LocatedFact>,
+    model: &Model,
     budget: &Budget,
     options: Options,
     watch: &mut dyn FnMut(Progress),
 ) -> Result<Schedule, Option<Bound>> {
-    let mut part = Part::whole(program, Ground::new(program, budget));
-    part.wants_divergence = false;
-    part.wants_run = Some(model.clone());
-    let options =
-        Options { reductions: Reductions { slices: false, symmetry: false, ..options.reductions }, ..options };
-    // An earlier search may be complete, and the last one may have ended at this time.
-    let end = budget.search_share().deadline;
-    let findings = explore_part(&part, budget, options, &mut Alone, watch);
-    findings.run.ok_or_else(|| match findings.cut {
-        Some(Cut::Bound(bound)) => Some(bound),
-        _ => end.filter(|&end| Instant::now() >= end).map(|_| Bound::Time),
-    })
+    let (searcher, supervisor) = (&mut Alone::default(), &mut only_watching(watch));
+    let found = run_ending_with(program, model, None, &mut Solver::new(budget, options, searcher, supervisor));
+    found.map_err(|cut| if let Some(Cut::Bound(bound)) = cut { Some(bound) } else { None })
 }
 
-/// Searches the runs of a part of an instance. The findings contain facts and runs of the whole program.
-pub(super) fn explore_part(
-    part: &Part<'_>,
-    budget: &Budget,
-    options: Options,
-    searcher: &mut dyn Searcher,
-    watch: &mut dyn FnMut(Progress),
-) -> Findings {
-    let mut counting = Counting { cap: 1, ..Counting::default() };
-    let mut figures = Figures::default();
-    let mut best: Option<Findings> = None;
-    let mut grows = false;
-    let mut symmetry = options.reductions.symmetry;
+/// Like [`run_with_model`]. With `crashed`, exactly these nodes crash in the run.
+pub(crate) fn run_ending_with(
+    program: &Program,
+    model: &Model,
+    crashed: Option<&BTreeSet<NodeId>>,
+    solver: &mut Solver<'_>,
+) -> Result<Schedule, Option<Cut>> {
+    let mut part = Part::whole(program, Ground::new(program, solver.budget));
+    (part.wants_divergence, part.wants_run, part.wants_crashed) = (false, Some(model.clone()), crashed.cloned());
+    let options = Options { reductions: Reductions { symmetry: false, ..solver.options.reductions }, ..solver.options };
+    // An earlier search may be complete, and the last one may have ended at this time.
+    let end = solver.budget.search_share().deadline;
+    let found = explore_part(&part, &mut Solver { options, searcher: &mut Alone::default(), ..solver.reborrow() });
+    found.run.ok_or_else(|| found.cut.or(end.filter(|&end| Instant::now() >= end).map(|_| Cut::Bound(Bound::Time))))
+}
+
+/// Searches the runs of a part of an instance. The result contains facts and runs of the whole program.
+pub(crate) fn explore_part(part: &Part<'_>, solver: &mut Solver<'_>) -> Knowledge {
+    let (budget, options) = (solver.budget, solver.options);
+    let mut searches = Searches::new(part, options.reductions);
+    let mut best: Option<Knowledge> = None;
     loop {
-        // With persistent sets, a node that resends messages may take many steps before their addressee takes one. The
-        // search would then miss loops with exact message counts.
-        let persistent = options.reductions.persistent && !grows && counting.pumped.is_empty();
-        let reductions = Reductions { persistent, symmetry, ..options.reductions };
-        let mut system = part.system(budget, &counting, reductions);
-        let share = budget.search_share();
-        let task = Task {
-            program: part.program(),
-            ground: part.ground(),
-            counting: &counting,
-            options: Options { reductions, ..options },
-        };
-        let found = searcher.explore(&mut system, task, &share, watch);
-        system.settle();
-        figures.searches += 1;
-        let statistics = found.statistics;
-        figures.local_steps += statistics.taken as u64;
-        let is_pumped = matches!(found.stopped, Some(Stopped::Pumped(_)));
-        let keeps_loops = options.reductions.mutation == Some(Mutation::Folded);
-        if system.symmetric().is_some()
-            && (is_pumped || (!keeps_loops && (statistics.folded || found.graph.cycles().any())))
-        {
-            // A loop may lead to a renaming of its first state, and not to the state itself. So the search starts over
-            // without symmetry.
-            symmetry = false;
-            continue;
-        }
-        if let Some(Stopped::Pumped(messages)) = &found.stopped {
-            counting.pumped.extend(messages.iter().map(|&message| system.sent_message(message)));
-            continue;
-        }
-        let counted_out = |stopped: &Stopped| {
-            matches!(stopped, Stopped::At { stop: Stop::Bound(Bound::States | Bound::Transitions), .. })
-        };
-        if (persistent || system.symmetric().is_some())
-            && statistics.grew
-            && !budget.is_enough()
-            && found.stopped.as_ref().is_some_and(counted_out)
-        {
-            // Without persistent sets and symmetry, the search may find the loop that adds copies sooner. A renamed
-            // state may not cover the states before it.
-            grows = true;
-            symmetry = false;
-            continue;
-        }
-        if found.stopped.is_some()
-            && let Some(best) = &mut best
-        {
-            // The answer does not mention that this search was cut, but its checkpoint must be saved.
-            budget.checkpoints.iter().for_each(Checkpoints::note_cut);
-            best.figures.searches = figures.searches;
-            let figures = best.figures;
-            best.admit(Judge { part, budget, options, system, found, figures }.findings(), options);
+        let (system, found) = searches.next(solver, best.as_ref().is_some_and(Knowledge::has_violation));
+        if let (Some(stopped), Some(best)) = (&found.stopped, &mut best) {
+            // The exactly counted part of a cut search consists of real runs. All that the complete search with a smaller
+            // cap has found stays valid, so the answer does not mention the cut.
+            if *stopped != Stopped::Dismissed {
+                solver.searcher.note_limit();
+            }
+            let figures = Figures { searches: searches.figures.searches, ..best.figures };
+            let more = Judge { part, budget, options, system, found, figures }.knowledge();
+            best.merge(Knowledge { cut: None, ..more });
+            best.figures = figures;
+            best.limit_models(options.max_models);
             break;
         }
-        figures.states = statistics.states;
-        figures.frontier = statistics.states - statistics.expanded();
-        figures.transitions = statistics.transitions();
-        // For each state but the first, there is one transition that led to a new state.
-        figures.duplicates = (figures.transitions + 1).saturating_sub(figures.states);
-        figures.eager_messages = system.eager_messages();
-        (figures.in_part, figures.again, figures.mapped) = (statistics.partial, statistics.again, statistics.mapped);
-        figures.cap = if counting.pumped.is_empty() { 0 } else { counting.cap };
+        let figures = searches.figures_of(&system, &found);
         let budget_to_judge = budget.after_interrupt();
         let mut judge = Judge { part, budget: &budget_to_judge, options, system, found, figures };
-        let mut findings = judge.findings();
+        let best = best.insert(judge.knowledge());
         if options.recheck {
-            findings.figures.rechecked.get_or_insert_default().add(judge.recheck());
+            best.figures.rechecked.get_or_insert_default().add(judge.recheck());
         }
-        figures = findings.figures;
-        let open = !findings.undecided.is_empty()
-            || (findings.cut == Some(Cut::Bound(Bound::Copies)) && findings.contested.is_empty())
-            || (findings.invariants.contains(&Invariant::Unknown) && findings.cut.is_none());
-        let best = best.insert(findings);
-        if !open
-            || counting.cap >= most_copies(part.program(), &figures)
-            || (counting.cap == 1 && relaxation::settle(part.program(), budget, options, watch, best))
-        {
+        drop(judge);
+        searches.figures = best.figures;
+        let is_undecided =
+            !best.undecided.is_empty() || best.bound() == Some(Bound::Copies) && best.contested.is_empty();
+        let is_open = is_undecided || best.has_open_property() && best.cut.is_none();
+        let cap = &mut searches.counting.cap;
+        if !is_open || *cap >= max_copies(part.program(), &best.figures) {
             break;
         }
-        counting.cap += if counting.cap < MOST_COPIES { 1 } else { counting.cap };
+        if *cap == 1 && is_undecided && best.contested.is_empty() && relax(part, solver, best) {
+            break;
+        }
+        *cap += if *cap < MAX_COPIES { 1 } else { *cap };
     }
     let mut best = best.expect("internal error: a search that was never judged");
-    if options.reductions != Reductions::NONE {
+    if options.reductions != Reductions::NONE && best.has_violation() {
         shorten_violations(part, budget, options, &mut best);
     }
     best
 }
 
+/// Adds what holds without the restrictions of the program. Returns whether nothing is open any more.
+fn relax(part: &Part<'_>, solver: &mut Solver<'_>, known: &mut Knowledge) -> bool {
+    let is_complete = matches!(known.cut, None | Some(Cut::Bound(Bound::Copies)));
+    let relaxed = is_complete.then(|| relaxation::SIMPLIFICATION.apply(&Subject::new(part.program()), solver));
+    let Some(found) = relaxed.flatten() else { return false };
+    let searches = known.figures.searches + found.figures.searches;
+    if found.outcome.holds() {
+        // The answer is now about the other search.
+        (known.cut, known.figures) = (None, Figures::default());
+    }
+    known.merge(found);
+    known.figures.searches = searches;
+    known.outcome.holds() && !known.has_open_property()
+}
+
+/// The searches of one part. Each of them learns from those before it how to count messages, and which reductions fail.
+struct Searches<'p> {
+    part: &'p Part<'p>,
+    counting: Counting,
+    reductions: Reductions,
+    figures: Figures,
+}
+
+impl<'p> Searches<'p> {
+    fn new(part: &'p Part<'p>, reductions: Reductions) -> Self {
+        let (counting, reductions) =
+            (Counting { cap: 1, ..Counting::default() }, Reductions { slices: false, ..reductions });
+        Searches { part, counting, reductions, figures: Figures::default() }
+    }
+
+    /// Searches with the current cap, and starts over as long as a search cannot be judged. `alarm` says that an earlier
+    /// search has found a violation.
+    fn next(&mut self, solver: &mut Solver<'_>, alarm: bool) -> (Asynchronous<'p>, Exploration) {
+        loop {
+            let (part, counting, reductions) = (self.part, &self.counting, self.reductions);
+            let mut system = part.system(solver.budget, counting, reductions);
+            let options = Options { reductions, ..solver.options };
+            let task = Task { program: part.program(), ground: part.ground(), counting, options };
+            let mut supervisor = |now: Progress| (solver.supervisor)(Progress { alarm: alarm || now.alarm, ..now });
+            let found = solver.searcher.explore(&mut system, task, &solver.budget.search_share(), &mut supervisor);
+            system.settle();
+            self.figures.searches += 1;
+            self.figures.local_steps += found.statistics.taken as u64;
+            if !self.starts_over(&system, &found) {
+                return (system, found);
+            }
+        }
+    }
+
+    /// Returns whether a search must be repeated, and changes how.
+    fn starts_over(&mut self, system: &Asynchronous<'_>, found: &Exploration) -> bool {
+        let (statistics, is_symmetric) = (found.statistics, system.symmetric().is_some());
+        let keeps_loops = self.reductions.mutation == Some(Mutation::Folded);
+        let has_loops = || !keeps_loops && (statistics.folded || found.graph.cycles().any());
+        match &found.stopped {
+            // A loop may lead to a renaming of its first state, and not to the state itself.
+            stopped if is_symmetric && (matches!(stopped, Some(Stopped::Pumped(_))) || has_loops()) => {
+                self.reductions.symmetry = false;
+            }
+            // With persistent sets, a node that resends messages may take many steps before their addressee takes one.
+            // The search would then miss loops with exact message counts.
+            Some(Stopped::Pumped(messages)) => {
+                self.counting.pumped.extend(messages.iter().map(|&message| system.sent_message(message)));
+                self.reductions.persistent = false;
+            }
+            // Without persistent sets and symmetry, the search may find the loop that adds copies sooner. A renamed state
+            // may not cover the states before it.
+            Some(Stopped::At { stop: Stop::Bound(Bound::States | Bound::Transitions), .. })
+                if statistics.grew && (self.reductions.persistent || is_symmetric) =>
+            {
+                (self.reductions.persistent, self.reductions.symmetry) = (false, false);
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    /// Returns the statistics of all searches, of which `found` is the last one.
+    fn figures_of(&self, system: &Asynchronous<'_>, found: &Exploration) -> Figures {
+        let statistics = found.statistics;
+        Figures {
+            states: statistics.states,
+            frontier: statistics.states - statistics.expanded(),
+            transitions: statistics.transitions(),
+            // For each state but the first, there is one transition that led to a new state.
+            duplicates: (statistics.transitions() + 1).saturating_sub(statistics.states),
+            eager_messages: system.eager_messages(),
+            in_part: statistics.partial,
+            again: statistics.again,
+            mapped: statistics.mapped,
+            cap: if self.counting.pumped.is_empty() { 0 } else { self.counting.cap },
+            ..self.figures
+        }
+    }
+}
+
 /// The maximum size of the search for shorter violations, as a multiple of the size of the reduced system.
 const WHOLE_TO_REDUCED: usize = 8;
 
+/// The search for shorter violations may always have this many states.
+const SHORTENING_STATES: usize = 1 << 12;
+
 /// Replaces violating runs by shorter ones. A reduction may leave out the shortest run to a violation. So this searches
-/// the whole system, up to a limit that depends on the size of the reduced system.
-fn shorten_violations(part: &Part<'_>, budget: &Budget, options: Options, findings: &mut Findings) {
-    let violated = |invariant: &Invariant| matches!(invariant, Invariant::Violated(_));
-    if !findings.invariants.iter().any(violated) {
-        return;
-    }
-    let states = (WHOLE_TO_REDUCED * findings.figures.states).max(1 << 12);
+/// the whole system, up to a limit that depends on the size of the reduced system if that is complete.
+fn shorten_violations(part: &Part<'_>, budget: &Budget, options: Options, known: &mut Knowledge) {
+    let reduced = if known.cut.is_none() { known.figures.states } else { 0 };
+    let states = (WHOLE_TO_REDUCED * reduced).max(SHORTENING_STATES);
     let short = Budget {
         max_states: states.min(budget.max_states),
         max_transitions: (WHOLE_TO_REDUCED * states).min(budget.max_transitions),
-        ..budget.clone()
+        ..budget.half()
     };
     let counting = Counting { cap: 1, ..Counting::default() };
     let mut system = part.system(&short, &counting, Reductions::NONE);
-    let found = explore(&mut system, &short, &mut |_| ());
-    let figures = findings.figures;
-    let mut judge = Judge { part, budget, options, system, found, figures };
+    let is_single = known.properties.iter().filter(|status| !status.holds()).count() == 1;
+    let mut supervisor =
+        |now: Progress| if now.alarm && is_single { ControlFlow::Break(()) } else { ControlFlow::Continue(()) };
+    let found = explore_until(&mut system, &short, None, &mut supervisor);
+    let mut judge = Judge { part, budget, options, system, found, figures: known.figures };
     let exact = judge.exact_part();
     // Properties with `finally` stay as they are, because this search does not look for fair runs.
-    for (known, shorter) in findings.invariants.iter_mut().zip(judge.invariants(exact.as_ref(), false)) {
-        if violated(known) && violated(&shorter) {
-            *known = shorter;
+    for (status, shorter) in known.properties.iter_mut().zip(judge.nevers(exact.as_ref(), false)) {
+        if status.fails() && shorter.fails() {
+            *status = shorter;
         }
     }
 }

@@ -1,19 +1,20 @@
 //! Checks all small instances of a program (`--instances`): every network and every content of the EDB relations within
 //! bounds.
 //!
-//! Instances that differ only in names are checked once, and smaller instances come first. The first one that is
-//! diffluent or violates a property is the answer.
+//! Instances that differ only in names are checked once, and smaller instances come first. [`crate::family`] says
+//! which of them is the answer.
 
 mod columns;
 mod enumerate;
 mod universe;
 
-use crate::instance::Findings;
-use crate::instance::figures::Figures;
-use crate::question::{Answer, Basis, Options, Scope, Verdict, check};
-use crate::read::Read;
+use crate::answer::{Answer, Scope, Verdict};
+use crate::decision::decide_by_rules;
+use crate::family::{Family, Found, readable};
+use crate::methods::Turn;
+use crate::plan::Plan;
+use crate::problem::{Inputs, Problem};
 use crate::read::bare::Bare;
-use analysis::Analysis;
 use dedalus::program::Program;
 use enumerate::next_level;
 use search::explore::Progress;
@@ -55,15 +56,6 @@ pub struct Searched {
     pub excluded: usize,
 }
 
-/// An instance that is not confluent.
-#[derive(Debug)]
-pub struct Found {
-    /// The text of the instance.
-    pub text: String,
-    /// The program with this instance.
-    pub read: Read,
-}
-
 /// The result of a search of small instances.
 #[derive(Debug)]
 pub struct Outcome {
@@ -71,8 +63,10 @@ pub struct Outcome {
     pub answer: Answer,
     /// The instance that is not confluent, if there is one. The answer is about this instance.
     pub found: Option<Found>,
-    /// The instances that were searched.
-    pub searched: Searched,
+    /// The instances that were searched. `None` if a theorem answered for all instances.
+    pub searched: Option<Searched>,
+    /// The first limit that left a goal open in some instance, or that ended the enumeration.
+    pub bound: Option<Bound>,
 }
 
 /// Why small instances cannot be searched.
@@ -92,7 +86,7 @@ pub enum NotSearched {
     Facts(usize),
 }
 
-/// Searches all instances of `program` within bounds. `bare` is the program without its instance.
+/// Decides a problem for all instances of its program within bounds. `bare` is the program without its instance.
 ///
 /// # Errors
 /// Returns an error if the search is not possible.
@@ -101,53 +95,66 @@ pub enum NotSearched {
 /// Panics if the reference evaluator cannot replay a run of the answer. That is an internal error, and better than a
 /// wrong verdict.
 pub fn search(
-    program: &Program,
+    problem: &Problem<'_>,
     bare: &Bare,
     bounds: Bounds,
+    plan: Plan,
     budget: &Budget,
-    options: Options,
     watch: &mut dyn FnMut(Progress),
 ) -> Result<Outcome, NotSearched> {
-    let mut searched = Searched { bounds, instances: 0, erring: 0, excluded: 0 };
-    let mut total = Figures::default();
-    let mut open: Option<Bound> = None;
-    let mut found = None;
-    let cut = each(&[Subject { program, bare }], bounds, budget, &mut |text| {
-        let read = bare.with(text);
-        let (program, analysis) = readable(&read, text);
-        if program.breaks_key() {
-            searched.excluded += 1;
-            return ControlFlow::Continue(());
-        }
-        searched.instances += 1;
-        let Ok(answer) = check(program, analysis, budget, options, watch) else {
-            searched.erring += 1;
-            return ControlFlow::Continue(());
-        };
-        total.add(&answer.findings.figures);
-        match (answer.verdict, answer.basis) {
-            (Verdict::Diffluent | Verdict::Violated, _) => {
-                found = Some((answer, Found { text: text.to_string(), read }));
-                return ControlFlow::Break(());
-            }
-            (Verdict::Inconclusive, Basis::Bound(bound)) => open = open.or(Some(bound)),
-            _ => {}
-        }
-        ControlFlow::Continue(())
-    })?;
-    if let Some((answer, found)) = found {
-        let answer = Answer { findings: Findings { figures: total, ..answer.findings }, ..answer };
-        return Ok(Outcome { answer, found: Some(found), searched });
+    search_briefly(problem, bare, (bounds, usize::MAX), plan, budget, watch)
+}
+
+/// Like [`search`], but ends after about as much work as a search with `max_work` transitions.
+///
+/// # Errors
+/// Returns the same errors as [`search`].
+///
+/// # Panics
+/// Panics like [`search`].
+pub fn search_briefly(
+    problem: &Problem<'_>,
+    bare: &Bare,
+    (bounds, max_work): (Bounds, usize),
+    plan: Plan,
+    budget: &Budget,
+    watch: &mut dyn FnMut(Progress),
+) -> Result<Outcome, NotSearched> {
+    // What holds for all instances holds for the small ones.
+    let by_rules = |turn| decide_by_rules(problem, plan, turn, budget).filter(|_| !problem.program.rules.is_empty());
+    if let Some(answer) = by_rules(Turn::First) {
+        return Ok(Outcome { answer, found: None, searched: None, bound: None });
     }
-    let (verdict, basis) = match open.or(cut) {
-        Some(bound) => (Verdict::Inconclusive, Basis::Bound(bound)),
-        None => {
-            (if options.outcome { Verdict::Confluent } else { Verdict::without_findings(program) }, Basis::Explored)
+    let mut searched = Searched { bounds, instances: 0, erring: 0, excluded: 0 };
+    let small = Problem { inputs: Inputs::Given, ..problem.clone() };
+    let mut family = Family::new(&small, plan.without_proofs(), budget);
+    let mut is_spent = false;
+    let cut = each(&[Subject { program: &problem.program, bare }], bounds, budget, &mut |text| {
+        is_spent = family.work() > max_work;
+        if is_spent {
+            return ControlFlow::Break(());
         }
-    };
-    let findings = Findings::none(total);
-    let answer = Answer { verdict, scope: Scope::Bounded, basis, findings, witness: None, violations: Vec::new() };
-    Ok(Outcome { answer, found: None, searched })
+        let read = bare.with(text);
+        if readable(&read, text).0.breaks_key() {
+            searched.excluded += 1;
+        } else {
+            searched.instances += 1;
+            searched.erring += usize::from(family.decide(text, read, None, watch).is_err());
+        }
+        if family.is_over() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    })?;
+    let cut = cut.or(is_spent.then_some(Bound::Transitions));
+    let bound = cut.or(family.bound());
+    let (mut answer, found) = family.finish(cut);
+    if answer.verdict == Verdict::Inconclusive
+        && let Some(answer) = by_rules(Turn::Last(answer.known.figures.transitions))
+    {
+        return Ok(Outcome { answer, found: None, searched: None, bound: None });
+    }
+    if found.is_none() {
+        answer.scope = Scope::Bounded;
+    }
+    Ok(Outcome { answer, found, searched: Some(searched), bound })
 }
 
 /// A program whose instances are enumerated.
@@ -192,15 +199,4 @@ pub fn each(
         }
     }
     Ok(None)
-}
-
-/// Returns the program that was read with an instance.
-///
-/// # Panics
-/// Panics if it has errors. That is an internal error.
-pub fn readable<'a>(read: &'a Read, text: &str) -> &'a (Program, Analysis) {
-    read.program.as_ref().unwrap_or_else(|| {
-        let why: Vec<&str> = read.diagnostics.iter().map(|finding| finding.message.as_str()).collect();
-        panic!("internal error: an instance that cannot be read: {text}: {}", why.join("; "))
-    })
 }

@@ -3,13 +3,15 @@
 
 pub mod cases;
 
-use crate::instance::Findings;
-use crate::instance::figures::Figures;
-use crate::question::{Answer, Basis, Options, RuntimeFailure, Scope, Verdict, check};
+use crate::answer::{Answer, RuntimeFailure, Verdict};
+use crate::decision::decide_by_rules;
+use crate::family::Family;
+use crate::methods::Turn;
+use crate::plan::Plan;
+use crate::problem::{Goals, Inputs, Problem};
 use crate::read::Read;
 use crate::read::open::Open;
-use analysis::faultless::is_faultless;
-use cases::{Case, Cases, Next, readable};
+use cases::{Cases, Next};
 use logic::symbolic::oracle::Counts;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
@@ -78,8 +80,7 @@ pub enum NoAnswer {
     RuntimeError(Box<RuntimeFailure>, Box<Read>, String),
 }
 
-/// Decides the cases of `open`. Unless `every` is set, the search ends when no other case can have a stronger verdict.
-/// `violated` is stronger than `diffluent`.
+/// Decides `goals` in the cases of `open`, until the plan needs no other case.
 ///
 /// # Errors
 /// Returns an error if no values satisfy the assumptions, or if a rule fails.
@@ -89,112 +90,37 @@ pub enum NoAnswer {
 /// wrong verdict.
 pub fn search(
     open: &Open,
-    every: bool,
+    goals: Goals,
+    plan: Plan,
     budget: &Budget,
-    options: Options,
     watch: &mut dyn FnMut(Progress),
 ) -> Result<Outcome, NoAnswer> {
+    let problem = Problem { goals, inputs: Inputs::Unknown, ..Problem::new(&open.program, &open.analysis) };
     let mut cases = Cases::of(open, budget);
     let mut searched = Searched::new(cases.unknowns.to_string());
     if cases.are_none() {
         return Err(NoAnswer::Contradictory);
     }
-    if let Some(answer) = by_theorem(open, options) {
+    if let Some(answer) = decide_by_rules(&problem, plan, Turn::First, budget) {
         return Ok(Outcome { answer, found: None, searched });
     }
-    let mut search = Search { open, options, budget, total: Figures::default(), found: None, every };
-    let any = cases.each(&mut |cases, case| search.decide(cases, case, &mut searched, watch))?;
-    let bound = cases.bound;
-    if !any && bound.is_none() {
+    let mut family = Family::new(&problem, plan, budget);
+    let any = cases.each(&mut |cases, case| {
+        let valuation = cases.unknowns.show(&case.valuation);
+        let read = cases.with(&case.valuation).pop().expect("internal error: cases of no program");
+        let verdict = match family.decide(&valuation, read, case.unsettled, watch) {
+            Ok(verdict) => verdict,
+            Err((error, read)) => return Err(NoAnswer::RuntimeError(error, read, valuation)),
+        };
+        searched.cases.push(Decided { conditions: case.conditions.clone(), valuation, verdict });
+        Ok(if family.is_over() { Next::Stop } else { Next::Go })
+    })?;
+    if !any && cases.bound.is_none() {
         return Err(NoAnswer::Contradictory);
     }
-    (searched.counts, searched.bound) = (cases.counts, bound);
-    let Search { mut total, found, .. } = search;
-    total.solver_calls = searched.counts.solved;
-    if let Some((answer, read)) = found {
-        let answer = Answer { findings: Findings { figures: total, ..answer.findings }, ..answer };
-        return Ok(Outcome { answer, found: Some(read), searched });
-    }
-    let (verdict, scope, basis) = match bound {
-        Some(bound) => (Verdict::Inconclusive, Scope::Bounded, Basis::Bound(bound)),
-        None => (Verdict::without_findings(&open.program), Scope::ThisInstance, Basis::Explored),
-    };
-    let answer =
-        Answer { verdict, scope, basis, findings: Findings::none(total), witness: None, violations: Vec::new() };
-    Ok(Outcome { answer, found: None, searched })
-}
-
-/// Returns the answer that follows from a theorem. The theorem is about all instances, so it covers all values. There
-/// is no single ultimate model to show.
-fn by_theorem(open: &Open, options: Options) -> Option<Answer> {
-    let theorem = open.analysis.theorem.filter(|_| options.theorems)?;
-    let applies = open.program.properties.is_empty() && is_faultless(&open.program);
-    applies.then(|| Answer {
-        verdict: Verdict::Confluent,
-        scope: Scope::AllInstances,
-        basis: Basis::Theorem(theorem),
-        findings: Findings::none(Figures::default()),
-        witness: None,
-        violations: Vec::new(),
-    })
-}
-
-struct Search<'a> {
-    open: &'a Open,
-    options: Options,
-    budget: &'a Budget,
-    total: Figures,
-    found: Option<(Answer, Read)>,
-    every: bool,
-}
-
-impl Search<'_> {
-    /// Whether no other case can have a stronger verdict.
-    fn is_over(&self) -> bool {
-        let found = self.found.as_ref().map(|(answer, _)| answer.verdict);
-        let strongest = found == Some(Verdict::Violated) || found.is_some() && self.open.program.properties.is_empty();
-        strongest && !self.every
-    }
-
-    fn decide(
-        &mut self,
-        cases: &mut Cases<'_>,
-        case: &Case,
-        searched: &mut Searched,
-        watch: &mut dyn FnMut(Progress),
-    ) -> Result<Next, NoAnswer> {
-        let valuation = cases.unknowns.show(&case.valuation);
-        let mut read = cases.with(&case.valuation);
-        let read = read.pop().expect("internal error: cases of no program");
-        let (program, analysis) = readable(&read);
-        // If one search ends early, so do all later ones. So this is only allowed if no other search follows.
-        let last = !self.every && self.open.program.properties.is_empty();
-        let options = Options { enough: self.options.enough.filter(|_| last), ..self.options };
-        let answer = match check(program, analysis, self.budget, options, watch) {
-            Ok(answer) => answer,
-            Err(error) => return Err(NoAnswer::RuntimeError(error, Box::new(read), valuation)),
-        };
-        self.total.add(&answer.findings.figures);
-        let verdict = match (answer.verdict, answer.basis, case.unsettled) {
-            (Verdict::Inconclusive, Basis::Bound(bound), _) | (Verdict::Confluent | Verdict::Holds, _, Some(bound)) => {
-                cases.stopped(Some(bound));
-                Verdict::Inconclusive
-            }
-            (verdict, ..) => verdict,
-        };
-        let known = self.found.as_ref().map(|(answer, _)| answer.verdict);
-        let stronger = match verdict {
-            Verdict::Violated => known != Some(Verdict::Violated),
-            Verdict::Diffluent => known.is_none(),
-            Verdict::Confluent | Verdict::Holds | Verdict::Inconclusive => false,
-        };
-        if stronger {
-            searched.answered = Some(searched.cases.len());
-        }
-        searched.cases.push(Decided { conditions: case.conditions.clone(), valuation, verdict });
-        if stronger {
-            self.found = Some((answer, read));
-        }
-        Ok(if self.is_over() { Next::Stop } else { Next::Go })
-    }
+    (searched.counts, searched.bound) = (cases.counts, family.bound().or(cases.bound));
+    let (mut answer, found) = family.finish(cases.bound);
+    answer.known.figures.solver_calls += searched.counts.solved;
+    searched.answered = found.as_ref().map(|found| found.index);
+    Ok(Outcome { answer, found: found.map(|found| found.read), searched })
 }

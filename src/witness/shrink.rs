@@ -5,13 +5,14 @@
 //! with the reference evaluator, so the result is always checked. The loop is shortened first, because readers have to
 //! imagine that it repeats.
 
-use dedalus::program::{LocatedFact, Program, Property};
+use dedalus::program::{LocatedFact, Program, Property, RelationId};
 use dedalus::schedule::{Schedule, ScheduledStep};
 use semantics::budget::Budget;
 use semantics::outcome::{OutcomeClaim, shows};
 use semantics::replay::{claim, lasso};
 use semantics::simulate::Simulation;
 use semantics::violation::violation;
+use std::collections::BTreeSet;
 
 /// What a schedule shows, and must still show when it is shorter.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,6 +23,13 @@ pub enum Claim {
         fact: LocatedFact,
         /// Whether the fact becomes permanently true.
         holds: bool,
+    },
+    /// The schedule is a fair run in which exactly these facts of some relations become permanently true.
+    Model {
+        /// The relations.
+        relations: Vec<RelationId>,
+        /// The facts.
+        facts: BTreeSet<LocatedFact>,
     },
     /// The schedule violates this property.
     Violation(Property),
@@ -38,6 +46,9 @@ impl Claim {
     fn shown_in(&self, simulation: &mut Simulation<'_>, schedule: &Schedule) -> bool {
         match self {
             Claim::Lasso { fact, holds } => claim(simulation, schedule, fact, *holds).is_ok(),
+            Claim::Model { relations, facts } => {
+                lasso(simulation, schedule).is_ok_and(|run| run.ultimate_of(relations) == *facts)
+            }
             Claim::Violation(property) => violation(simulation, schedule, property).is_ok(),
             Claim::Outcome(claim) => {
                 let program = simulation.program();

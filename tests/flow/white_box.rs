@@ -10,7 +10,7 @@ use questions::flow::question::{Described, Examined, Read, Verdict, WhiteBox, ex
 use semantics::budget::Budget;
 use semantics::replay::check_lasso;
 use std::path::PathBuf;
-use verify::question::Options;
+use verify::Plan;
 
 fn read(input: &Input) -> Read {
     question::read(input, &[])
@@ -69,7 +69,7 @@ impl Written {
 
 fn examined(described: &Described) -> Examined {
     let budget = Budget { max_transitions: 1 << 19, ..Budget::default() };
-    examine(described, &budget, Options::default(), &mut |_| ()).expect("no rule errs")
+    examine(described, &budget, Plan::CHECK.without_proofs(), &mut |_| ()).expect("no rule errs")
 }
 
 fn white(described: &Described) -> &WhiteBox {
@@ -384,7 +384,7 @@ fn a_bound_leaves_sealed_labels_open() {
     let read = read(&Input::Path(corpus("ads-campaign-sealed-rules.yaml")));
     let described = read.described.expect("a graph");
     let budget = Budget { max_states: 2, ..Budget::default() };
-    let examined = examine(&described, &budget, Options::default(), &mut |_| ()).expect("no rule errs");
+    let examined = examine(&described, &budget, Plan::CHECK.without_proofs(), &mut |_| ()).expect("no rule errs");
     assert!(matches!(examined.verdict(), Verdict::Inconclusive(_)), "{:?}", examined.verdict());
 }
 

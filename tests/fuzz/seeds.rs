@@ -9,7 +9,7 @@ use semantics::budget::Budget;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use verify::question::{Options, check};
+use verify::{Plan, Problem, decide};
 
 /// Returns the inputs in a directory of the corpus, sorted by file name.
 pub fn stored(directory: &Path) -> Vec<Vec<u8>> {
@@ -50,8 +50,8 @@ fn with_witness(text: &str) -> Vec<Vec<u8>> {
         return Vec::new();
     };
     let budget = Budget { max_states: 2000, ..Budget::default() };
-    let options = Options::default();
-    let Ok(answer) = check(&program, &analyse(&program), &budget, options, &mut |_| {}) else {
+    let options = Plan::CHECK.without_proofs();
+    let Ok(answer) = decide(&Problem::new(&program, &analyse(&program)), options, &budget, &mut |_| {}) else {
         return Vec::new();
     };
     let file = witness_file(&program, &answer).map(|file| file.to_json());

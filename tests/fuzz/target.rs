@@ -19,7 +19,7 @@ use semantics::violation::check_violation;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
-use verify::question::{Answer, Basis, Options, check};
+use verify::{Answer, Basis, Plan, Problem, decide};
 use witness::file;
 
 /// Separates the program from the witness file or schedule in an input of [`Target::Replay`].
@@ -141,9 +141,9 @@ fn classified(text: &str, trail: &mut Trail) -> Option<(SourceMap, Program, Anal
 }
 
 fn answer(program: &Program, analysis: &Analysis, limits: &Limits, theorems: bool) -> Option<Answer> {
-    let mut options = Options { theorems, ..Options::default() };
-    options.instance.max_models = 100;
-    match check(program, analysis, &limits.budget(), options, &mut |_| {}) {
+    let mut options = if theorems { Plan::CHECK.without_proofs() } else { Plan::CHECK.without_theorems() };
+    options.search.max_models = 100;
+    match decide(&Problem::new(program, analysis), options, &limits.budget(), &mut |_| {}) {
         Ok(answer) => Some(answer),
         Err(report) => {
             assert!(!report.schedule.show(program).is_empty(), "a fault has a schedule");
@@ -231,6 +231,7 @@ fn bound_name(bound: semantics::budget::Bound) -> &'static str {
         Bound::Copies => "copies",
         Bound::Models => "models",
         Bound::Solver => "solver",
+        Bound::Proof => "proof",
         Bound::Process => "process",
         Bound::Interrupt => "interrupt",
     }

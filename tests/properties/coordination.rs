@@ -118,8 +118,9 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
             let again = library::program(&found.trial.text)?;
             let again_analysed = analyse(&again);
             let unreduced = Options { reductions: engine::reduce::Reductions::NONE, ..Options::default() };
-            let checking = verify::question::Options { theorems: false, instance: unreduced, ..Default::default() };
-            let checked = verify::question::check(&again, &again_analysed, &budget, checking, &mut |_| ());
+            let checking = verify::Plan::CHECK.without_theorems().searching(unreduced);
+            let checked =
+                verify::decide(&verify::Problem::new(&again, &again_analysed), checking, &budget, &mut |_| ());
             match checked.map(|answer| answer.verdict.name()) {
                 Ok("confluent") => tally.count("the same without reductions"),
                 Ok("inconclusive") => tally.count("too large without reductions"),

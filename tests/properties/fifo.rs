@@ -7,7 +7,8 @@ use super::model::Model;
 use super::{Facts, TRANSITIONS_CUT, by_definition, library, random, reductions, relays, within};
 use dedalus::program::{LocatedFact, Order, Program};
 use engine::reduce::{Mutation, Reductions};
-use verify::instance::{Invariant, explore_instance};
+use verify::instance::explore_instance;
+use verify::knowledge::Status;
 
 /// Returns the program of a model, with ordered channels.
 fn ordered(model: &Model) -> Option<Program> {
@@ -60,9 +61,9 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
         within(&program, "certain facts are the library's", &least.certain(), &certain)?;
         within(&program, "contested facts are the library's", &least.contested(), &contested)?;
         within(&program, "the library is undecided", &set(&found.undecided), &Facts::new())?;
-        for (index, invariant) in found.invariants.iter().enumerate() {
-            let violated = matches!(invariant, Invariant::Violated(_));
-            if violated != under.violated.contains(&index) || *invariant == Invariant::Unknown {
+        for (index, invariant) in found.properties.iter().enumerate() {
+            let violated = matches!(invariant, Status::Fails(_));
+            if violated != under.violated.contains(&index) || *invariant == Status::Open {
                 return Err(format!("assertion {index} is {invariant:?}"));
             }
         }
@@ -99,8 +100,8 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
         within(&program, "facts certain when saturated are possible", &most.certain(), &open)?;
         within(&program, "contested facts are not certain when saturated", &contested, &most.avoidable)?;
     }
-    for (index, invariant) in found.invariants.iter().enumerate() {
-        if under.violated.contains(&index) && *invariant == Invariant::Kept {
+    for (index, invariant) in found.properties.iter().enumerate() {
+        if under.violated.contains(&index) && *invariant == Status::EXPLORED {
             return Err(format!("assertion {index} is kept, and is not"));
         }
     }
@@ -124,7 +125,7 @@ fn order_only_takes_runs_away(model: &Model, tally: &mut Tally) -> Result<(), St
     let [fifo, any] =
         [&program, &unordered].map(|program| explore_instance(program, &library::budget(), options, &mut |_| ()));
     // The text of a schedule must contain everything that a replay needs.
-    if let Some(divergence) = &fifo.divergence {
+    if let Some(divergence) = fifo.outcome.counterexample() {
         for schedule in [&divergence.holds, &divergence.lacks] {
             let text = schedule.show(&program);
             let read = dedalus::schedule::parse::parse(&program, "schedule", &text);

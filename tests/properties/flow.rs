@@ -13,8 +13,8 @@ use questions::flow::graph::Gate;
 use questions::flow::read::program::{ComponentRules, Description};
 use questions::flow::{Coordination, Derived, Label, derive, infer};
 use semantics::budget::Budget;
+use verify::Plan;
 use verify::instance;
-use verify::question::Options;
 
 /// The maximum number of transitions in one search.
 const TRANSITIONS: usize = 2_000;
@@ -45,7 +45,7 @@ fn harmless(derived: &Derived) -> Vec<RelationId> {
 
 fn differs(program: &Program, relation: RelationId) -> Option<bool> {
     let instance = instance::Options { reductions: Reductions::NONE, ..instance::Options::default() };
-    let options = Options { theorems: false, instance, ..Options::default() };
+    let options = Plan::CHECK.without_theorems().searching(instance);
     let budget = Budget { max_transitions: TRANSITIONS, ..Budget::default() };
     let contents = contents(program, Asked { relation, lasts: false }, &budget, options, &mut |_| ()).ok()?;
     match contents.found {

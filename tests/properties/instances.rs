@@ -15,9 +15,8 @@ use semantics::budget::Budget;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::{Duration, Instant};
 use verify::instances::{Bounds, search};
-use verify::question::Verdict;
-use verify::question::{Options, check};
 use verify::read::read_bare;
+use verify::{Plan, Problem, Verdict, decide};
 
 pub const BOUNDS: Bounds = Bounds { nodes: 2, values: 2, facts: 2, steps: 1 };
 /// The number of random instances of each program.
@@ -69,13 +68,15 @@ pub fn what_is_proved_holds_in_small_instances(model: &Model, tally: &mut Tally)
     let budget = Budget { deadline, ..library::budget() };
     let by_meaning = || semantic::prove(&program, &analysis, LIMITS, &budget).proof.is_some();
     let is_proved = analysis.theorem.is_some() || by_meaning();
-    let options = Options { theorems: false, outcome: true, enough: None, ..Options::default() };
-    let Ok(outcome) = search(&program, &bare, BOUNDS, &budget, options, &mut |_| ()) else {
+    let options = Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested);
+    let Ok(outcome) =
+        search(&Problem::new(&program, &analysis).with_single_outcome(), &bare, BOUNDS, options, &budget, &mut |_| ())
+    else {
         tally.count("not searched");
         return Ok(());
     };
     let verdict = outcome.answer.verdict;
-    if is_proved && !outcome.answer.findings.contested.is_empty() {
+    if is_proved && !outcome.answer.known.contested.is_empty() {
         return Err(format!(
             "proved, and diffluent with {}",
             outcome.found.map(|found| found.text).unwrap_or_default()
@@ -105,8 +106,12 @@ pub fn no_instance_is_missed(model: &Model, tally: &mut Tally) -> Result<(), Str
     let (read, bare) = read_bare(&[input], &resolve::Options::default());
     let (Some((program, _)), Some(bare)) = (read.program, bare) else { return Err("it is not read".to_string()) };
     let budget = library::budget();
-    let options = Options { theorems: false, ..Options::default() };
-    let Ok(outcome) = search(&program, &bare, BOUNDS, &budget, options, &mut |_| ()) else { return Ok(()) };
+    let options = Plan::CHECK.without_theorems();
+    let Ok(outcome) =
+        search(&Problem::new(&program, &analysis::analyse(&program)), &bare, BOUNDS, options, &budget, &mut |_| ())
+    else {
+        return Ok(());
+    };
     if outcome.answer.verdict == Verdict::Inconclusive {
         tally.count("inconclusive");
         return Ok(());
@@ -124,7 +129,7 @@ pub fn no_instance_is_missed(model: &Model, tally: &mut Tally) -> Result<(), Str
         let Some((program, analysis)) = bare.with(&instance).program else {
             return Err(format!("{instance} is not read"));
         };
-        let Ok(answer) = check(&program, &analysis, &budget, options, &mut |_| ()) else { continue };
+        let Ok(answer) = decide(&Problem::new(&program, &analysis), options, &budget, &mut |_| ()) else { continue };
         if matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated) {
             tally.count("diffluent or violated instances");
             if found.is_none_or(|found| found > facts.len()) {

@@ -8,8 +8,10 @@ use engine::reduce::Reductions;
 use logic::laws;
 use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
+use verify::Knowledge;
 use verify::instance;
-use verify::instance::{Findings, Invariant, explore_instance};
+use verify::instance::explore_instance;
+use verify::knowledge::Status;
 
 /// A fact with the names of its relation, node and values.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -97,22 +99,22 @@ pub const WHOLE: instance::Options =
     instance::Options { max_models: 64, reductions: Reductions::NONE, every_model: true, recheck: false };
 
 /// Searches without reductions.
-pub fn explore(program: &Program) -> Findings {
+pub fn explore(program: &Program) -> Knowledge {
     explore_instance(program, &budget(), WHOLE, &mut |_| ())
 }
 
 /// Converts findings to names. Returns `None` if the search was cut.
-pub fn answer(program: &Program, findings: &Findings) -> Option<Answer> {
+pub fn answer(program: &Program, findings: &Knowledge) -> Option<Answer> {
     if findings.cut.is_some() {
         return None;
     }
     let named = |facts: &[LocatedFact]| facts.iter().map(|fact| name(program, fact)).collect();
     let models = findings.models.iter().map(|model| model.iter().map(|fact| name(program, fact)).collect());
-    let invariants = program.properties.iter().zip(&findings.invariants).map(|(property, invariant)| {
+    let invariants = program.properties.iter().zip(&findings.properties).map(|(property, invariant)| {
         let kept = match invariant {
-            Invariant::Kept => Some(true),
-            Invariant::Violated(_) => Some(false),
-            Invariant::Unknown => None,
+            Status::Holds(_) => Some(true),
+            Status::Fails(_) => Some(false),
+            Status::Open => None,
         };
         (program.show_property(property), kept)
     });

@@ -9,14 +9,14 @@ use dedalus::source::Span;
 use questions::check::minimize::Least;
 use questions::check::minimize::minimize;
 use std::collections::BTreeSet;
-use verify::question::{Answer, Verdict};
-use verify::question::{Options, check};
+use verify::{Answer, Plan, Problem, Verdict, decide};
 
 /// The maximum number of facts of a program, because all subsets are tried.
 const MOST: usize = 6;
 
 fn answer(program: &Program) -> Option<Answer> {
-    check(program, &analyse(program), &library::budget(), Options::default(), &mut |_| ()).ok()
+    decide(&Problem::new(program, &analyse(program)), Plan::CHECK.without_proofs(), &library::budget(), &mut |_| ())
+        .ok()
 }
 
 fn with(program: &Program, spans: &[Span]) -> Program {
@@ -32,7 +32,7 @@ pub fn the_least_part_is_the_least(model: &Model, tally: &mut Tally) -> Result<(
     let spans: Vec<Span> = spans.into_iter().take(MOST).collect();
     let program = with(&program, &spans);
     let Some(whole) = answer(&program) else { return Ok(()) };
-    let found = minimize(&program, &whole, &library::budget(), Options::default());
+    let found = minimize(&program, &whole, &library::budget(), Plan::CHECK.without_proofs());
     if !matches!(whole.verdict, Verdict::Diffluent | Verdict::Violated) {
         return if found.is_none() { Ok(()) } else { Err("facts are left out without a verdict".to_string()) };
     }

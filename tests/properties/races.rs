@@ -9,8 +9,7 @@ use dedalus::program::{LocatedFact, RuleKind};
 use questions::check::points::{places, points, search};
 use std::collections::BTreeSet;
 use verify::instance;
-use verify::question::Verdict;
-use verify::question::{Options, check};
+use verify::{Plan, Problem, Verdict, decide};
 use witness::run::{End, Policy, run};
 
 /// Compares the races of a random program with its answer.
@@ -19,13 +18,13 @@ pub fn races_are_those_of_the_instance(model: &Model, tally: &mut Tally) -> Resu
     let analysis = analyse(&program);
     let places = places(&program, &analysis);
     let budget = library::budget();
-    let options = Options {
-        theorems: false,
-        outcome: true,
-        instance: instance::Options { max_models: 64, ..instance::Options::default() },
-        ..Options::default()
+    let options =
+        Plan::CHECK.without_theorems().searching(instance::Options { max_models: 64, ..instance::Options::default() });
+    let problem = Problem::new(&program, &analysis).with_single_outcome();
+    let program = problem.program.clone().into_owned();
+    let Ok(mut answer) = decide(&problem, options, &budget, &mut |_| ()) else {
+        return Ok(());
     };
-    let Ok(mut answer) = check(&program, &analysis, &budget, options, &mut |_| ()) else { return Ok(()) };
     let show = |fact: &LocatedFact| program.show_fact(fact.node, &fact.fact);
     if answer.verdict == Verdict::Confluent {
         if places.is_empty() {
@@ -51,7 +50,7 @@ pub fn races_are_those_of_the_instance(model: &Model, tally: &mut Tally) -> Resu
         tally.count_if(answer.verdict == Verdict::Diffluent, "inconclusive, decided by a race");
         return Ok(());
     }
-    if answer.findings.contested.is_empty() {
+    if answer.known.contested.is_empty() {
         return Ok(());
     }
     tally.count("diffluent");
@@ -69,7 +68,7 @@ pub fn races_are_those_of_the_instance(model: &Model, tally: &mut Tally) -> Resu
         return Err("neither a race nor anything unexplained".to_string());
     }
     for (place, race) in points.races() {
-        let contested = &answer.findings.contested;
+        let contested = &answer.known.contested;
         if contested.binary_search(&race.witness.fact).is_err() {
             return Err(format!("{} is not contested", show(&race.witness.fact)));
         }

@@ -7,12 +7,14 @@ use dedalus::program::Program;
 use engine::reduce::{Mutation, Reductions};
 use semantics::replay::check_claim;
 use semantics::violation::check_violation;
+use verify::Knowledge;
 use verify::instance;
-use verify::instance::verify::{Verified, compare};
-use verify::instance::{Findings, Invariant, explore_instance};
+use verify::instance::explore_instance;
+use verify::knowledge::Status;
+use verify::unreduced::{Verified, compare};
 
 /// Searches a program with these reductions.
-pub fn explore(program: &Program, reductions: Reductions) -> Findings {
+pub fn explore(program: &Program, reductions: Reductions) -> Knowledge {
     explore_instance(program, &library::budget(), options(reductions), &mut |_| ())
 }
 
@@ -22,7 +24,7 @@ fn options(reductions: Reductions) -> instance::Options {
 
 /// Like [`explore`], but also tests every choice that the reductions leave out. Returns an error if a necessary choice
 /// is left out.
-fn rechecked(program: &Program, reductions: Reductions) -> Result<Findings, String> {
+fn rechecked(program: &Program, reductions: Reductions) -> Result<Knowledge, String> {
     let options = instance::Options { recheck: true, ..options(reductions) };
     let search = || explore_instance(program, &library::budget(), options, &mut |_| ());
     std::panic::catch_unwind(search)
@@ -98,9 +100,9 @@ pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Res
     Ok(())
 }
 
-pub fn replayed(program: &Program, found: &Findings) -> Result<(), String> {
+pub fn replayed(program: &Program, found: &Knowledge) -> Result<(), String> {
     let budget = library::budget();
-    if let Some(divergence) = &found.divergence {
+    if let Some(divergence) = found.outcome.counterexample() {
         for (schedule, holds) in [(&divergence.holds, true), (&divergence.lacks, false)] {
             check_claim(program, schedule, &divergence.fact, holds, &budget)
                 .map_err(|error| format!("{}\n{}", error.describe(program), schedule.show(program)))?;
@@ -108,8 +110,8 @@ pub fn replayed(program: &Program, found: &Findings) -> Result<(), String> {
     } else if !found.contested.is_empty() {
         return Err("contested facts and no witness".to_string());
     }
-    for (property, invariant) in program.properties.iter().zip(&found.invariants) {
-        if let Invariant::Violated(schedule) = invariant {
+    for (property, invariant) in program.properties.iter().zip(&found.properties) {
+        if let Status::Fails(schedule) = invariant {
             check_violation(program, schedule, property, &budget)
                 .map_err(|error| format!("{}\n{}", error.describe(program), schedule.show(program)))?;
         }

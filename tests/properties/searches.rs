@@ -13,14 +13,16 @@ use engine::system::asynchronous::Asynchronous;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
-use search::explore::{Exploration, Progress, Statistics, reference};
+use search::explore::{Exploration, Statistics, Supervisor, reference};
 use semantics::budget::Budget;
 use semantics::threads::Threads;
 use std::hash::BuildHasher;
 use std::num::NonZeroUsize;
 use std::path::Path;
+use verify::Knowledge;
 use verify::instance::searcher::{Alone, Searcher, Task};
-use verify::instance::{Findings, Invariant, Options, explore_instance_with};
+use verify::instance::{Options, explore_instance_with};
+use verify::knowledge::Status;
 use verify::read::read;
 use watershed::commands::test::walk;
 
@@ -39,7 +41,7 @@ impl Searcher for Recorder<'_> {
         system: &mut Asynchronous<'_>,
         task: Task<'_>,
         budget: &Budget,
-        watch: &mut dyn FnMut(Progress),
+        watch: &mut Supervisor<'_>,
     ) -> Exploration {
         let found = match &mut self.searcher {
             Some(searcher) => searcher.explore(system, task, budget, watch),
@@ -54,7 +56,7 @@ impl Searcher for Recorder<'_> {
 
 impl Recorder<'_> {
     /// Returns the findings, and a text with the findings and all statistics.
-    fn run(&mut self, program: &Program, budget: &Budget, options: Options) -> (Findings, String) {
+    fn run(&mut self, program: &Program, budget: &Budget, options: Options) -> (Knowledge, String) {
         let findings = explore_instance_with(program, budget, options, self, &mut |_| ());
         let text = format!("{:?}, {findings:?}", self.statistics);
         (findings, text)
@@ -78,7 +80,7 @@ fn compare(program: &Program, budget: &Budget, options: Options, seed: u64, tall
     let (findings, expected) = reference.run(program, budget, options);
 
     let budget = &Budget { threads: Threads::new(count).with_grain(grain), ..budget.clone() };
-    let mut threads = Recorder { searcher: Some(&mut Alone), ..Recorder::default() };
+    let mut threads = Recorder { searcher: Some(&mut Alone::default()), ..Recorder::default() };
     same(&expected, &threads.run(program, budget, options).1, &format!("{count} threads, grain {grain}, {setting}"))?;
     if threads.graphs != reference.graphs {
         return Err(format!("{count} threads, grain {grain}, {setting}: the graphs differ"));
@@ -99,7 +101,7 @@ fn compare(program: &Program, budget: &Budget, options: Options, seed: u64, tall
     tally.count_by(findings.figures.states as u64, "states");
     tally.count_if(findings.cut.is_some(), "cut");
     tally.count_if(!findings.contested.is_empty(), "diffluent");
-    tally.count_if(findings.invariants.iter().any(|found| matches!(found, Invariant::Violated(_))), "violated");
+    tally.count_if(findings.properties.iter().any(|found| matches!(found, Status::Fails(_))), "violated");
     tally.count_if(findings.figures.cap > 0, "pumped");
     tally.count_if(findings.figures.mapped > 0, "symmetric");
     tally.count_if(findings.models_found > findings.models.len(), "more models than are listed");

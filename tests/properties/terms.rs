@@ -6,8 +6,9 @@ use dedalus::program::Program;
 use engine::reduce::{Mutation, Reductions};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
-use verify::instance::{self, Invariant, explore_instance};
-use verify::question::{self, Options, check};
+use verify::instance::{self, explore_instance};
+use verify::knowledge::Status;
+use verify::{Plan, Problem, decide};
 
 /// Returns a program. The same seed gives the same program.
 fn program(seed: u64) -> String {
@@ -74,9 +75,9 @@ fn program(seed: u64) -> String {
 fn is_violated(program: &Program, reductions: Reductions) -> Option<bool> {
     let options = instance::Options { reductions, ..instance::Options::default() };
     let findings = explore_instance(program, &library::budget(), options, &mut |_| ());
-    match findings.invariants[..] {
-        [Invariant::Kept] => Some(false),
-        [Invariant::Violated(_)] => Some(true),
+    match findings.properties[..] {
+        [Status::EXPLORED] => Some(false),
+        [Status::Fails(_)] => Some(true),
         _ => None,
     }
 }
@@ -97,9 +98,10 @@ fn violations_do_not_depend_on_stale_messages() {
         assert_eq!(reduced, Some(whole), "seed {seed}:\n{}", self::program(seed));
         // `check` searches only the part of the program on which the property depends.
         let analysis = analysis::analyse(&program);
-        let options = Options { theorems: false, ..Options::default() };
-        let answer = check(&program, &analysis, &library::budget(), options, &mut |_| ()).expect("no rule fails");
-        let is_found = answer.verdict == question::Verdict::Violated;
+        let options = Plan::CHECK.without_theorems();
+        let answer = decide(&Problem::new(&program, &analysis), options, &library::budget(), &mut |_| ())
+            .expect("no rule fails");
+        let is_found = answer.verdict == verify::Verdict::Violated;
         assert_eq!(is_found, whole, "seed {seed}: {:?}\n{}", answer.verdict, self::program(seed));
     }
     assert!(violated > 20 && holds > 20, "{violated} violated, {holds} hold");

@@ -14,11 +14,10 @@ use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::{Duration, Instant};
-use verify::question::Verdict;
-use verify::question::{Options, check};
 use verify::read::open::Open;
 use verify::read::read;
 use verify::valuations::{NoAnswer, search};
+use verify::{Plan, Problem, Verdict, decide};
 
 /// The number of valuations to try for each program.
 const TRIED: usize = 15;
@@ -110,27 +109,28 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
     // The deadline skips the few programs that take long, because they test nothing more.
     let deadline = Some(Instant::now() + Duration::from_secs(10));
     let budget = Budget { max_states: 1_000, max_transitions: 10_000, deadline, ..library::budget() };
-    let options = Options { theorems: false, ..Options::default() };
+    let options = Plan::CHECK.without_theorems();
     // If this instance is too large, the others are too, and the search would take long without an answer.
     let (integers, symbols) = candidates(&open);
     let least =
         open.unknowns.constants.iter().map(|(name, _)| (name.clone(), integers[integers.len() - 1].clone())).collect();
     let some = open.with(&Valuation { constants: least, given: vec![true; open.unknowns.facts.len()] });
     if let Some((program, analysis)) = &some.program
-        && check(program, analysis, &budget, options, &mut |_| ())
+        && decide(&Problem::new(program, analysis), options, &budget, &mut |_| ())
             .is_ok_and(|answer| answer.verdict == Verdict::Inconclusive)
     {
         tally.count("too large");
         return Ok(());
     }
-    let outcome = match search(&open, true, &budget, options, &mut |_| ()) {
-        Ok(outcome) => outcome,
-        Err(NoAnswer::RuntimeError(..)) => {
-            tally.count("a rule errs");
-            return Ok(());
-        }
-        Err(NoAnswer::Contradictory) => return Err(format!("{text}: no values")),
-    };
+    let outcome =
+        match search(&open, Problem::new(&open.program, &open.analysis).goals, Plan::EXPLORE, &budget, &mut |_| ()) {
+            Ok(outcome) => outcome,
+            Err(NoAnswer::RuntimeError(..)) => {
+                tally.count("a rule errs");
+                return Ok(());
+            }
+            Err(NoAnswer::Contradictory) => return Err(format!("{text}: no values")),
+        };
     let cases = &outcome.searched.cases;
     let verdicts: BTreeSet<Verdict> = cases.iter().map(|case| case.verdict).collect();
     if verdicts.is_empty()
@@ -160,7 +160,7 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
         let shown = open.unknowns.show(&valuation);
         let valued = open.with(&valuation);
         let Some((program, analysis)) = &valued.program else { return Err(format!("{shown} is not read")) };
-        let Ok(answer) = check(program, analysis, &budget, options, &mut |_| ()) else {
+        let Ok(answer) = decide(&Problem::new(program, analysis), options, &budget, &mut |_| ()) else {
             return Err(format!("a rule errs with {shown}, and in no case"));
         };
         if answer.verdict == Verdict::Inconclusive {
@@ -177,7 +177,9 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
             let Some(open) = read(&[input(&assumed)], &resolve::Options::default()).open else {
                 return Err(format!("{assumed} is not read"));
             };
-            let Ok(outcome) = search(&open, true, &budget, options, &mut |_| ()) else {
+            let Ok(outcome) =
+                search(&open, Problem::new(&open.program, &open.analysis).goals, Plan::EXPLORE, &budget, &mut |_| ())
+            else {
                 return Err(format!("{assumed}: no answer"));
             };
             if outcome.answer.verdict == Verdict::Inconclusive {

@@ -20,7 +20,7 @@ use witness::why::{Claim, How, Moments, Reason, Why, why_ultimate};
 pub fn explanations_are_true(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Ok(program) = library::program(&model.text()) else { return Ok(()) };
     let found = reductions::explore(&program, Reductions::ALL);
-    let Some(divergence) = found.divergence else { return Ok(()) };
+    let Some(divergence) = found.outcome.counterexample().cloned() else { return Ok(()) };
     tally.count("diffluent");
     let budget = library::budget();
     for (schedule, holds) in [(&divergence.holds, true), (&divergence.lacks, false)] {

@@ -8,8 +8,8 @@ use explorer::reach::{Goal, Reach, reach};
 use semantics::Simulation;
 use semantics::budget::Budget;
 use semantics::violation::check_violation;
-use verify::question::{Options, Verdict, check};
 use verify::read::read;
+use verify::{Plan, Problem, Verdict, decide};
 use witness::run::{Policy, run};
 
 fn limited(max_transitions: usize) -> Budget {
@@ -97,8 +97,12 @@ fn the_corpus_agrees_with_check_and_with_random_runs() {
                         choices: Vec::new(),
                         ..program.clone()
                     };
-                    let answer =
-                        check(&asked, &analysis::analyse(&asked), &limited(200_000), Options::default(), &mut |_| {});
+                    let answer = decide(
+                        &Problem::new(&asked, &analysis::analyse(&asked)),
+                        Plan::CHECK.without_proofs(),
+                        &limited(200_000),
+                        &mut |_| {},
+                    );
                     assert_eq!(answer.expect("no rule fails").verdict, Verdict::Holds, "{path:?} {}", relation.name);
                     impossible += 1;
                 }

@@ -1,43 +1,34 @@
 //! `watershed check`: whether the outcome of a program depends on when messages arrive.
 
+pub(super) mod show;
+
 use crate::commands::Exit;
 use crate::session::checkpoint::{CheckpointOptions, resumed};
-use crate::session::cluster::{ClusterOptions, Crew, Role, join};
+use crate::session::cluster::{ClusterOptions, Crew, Role, Shape, join};
 use crate::session::console::Verbosity;
-use crate::session::options::{FaultOptions, Format, LimitOptions, Limits, ProgramOptions};
+use crate::session::options::{FaultOptions, Format, LimitOptions, ProgramOptions};
 use crate::session::page::{PageFormat, PageOptions};
 use crate::session::progress::Watch;
-use crate::session::{Input, Loaded, Session, json_text, no_nodes};
+use crate::session::{Input, Loaded, Session, no_nodes};
 use analysis::Analysis;
-use analysis::classify::persistence_rule;
-use analysis::polarity::distributive;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
 use dedalus::schedule::Schedule;
-use questions::answer;
-use questions::answer::{CheckObject, Refusal};
-use questions::check::explained::explained;
-use questions::check::minimize::minimize;
-use questions::check::points::{Points, first_race, points, unsearched};
-use questions::check::vacuous::{idle, vacuous};
-use questions::check::{Case, view};
-use questions::sarif;
-use questions::view::runs;
-use report::formats::Drawable;
-use report::terminal;
+use questions::answer::Refusal;
+use questions::check::Case;
 use search::system::Stop;
-use semantics::budget::{Bound, Budget};
+use semantics::budget::Budget;
 use semantics::eval::RuntimeError;
 use semantics::replay;
+use show::{Decided, secure, show};
 use std::path::PathBuf;
-use verify::choice::verify;
-use verify::instance;
+use verify::decision::{Context, decide_by_rules, decide_in};
 use verify::instance::figures::Figures;
-use verify::instance::verify::Verified;
-use verify::question::{Answer, Basis, RuntimeFailure, Verdict, check_with};
-use verify::question::{ENOUGH, Options};
-use verify::valuations::Searched;
-use witness::file::WitnessFile;
+use verify::instance::searcher::{Alone, Searcher as _};
+use verify::methods::Turn;
+use verify::plan::Until;
+use verify::unreduced::{Verified, verify};
+use verify::{Answer, Plan, Problem, RuntimeFailure, instance};
 
 /// The arguments of `watershed check`.
 #[derive(Debug, clap::Args)]
@@ -50,6 +41,12 @@ pub struct Arguments {
     pub(super) program: ProgramOptions,
     #[command(flatten)]
     pub(super) question: QuestionOptions,
+    /// Go on after a violation, until all questions are decided
+    #[arg(long, help_heading = None)]
+    all: bool,
+    /// Check only this property, such as `two` for `never two`, and not the outcome. Can be repeated
+    #[arg(long, help_heading = None, value_name = "NAME")]
+    property: Vec<String>,
     /// Search for the answer even if a theorem or a proof gives it
     #[arg(long, help_heading = "Search")]
     no_theorems: bool,
@@ -84,10 +81,10 @@ pub struct QuestionOptions {
     checkpoint: CheckpointOptions,
     /// Explain why a fact becomes permanently true in one run but not in the other, and why an invariant is violated
     #[arg(long, help_heading = None)]
-    pub(super) why: bool,
+    why: bool,
     /// Find the rules where message order matters, with the messages that race there and two runs that prove it
     #[arg(long, help_heading = None)]
-    pub(super) points: bool,
+    points: bool,
     /// Remove facts from the program for as long as the verdict stays `diffluent` or `violated`
     #[arg(long, help_heading = None)]
     shrink: bool,
@@ -101,7 +98,7 @@ pub struct QuestionOptions {
 
 impl QuestionOptions {
     /// Returns whether the answer includes explanations.
-    pub(super) fn explains(&self) -> bool {
+    fn explains(&self) -> bool {
         self.why || self.page.format == PageFormat::Html
     }
 
@@ -113,140 +110,182 @@ impl QuestionOptions {
 
 /// Runs `watershed check`.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
-    if let Some(bounds) = &arguments.instances {
-        return super::instances::run(&arguments.program, &arguments.question, !arguments.no_theorems, bounds, session);
+    let plan = if arguments.no_theorems { Plan::CHECK.without_theorems() } else { Plan::CHECK };
+    let plan = if arguments.all { plan.until(Until::AllDecided) } else { plan };
+    let Some(asking) = Asking::new("check", &arguments.program, &arguments.question, plan, session) else {
+        return session.refuse("check", arguments.program.names(), arguments.question.page.plain());
+    };
+    let asking = Asking { selected: &arguments.property, ..asking };
+    match &arguments.instances {
+        Some(bounds) => match super::instances::decide(&asking, bounds, session) {
+            Some(decided) => show(&asking, decided, session),
+            None => asking.refuse(session),
+        },
+        None => asking.answer(session),
     }
-    ask("check", &arguments.program, &arguments.question, !arguments.no_theorems, session)
 }
 
-/// Checks whether the program is confluent, for `check` and for `explore`. `command` is the name of the command.
-pub fn ask(
-    command: &str,
-    program: &ProgramOptions,
-    question: &QuestionOptions,
-    theorems: bool,
-    session: &mut Session,
-) -> Exit {
-    let mut format = question.page.plain();
-    let program = &match question.faults.apply(program) {
-        Ok(program) => program,
-        Err(wrong) => {
-            session.report_placeless(&wrong);
-            return session.refuse(command, program.names(), format);
+/// A command line of `check` or `explore` with valid options.
+pub(super) struct Asking<'a> {
+    pub command: &'a str,
+    /// The program, with the limits on faults.
+    pub program: ProgramOptions,
+    pub question: &'a QuestionOptions,
+    pub plan: Plan,
+    pub budget: Budget,
+    /// The names after `--property`.
+    selected: &'a [String],
+    shape: Option<Shape>,
+}
+
+impl<'a> Asking<'a> {
+    /// Reads the options. Reports invalid ones, and then returns `None`.
+    pub fn new(
+        command: &'a str,
+        program: &ProgramOptions,
+        question: &'a QuestionOptions,
+        plan: Plan,
+        session: &mut Session,
+    ) -> Option<Self> {
+        let mut report = |wrong: Vec<Diagnostic>| session.report_placeless(&wrong);
+        let program = question.faults.apply(program).map_err(&mut report).ok()?;
+        let limits = question.limits.limits().map_err(&mut report);
+        let shape = question.cluster.shape().map_err(&mut report);
+        let (limits, shape) = (limits.ok()?, shape.ok()?);
+        if shape.as_ref().is_some_and(|shape| shape.process > 0) {
+            // Process 0 prints the warnings and the answer.
+            session.verbosity = Verbosity::Quiet;
         }
-    };
-    let shape = question.cluster.shape();
-    let limits = read_limits(question, session);
-    let (Some(limits), Ok(shape)) = (limits, &shape) else {
-        session.report_placeless(&shape.err().unwrap_or_default());
-        return session.refuse(command, program.names(), format);
-    };
-    let mut budget = limits.budget(session);
-    if shape.as_ref().is_some_and(|shape| shape.process > 0) {
-        // Process 0 prints the warnings and the answer.
-        session.verbosity = Verbosity::Quiet;
-        format = Format::Text;
+        let plan = plan.searching(instance::Options { recheck: question.verify_reduction, ..limits.instance() });
+        Some(Asking { command, program, question, plan, budget: limits.budget(session), selected: &[], shape })
     }
-    let loaded = match session.load_open(program) {
-        Some(Input::Closed(loaded)) => *loaded,
-        Some(Input::Open(open, sources)) => {
-            return super::valuations::run(command, program, question, theorems, (*open, sources), session);
-        }
-        None => return session.refuse(command, program.names(), format),
-    };
-    if loaded.program.nodes.is_empty() && !(theorems && answered_without_network(&loaded)) {
-        session.report_placeless(&[no_nodes()]);
-        return session.refuse(command, program.names(), format);
-    }
-    let instance = instance::Options {
-        every_model: command == "explore",
-        recheck: question.verify_reduction,
-        ..limits.instance()
-    };
-    let enough = (command == "check").then_some(ENOUGH);
-    let proofs = command == "check";
-    let options = Options { theorems, proofs, outcome: false, instance, enough };
-    match question.checkpoint.open(command, &loaded, &options, budget.max_facts, shape.is_some()) {
-        Ok(checkpoints) => {
-            session.output().checkpoints.clone_from(&checkpoints);
-            budget.checkpoints = checkpoints;
-        }
-        Err(wrong) => {
-            session.report_placeless(&[*wrong]);
-            return session.refuse(command, program.names(), format);
+
+    fn format(&self) -> Format {
+        if self.shape.as_ref().is_some_and(|shape| shape.process > 0) {
+            Format::Text
+        } else {
+            self.question.page.plain()
         }
     }
-    let mut crew = Crew::Alone(Default::default());
-    if let Some(shape) = shape {
-        let asked = format!("{command} {theorems} {} {}", options.instance.reductions, budget.max_facts);
-        match join(shape, &loaded, &asked, &budget, session) {
-            Role::Answers(others) => crew = others,
-            Role::Ended(Exit::Wrong) => return session.refuse(command, program.names(), format),
-            Role::Ended(exit) => return exit,
-        }
+
+    /// Ends the command after an error was reported.
+    pub fn refuse(&self, session: &mut Session) -> Exit {
+        session.refuse(self.command, self.program.names(), self.format())
     }
-    let mut watch = Watch::new(session.verbosity > Verbosity::Quiet);
-    let update = &mut |progress| watch.update(progress);
-    let mut answered = || check_with(&loaded.program, &loaded.analysis, &budget, options, &mut crew, update);
-    let rests_on_file = budget.checkpoints.as_ref().is_some_and(|checkpoints| !checkpoints.is_empty());
-    let answer = if rests_on_file { resumed(answered) } else { Some(answered()) };
-    let Some(answer) = answer else {
-        session.report_placeless(&[question.checkpoint.misfit()]);
-        return session.refuse(command, program.names(), format);
-    };
-    session.report_placeless(&crew.diagnostics());
-    if let Some(checkpoints) = &budget.checkpoints
-        && let Err(wrong) =
-            question.checkpoint.close(checkpoints).map(|warning| session.report_placeless(warning.as_slice()))
-    {
-        session.report_placeless(&[*wrong]);
-        return session.refuse(command, program.names(), format);
-    }
-    if let Ok(answer) = &answer
-        && question.verify_reduction
-        && answer.findings.figures.searches > 0
-    {
-        let budget = Budget { enough: Default::default(), checkpoints: None, ..budget.clone() };
-        let update = &mut |progress| watch.update(progress);
-        let verified = verify(&loaded.program, &budget, &options, &answer.findings, update);
-        report_verified(verified, session);
-    }
-    drop(watch);
-    let exit = match answer {
-        Ok(mut answer) => {
-            let points = question.points.then(|| points(&loaded.program, &loaded.analysis, &mut answer, &budget));
-            let (files, shell_words) = (program.names(), program.shell_words());
-            let is_shown = matches!(question.page.format, PageFormat::Text | PageFormat::Html);
-            let race = (is_shown && points.is_none() && session.verbosity > Verbosity::Quiet)
-                .then(|| first_race(&loaded.program, &loaded.analysis, &answer, &budget));
-            // The explanations use the rest of the time limit, not a new one.
-            let explained = question.explains().then(|| explained(&loaded.program, &answer, &budget));
-            let shrink = || minimize(&loaded.program, &answer, &budget, options);
-            let fewer = question.shrink.then(shrink).flatten();
-            let wants_idle = session.verbosity == Verbosity::Verbose;
-            let idle = if wants_idle { idle(&loaded.program, &budget) } else { Vec::new() };
-            let case = Case {
-                command,
-                files: &files,
-                shell_words: &shell_words,
-                sources: &loaded.sources,
-                program: &loaded.program,
-                analysis: &loaded.analysis,
-                answer: &answer,
-                explained: explained.as_deref(),
-                points: points.as_ref(),
-                race: race.as_ref().and_then(Option::as_ref),
-                fewer: fewer.as_ref(),
-                idle: &idle,
-                instances: None,
-                instance: None,
-                valuations: None,
+
+    /// Returns what is asked about a program. Reports a name after `--property` that it does not have.
+    pub fn problem<'p>(
+        &self,
+        program: &'p Program,
+        analysis: &'p Analysis,
+        session: &mut Session,
+    ) -> Option<Problem<'p>> {
+        let is_declared = |name: &str| program.properties.iter().any(|property| program.is_named(property, name));
+        if let Some(name) = self.selected.iter().find(|name| !is_declared(name)) {
+            let all: Vec<String> =
+                program.properties.iter().map(|one| format!("`{}`", program.show_property(one))).collect();
+            let help = if all.is_empty() {
+                "the program has none; declare one with `never` or `finally`".to_string()
+            } else {
+                format!("the program has {}", all.join(", "))
             };
-            conclude(&case, question, session)
+            let message = format!("expected a property after `--property`, found `{name}`");
+            session.report_placeless(&[Diagnostic::new(codes::NO_SUCH_PROPERTY, message).help(help)]);
+            return None;
         }
-        Err(error) => refuse_failing_rule(command, program, &loaded, &error, format, session),
-    };
-    crew.finish(exit)
+        let problem = Problem::new(program, analysis);
+        let is_selected = |property: &_| self.selected.iter().any(|name| program.is_named(property, name));
+        Some(if self.selected.is_empty() { problem } else { problem.without_outcome().with_properties(is_selected) })
+    }
+
+    /// Answers for the program's own instance, or for all values of its unknown inputs.
+    pub fn answer(&self, session: &mut Session) -> Exit {
+        match session.load_open(&self.program) {
+            Some(Input::Closed(loaded)) => {
+                self.answer_instance(*loaded, session).unwrap_or_else(|| self.refuse(session))
+            }
+            Some(Input::Open(open, sources)) => match super::valuations::decide(self, *open, sources, session) {
+                Some(decided) => show(self, decided, session),
+                None => self.refuse(session),
+            },
+            None => self.refuse(session),
+        }
+    }
+
+    /// Returns `None` after it has reported an error.
+    fn answer_instance(&self, loaded: Loaded, session: &mut Session) -> Option<Exit> {
+        let problem = self.problem(&loaded.program, &loaded.analysis, session)?;
+        let mut crew = match self.crew(&problem, &loaded, session)? {
+            Role::Answers(crew) => crew,
+            Role::Ended(exit) => return Some(exit).filter(|&exit| exit != Exit::Wrong),
+        };
+        let exit = match self.decide(&problem, &loaded, &mut crew, session)? {
+            Ok(answer) => show(self, Decided { loaded, answer, instances: None, valuations: None }, session),
+            Err(error) => refuse_failing_rule(self.command, &self.program, &loaded, &error, self.format(), session),
+        };
+        Some(crew.finish(exit))
+    }
+
+    /// Returns who makes the searches: this process with its checkpoints, or several workers.
+    fn crew(&self, problem: &Problem<'_>, loaded: &Loaded, session: &mut Session) -> Option<Role> {
+        // Limits may change between two runs, except `max_facts`, which changes what a local step derives.
+        let Asking { command, plan, budget: Budget { max_facts, .. }, .. } = self;
+        let asked = format!("{command} {:?} {plan:?} {max_facts}", problem.goals);
+        let opened = self.question.checkpoint.open(&asked, loaded, self.shape.is_some());
+        let checkpoints = opened.map_err(|wrong| session.report_placeless(&[*wrong])).ok()?;
+        session.output().checkpoints.clone_from(&checkpoints);
+        let asked = format!("{command} {:?} {} {max_facts}", plan.methods, plan.search.reductions);
+        Some(match &self.shape {
+            Some(shape) => join(shape, loaded, &asked, &self.budget, session),
+            None => Role::Answers(Crew::Alone(Alone { checkpoints })),
+        })
+    }
+
+    /// Decides the problem. Returns `None` after it has reported an error of the options or the checkpoint.
+    fn decide(
+        &self,
+        problem: &Problem<'_>,
+        loaded: &Loaded,
+        crew: &mut Crew,
+        session: &mut Session,
+    ) -> Option<Result<Answer, Box<RuntimeFailure>>> {
+        let Asking { question, plan, ref budget, .. } = *self;
+        if loaded.program.nodes.is_empty() {
+            let answer =
+                decide_by_rules(problem, plan, Turn::First, budget).filter(|_| !loaded.program.rules.is_empty());
+            session.report_placeless(answer.is_none().then(no_nodes).as_slice());
+            return answer.map(Ok);
+        }
+        let checkpoints = session.output().checkpoints.clone();
+        let mut watch = Watch::new(session.verbosity > Verbosity::Quiet);
+        let watch = &mut |progress| watch.update(progress);
+        let names = [self.program.names(), self.program.shell_words()];
+        let on_violation = &mut |answer: &Answer| {
+            let program = (&loaded.program, &loaded.analysis);
+            secure(self, &Case::new(self.command, [&names[0], &names[1]], &loaded.sources, program, answer), session);
+        };
+        let mut decide = || decide_in(problem, plan, Context { budget, searcher: crew, watch, on_violation });
+        let rests_on_file = checkpoints.as_ref().is_some_and(|checkpoints| !checkpoints.is_empty());
+        let Some(answer) = (if rests_on_file { resumed(decide) } else { Some(decide()) }) else {
+            session.report_placeless(&[question.checkpoint.misfit()]);
+            return None;
+        };
+        session.report_placeless(&crew.diagnostics());
+        if let Some(checkpoints) = &checkpoints {
+            if budget.check().is_err() || answer.as_ref().is_ok_and(Answer::needs_greater_limits) {
+                crew.note_limit();
+            }
+            let warning = question.checkpoint.close(checkpoints).map_err(|wrong| session.report_placeless(&[*wrong]));
+            session.report_placeless(warning.ok()?.as_slice());
+        }
+        if let Ok(answer) = &answer
+            && question.verify_reduction
+            && answer.known.figures.searches > 0
+        {
+            report_verified(verify(problem, plan, &answer.known, budget, watch), session);
+        }
+        Some(answer)
+    }
 }
 
 /// Reports the result of `--verify-reduction`.
@@ -262,113 +301,6 @@ fn report_verified(verified: Verified, session: &mut Session) {
         )
         .help("a search reached a limit or left facts undecided: allow more states, time or memory")]),
         Verified::Different(what) => panic!("internal error: the reductions change the answer: {what}"),
-    }
-}
-
-pub(super) fn read_limits(question: &QuestionOptions, session: &mut Session) -> Option<Limits> {
-    question.limits.limits().map_err(|wrong| session.report_placeless(&wrong)).ok()
-}
-
-/// Returns whether a theorem answers for a program without a network, that is, for rules alone.
-pub(super) fn answered_without_network(loaded: &Loaded) -> bool {
-    loaded.analysis.theorem.is_some() && !loaded.program.rules.is_empty() && loaded.program.properties.is_empty()
-}
-
-/// Prints the answer and writes the witness.
-pub(super) fn conclude(case: &Case<'_>, question: &QuestionOptions, session: &mut Session) -> Exit {
-    if case.answer.basis == Basis::Bound(Bound::Law) {
-        session.report(case.sources, case.program.broken_law().as_slice());
-        return session.refuse(case.command, case.files.to_vec(), question.page.plain());
-    }
-    let mut exit = exit_of(case.answer);
-    match case.answer.verdict {
-        Verdict::Inconclusive => session.report(case.sources, &case.analysis.warnings(case.program)),
-        Verdict::Diffluent | Verdict::Violated => session.report(case.sources, &distributive::warnings(case.program)),
-        Verdict::Confluent | Verdict::Holds => {}
-    }
-    // A warning that is already reported may name the cause.
-    let mut causes =
-        session.diagnostics.iter().map(|finding| codes::Code(finding.code)).filter(|code| code.questions_answer());
-    let is_explained = causes.any(|code| code != codes::NEVER_DERIVED);
-    session.report_placeless(empty_outcome(case).filter(|_| !is_explained).as_slice());
-    let is_one_instance = case.instances.is_none() && case.valuations.is_none();
-    if matches!(case.answer.verdict, Verdict::Confluent | Verdict::Holds) && is_one_instance && !is_explained {
-        session.report(case.sources, vacuous_property(case).as_slice());
-    }
-    let found = case.answer.witness.is_some() || !case.answer.violations.is_empty();
-    if let Some(path) = &question.witness
-        && found
-    {
-        let file = WitnessFile::new(case.program, case.command, answer::witness(case), answer::invariants(case));
-        let valuation = case.valuations.and_then(Searched::valuation).map(str::to_string);
-        let file = WitnessFile { instance: case.instance.map(str::to_string), valuation, ..file };
-        if !session.write_file(path, &file.to_json()) {
-            exit = Exit::Wrong;
-        }
-    }
-    let statistics = session.statistics(&case.answer.findings.figures);
-    let page = &question.page;
-    let headline = terminal::headline(&view::headline(case), session.style());
-    session.output().headline = Some((headline.clone(), exit));
-    let runs: Vec<Drawable<'_>> = runs::of_case(case).into_iter().map(Drawable::Run).collect();
-    if let Some(drawn) = page.drawn(case.program, &runs) {
-        return page.show_drawn(drawn, &headline, exit, session);
-    }
-    let text = match page.plain() {
-        Format::Json => json_text(&CheckObject::new(case, session.diagnostics.clone(), statistics)),
-        Format::Sarif => json_text(&sarif::log(&session.diagnostics, sarif::of_verdict(case))),
-        Format::Text => {
-            let document = view::document(case, &statistics, page.is_page());
-            let text = page.write(document, case.command, case.files, case.sources, session);
-            if question.is_served { super::serve::answer::verdict(case, &statistics, &text, session) } else { text }
-        }
-    };
-    page.deliver(&text, &headline, exit, session)
-}
-
-/// Returns a warning if the program is confluent only because no output fact becomes permanently true.
-///
-fn empty_outcome(case: &Case<'_>) -> Option<Diagnostic> {
-    let nothing_lasts = case.answer.findings.certain.as_ref().is_some_and(Vec::is_empty);
-    let chooses = !case.answer.findings.chosen.is_empty();
-    if case.answer.verdict != Verdict::Confluent || !nothing_lasts || chooses || case.program.facts.is_empty() {
-        return None;
-    }
-    let keep = persistence_rule(case.program, *case.program.outputs.first()?);
-    let message = "all runs agree, but on an empty outcome: no output fact becomes permanently true";
-    Some(Diagnostic::new(codes::EMPTY_OUTCOME, message).help(format!(
-        "to keep an outcome, write a rule such as `{keep};`, and check that the rules before it can fire"
-    )))
-}
-
-/// Returns a warning if a property holds only because a rule never applies.
-fn vacuous_property(case: &Case<'_>) -> Option<Diagnostic> {
-    let found = vacuous(case.program, &Budget::default())?;
-    let property = case.program.show_property(found.property);
-    let name = &case.program.relation(found.rule.head.relation).name;
-    let message = format!("`{property}` holds only because this rule for `{name}` never applies");
-    Some(
-        Diagnostic::at(codes::VACUOUS_PROPERTY, found.rule.span, message, "derives nothing in any run")
-            .help("check the numbers and names in this rule, and where the facts that it reads are sent"),
-    )
-}
-
-/// Returns the points of order after a search of many instances.
-///
-/// Races are looked for only in the instance that was found to be diffluent or violated.
-pub(super) fn points_of_found(program: &Program, analysis: &Analysis, answer: &mut Answer, budget: &Budget) -> Points {
-    match answer.verdict {
-        Verdict::Diffluent | Verdict::Violated => points(program, analysis, answer, budget),
-        Verdict::Confluent | Verdict::Holds | Verdict::Inconclusive => unsearched(program, analysis),
-    }
-}
-
-fn exit_of(answer: &Answer) -> Exit {
-    match (answer.verdict, answer.basis) {
-        (Verdict::Confluent | Verdict::Holds, _) => Exit::Yes,
-        (Verdict::Diffluent | Verdict::Violated, _) => Exit::No,
-        (Verdict::Inconclusive, Basis::Bound(Bound::Interrupt)) => Exit::Interrupted,
-        (Verdict::Inconclusive, _) => Exit::Inconclusive,
     }
 }
 

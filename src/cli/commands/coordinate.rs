@@ -22,7 +22,7 @@ use questions::sarif;
 use report::{page, terminal};
 use semantics::budget::Bound;
 use std::path::{Path, PathBuf};
-use verify::question::Basis;
+use verify::Basis;
 use verify::read::read_trees_bare;
 
 /// The output format of `coordinate`.
@@ -207,7 +207,7 @@ fn conclude(case: &CoordinateCase<'_>, arguments: &Arguments, session: &mut Sess
     {
         exit = Exit::Wrong;
     }
-    let statistics = session.statistics(&case.answered.before.findings.figures);
+    let statistics = session.statistics(&case.answered.before.known.figures);
     match arguments.format.plain() {
         Format::Json => {
             let diagnostics = session.diagnostics.clone();

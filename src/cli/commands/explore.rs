@@ -1,9 +1,10 @@
 //! `watershed explore`: all ultimate models of an instance, by exhaustive search.
 
 use crate::commands::Exit;
-use crate::commands::check::{QuestionOptions, ask};
+use crate::commands::check::{Asking, QuestionOptions};
 use crate::session::Session;
 use crate::session::options::ProgramOptions;
+use verify::Plan;
 
 /// The arguments of `watershed explore`.
 #[derive(Debug, clap::Args)]
@@ -21,5 +22,8 @@ pub struct Arguments {
 pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
     // `explore` never uses theorems, with or without this option.
     let _ = arguments.no_theorems;
-    ask("explore", &arguments.program, &arguments.question, false, session)
+    match Asking::new("explore", &arguments.program, &arguments.question, Plan::EXPLORE, session) {
+        Some(asking) => asking.answer(session),
+        None => session.refuse("explore", arguments.program.names(), arguments.question.page.plain()),
+    }
 }

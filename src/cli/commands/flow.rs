@@ -15,7 +15,7 @@ use questions::sarif;
 use semantics::budget::Bound;
 use std::ffi::OsString;
 use std::path::PathBuf;
-use verify::question::{ENOUGH, Options};
+use verify::Plan;
 
 /// The arguments of `watershed flow`.
 #[derive(Debug, clap::Args)]
@@ -59,9 +59,9 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
     let Some(described) = described else {
         return session.refuse("flow", names, arguments.format.plain());
     };
-    let options = Options { instance: limits.instance(), enough: Some(ENOUGH), ..Options::default() };
+    let plan = Plan::CHECK.without_proofs().searching(limits.instance());
     let mut watch = Watch::new(session.verbosity > Verbosity::Quiet);
-    let examined = examine(&described, &budget, options, &mut |progress| watch.update(progress));
+    let examined = examine(&described, &budget, plan, &mut |progress| watch.update(progress));
     drop(watch);
     let examined = match (examined, &described) {
         (Ok(examined), _) => examined,

@@ -1,24 +1,20 @@
-//! `watershed prove`: a proof that a program is confluent for every network and every input.
+//! `watershed prove`: a proof of what a program asks, for every network and every input.
 
 use crate::commands::Exit;
+use crate::commands::check::show::witness_file;
 use crate::session::console::Verbosity;
 use crate::session::options::{Format, FormatOptions, LimitOptions, ProgramOptions};
 use crate::session::progress::Watch;
 use crate::session::{Loaded, Session};
-use questions::answer;
 use questions::answer::ProofObject;
 use questions::prove::proof::Proof;
 use questions::prove::question;
-use questions::prove::question::Outcome;
 use questions::prove::view;
 use questions::sarif;
 use semantics::budget::Bound;
 use std::path::PathBuf;
-use verify::instance::Cut;
-use verify::instance::figures::Figures;
-use verify::question::Verdict;
+use verify::Verdict;
 use verify::read::bare::Bare;
-use witness::file::WitnessFile;
 
 /// The arguments of `watershed prove`.
 #[derive(Debug, clap::Args)]
@@ -32,7 +28,7 @@ pub struct Arguments {
     format: FormatOptions,
     #[command(flatten)]
     limits: LimitOptions,
-    /// Save two runs with different outcomes to this file, if a search finds them
+    /// Save the runs that refute the program to this file, if a search finds them
     #[arg(long, help_heading = None, value_name = "FILE")]
     witness: Option<PathBuf>,
 }
@@ -74,10 +70,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
         sources: &loaded.sources,
         program: &loaded.program,
         analysis: &loaded.analysis,
-        outcome: &found.outcome,
-        semantic: found.semantic.as_deref(),
-        reached: &found.reached,
-        small: found.small.as_deref(),
+        found: &found,
     };
     conclude(&proof, arguments, session)
 }
@@ -95,22 +88,17 @@ fn load(program: &ProgramOptions, session: &mut Session) -> Option<(Loaded, Opti
 fn conclude(proof: &Proof<'_>, arguments: &Arguments, session: &mut Session) -> Exit {
     let case = proof.case();
     let mut exit = exit_of(proof);
-    if let (Some(path), Some(case)) = (&arguments.witness, &case)
-        && case.answer.witness.is_some()
+    if let Some(path) = &arguments.witness
+        && let Some(file) = witness_file(&case)
+        && !session.write_file(path, &file.to_json())
     {
-        let file = WitnessFile::new(case.program, "prove", answer::witness(case), answer::invariants(case));
-        let file = WitnessFile { instance: case.instance.map(str::to_string), ..file };
-        if !session.write_file(path, &file.to_json()) {
-            exit = Exit::Wrong;
-        }
+        exit = Exit::Wrong;
     }
-    let mut figures = case.as_ref().map_or_else(Figures::default, |case| case.answer.findings.figures);
-    figures.solver_calls += proof.semantic.map_or(0, |semantic| semantic.questions as u64);
-    let statistics = session.statistics(&figures);
+    let statistics = session.statistics(&proof.figures());
     match arguments.format.format {
         Format::Json => session.print_json(&ProofObject::new(proof, session.diagnostics.clone(), statistics), exit),
         Format::Sarif => {
-            let findings = case.as_ref().filter(|case| case.answer.witness.is_some()).map(sarif::of_verdict);
+            let findings = (exit_of(proof) == Exit::No).then(|| sarif::of_verdict(&case));
             session.print_json(&sarif::log(&session.diagnostics, findings.unwrap_or_default()), exit)
         }
         Format::Text => {
@@ -121,15 +109,11 @@ fn conclude(proof: &Proof<'_>, arguments: &Arguments, session: &mut Session) -> 
 }
 
 fn exit_of(proof: &Proof<'_>) -> Exit {
-    let searching = proof.small.is_some_and(|small| small.cut == Some(Bound::Interrupt));
-    let interrupted = match proof.outcome {
-        Outcome::Explored(answer) => searching || answer.findings.cut == Some(Cut::Bound(Bound::Interrupt)),
-        _ => searching,
-    };
+    let limits = [proof.found.own.known.bound(), proof.found.small.as_ref().and_then(|small| small.bound)];
     match proof.verdict() {
-        Verdict::Confluent => Exit::Yes,
-        Verdict::Diffluent => Exit::No,
-        _ if interrupted => Exit::Interrupted,
-        _ => Exit::Inconclusive,
+        Verdict::Confluent | Verdict::Holds => Exit::Yes,
+        Verdict::Diffluent | Verdict::Violated => Exit::No,
+        Verdict::Inconclusive if limits.contains(&Some(Bound::Interrupt)) => Exit::Interrupted,
+        Verdict::Inconclusive => Exit::Inconclusive,
     }
 }

@@ -24,16 +24,17 @@ use report::terminal;
 use report::words::{listed, shown};
 use semantics::StepRecord;
 use semantics::budget::{Bound, Budget};
+use semantics::divergence::check_faults;
 use semantics::outcome::check_outcome;
 use semantics::replay::{ClaimError, ImpossibleStep, LassoError, LassoRun, check_claim, check_lasso, replay};
-use semantics::violation::check_violation;
+use semantics::violation::{check_violation, violating_part};
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::Path;
 use verify::instance::figures::Figures;
 use witness::file;
 use witness::file::restrictions::Restrictions;
-use witness::file::{Claims, StepObject, read};
+use witness::file::{Claims, StepObject, check_claimed_violation, read};
 
 /// The arguments of `watershed replay`.
 #[derive(Debug, clap::Args)]
@@ -130,7 +131,8 @@ fn with_instance(arguments: &Arguments) -> ProgramOptions {
 
 /// Reads the argument of `--schedule`: a witness file if a file with this name exists, or else a schedule.
 ///
-/// Without options, the restrictions on deliveries and steps are those of the witness file.
+/// Without options, the restrictions on deliveries and steps are those of the witness file. So are the
+/// limits on faults.
 fn given(arguments: &Arguments, program: &mut Program, session: &mut Session) -> Option<Given> {
     let (argument, reading) = (&arguments.schedule, &arguments.program.reading);
     let path = Path::new(argument);
@@ -152,6 +154,7 @@ fn given(arguments: &Arguments, program: &mut Program, session: &mut Session) ->
             if reading.delivery.is_none() && reading.drift.is_none() {
                 restrictions.apply(program);
             }
+            program.faults = restrictions.faults(program);
             let order = reading.network.or_else(|| restrictions.order());
             if let Some(order) = order.filter(|&order| order != program.order) {
                 program.order = order;
@@ -209,10 +212,9 @@ fn schedule(program: &Program, name: &str, text: &str, session: &mut Session) ->
 fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<Replayed, Stop> {
     let records = replay(program, schedule, budget).map_err(|step| stop(program, &step))?;
     let mut violations = Vec::new();
-    let whole = Schedule { stem: schedule.steps().cloned().collect(), cycle: Vec::new() };
     for property in &program.properties {
-        let shown = if property.kind.is_eventual() { schedule } else { &whole };
-        match check_violation(program, shown, property, budget) {
+        let Ok(Some(part)) = violating_part(program, schedule, property, budget) else { continue };
+        match check_violation(program, &part, property, budget) {
             Ok(violation) if violation.facts.is_empty() => violations.push(program.show_property(property)),
             Ok(violation) => violations.extend(violation.facts),
             Err(_) => {}
@@ -247,17 +249,23 @@ fn claimed(program: &Program, claims: &Claims, budget: &Budget) -> Result<Vec<Re
             let becomes = if *holds { "becomes" } else { "does not become" };
             let claim = format!("a fair run in which {fact} {becomes} permanently true");
             let replayed = alone(program, schedule, budget)?;
-            let result = check_claim(program, schedule, &witness.fact, *holds, budget);
+            let result = check_faults(program, schedule)
+                .and_then(|()| check_claim(program, schedule, &witness.fact, *holds, budget));
             let failure = failure(program, result.err())?.map(|finding| {
                 finding.about(program.relation(witness.fact.fact.relation).span, "the claim is about this")
             });
             all.push(Replayed { claim, fact: Some(witness.fact.clone()), failure, ..replayed });
         }
+        let runs: Vec<&LassoRun> = all.iter().filter_map(|run| run.lasso.as_ref()).collect();
+        let together = failure(program, witness.check_together(program, &runs).err())?;
+        if let Some(last) = all.last_mut() {
+            last.failure = last.failure.take().or(together);
+        }
     }
     for (property, schedule) in &claims.violations {
         let claim = format!("a run that violates `{}`", program.show_property(property));
         let replayed = alone(program, schedule, budget)?;
-        let result = check_violation(program, schedule, property, budget);
+        let result = check_claimed_violation(program, schedule, property, budget);
         let failure =
             failure(program, result.err())?.map(|finding| finding.about(property.span, "the claim is about this"));
         all.push(Replayed { claim, failure, ..replayed });

@@ -9,9 +9,11 @@ use crate::session::options::{Format, LimitOptions, ProgramOptions, count};
 use crate::session::page::PageOptions;
 use crate::session::{Loaded, Session, json_text};
 use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::Program;
 use dedalus::schedule::Schedule;
 use interactive::Person;
 use questions::answer::{CostObject, RunObject, SCHEMA, nodes, outputs};
+use questions::check::view::violated;
 use questions::sarif;
 use questions::view;
 use questions::view::advice;
@@ -21,13 +23,15 @@ use report::formats::Drawable;
 use report::run::Recorded;
 use report::style::Tone;
 use report::terminal;
-use report::words::{counted, shown};
+use report::words::{counted, listed, shown};
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
-use semantics::replay::ImpossibleStep;
+use semantics::replay::{ClaimError, ImpossibleStep};
 use semantics::simulate::{Impossible, StepRecord};
+use semantics::violation::{check_violation, may_violate, violating_part};
+use verify::answer::ReplayedViolation;
 use verify::instance::figures::Figures;
-use witness::file::StepObject;
+use witness::file::{InvariantObject, StepObject};
 use witness::run::{End, Policy, Run, interact, run as take};
 
 /// The arguments of `watershed run`.
@@ -105,10 +109,37 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
         report_failing_rule(&loaded, &schedule, error, &budget, session);
         return session.refuse("run", names, format);
     }
-    if let End::Stopped(_) = run.end {
-        session.report(&loaded.sources, &loaded.analysis.warnings(&loaded.program));
+    match violations(&loaded.program, &run, &budget) {
+        Ok(violations) => {
+            if matches!(run.end, End::Stopped(_)) && violations.is_empty() {
+                session.report(&loaded.sources, &loaded.analysis.warnings(&loaded.program));
+            }
+            print(arguments, &loaded, &run, &violations, session)
+        }
+        Err(step) => match step.why.bound() {
+            Some(bound) => print(arguments, &loaded, &Run { end: End::Stopped(bound), ..run }, &[], session),
+            None => {
+                session.report(&loaded.sources, &[step.diagnostic(&loaded.program)]);
+                session.refuse("run", names, format)
+            }
+        },
     }
-    print(arguments, &loaded, &run, session)
+}
+
+/// Returns the properties that a run violates, each with the part of the run that does.
+fn violations(program: &Program, run: &Run, budget: &Budget) -> Result<Vec<ReplayedViolation>, ImpossibleStep> {
+    let mut found = Vec::new();
+    for &property in program.properties.iter().filter(|property| may_violate(program, &run.records, property)) {
+        let budget = &budget.with_grace_period();
+        if let Some(schedule) = violating_part(program, &run.schedule, &property, budget)? {
+            let replayed = check_violation(program, &schedule, &property, budget);
+            let impossible = |error: ClaimError| {
+                error.impossible().cloned().expect("internal error: a violation that does not replay")
+            };
+            found.push(ReplayedViolation { property, violation: replayed.map_err(impossible)?, schedule });
+        }
+    }
+    Ok(found)
 }
 
 /// Reports a rule that fails with a runtime error in the last step of `schedule`.
@@ -169,33 +200,54 @@ fn object(
         stem: Vec::new(),
         cycle: Vec::new(),
         ultimate_model: None,
+        invariants: Vec::new(),
         cost: None,
     }
 }
 
-fn print(arguments: &Arguments, loaded: &Loaded, run: &Run, session: &mut Session) -> Exit {
+/// Returns the verdict, its tone, its meaning and the exit code. The loop starts after `stem` steps.
+fn verdict(
+    program: &Program,
+    run: &Run,
+    stem: usize,
+    violations: &[ReplayedViolation],
+) -> (&'static str, Tone, String, Exit) {
+    let steps = |steps: usize| counted(steps as u64, "step");
+    match &run.end {
+        _ if !violations.is_empty() => {
+            let names: Vec<String> =
+                violations.iter().map(|found| format!("`{}`", program.show_property(&found.property))).collect();
+            ("violated", Tone::Bad, format!("this run violates {}", listed(&names, 12)), Exit::No)
+        }
+        End::Closed(_) => {
+            let how = format!("a fair run: {}, then {} repeated forever", steps(stem), steps(run.records.len() - stem));
+            ("ended", Tone::Good, how, Exit::Yes)
+        }
+        End::Left | End::RuntimeError(..) => ("left", Tone::Open, format!("left after {}", steps(stem)), Exit::Yes),
+        End::Stopped(bound) => {
+            let how = format!("the run did not end after {}, because {}", steps(stem), advice::meaning(*bound));
+            let exit = if *bound == Bound::Interrupt { Exit::Interrupted } else { Exit::Inconclusive };
+            ("inconclusive", Tone::Open, how, exit)
+        }
+    }
+}
+
+fn print(
+    arguments: &Arguments,
+    loaded: &Loaded,
+    run: &Run,
+    violations: &[ReplayedViolation],
+    session: &mut Session,
+) -> Exit {
     let program = &loaded.program;
-    let (exit, verdict, basis) = match &run.end {
-        End::Closed(_) => (Exit::Yes, "ended", "explored".to_string()),
-        End::Left | End::RuntimeError(..) => (Exit::Yes, "left", "explored".to_string()),
-        End::Stopped(Bound::Interrupt) => (Exit::Interrupted, "inconclusive", "bound:interrupt".to_string()),
-        End::Stopped(bound) => (Exit::Inconclusive, "inconclusive", format!("bound:{bound}")),
-    };
     let (stem, model) = match &run.end {
         End::Closed(lasso) => (lasso.stem, Some(lasso.ultimate_model(program))),
         _ => (run.records.len(), None),
     };
-    let counted = |steps: usize| counted(steps as u64, "step");
-    let (tone, how) = match &run.end {
-        End::Closed(_) => {
-            let cycle = counted(run.records.len() - stem);
-            (Tone::Good, format!("a fair run: {}, then {cycle} repeated forever", counted(stem)))
-        }
-        End::Stopped(bound) => {
-            let why = advice::meaning(*bound);
-            (Tone::Open, format!("the run did not end after {}, because {why}", counted(run.records.len())))
-        }
-        _ => (Tone::Open, format!("left after {}", counted(run.records.len()))),
+    let (verdict, tone, how, exit) = verdict(program, run, stem, violations);
+    let basis = match run.end {
+        End::Stopped(bound) if violations.is_empty() => format!("bound:{bound}"),
+        _ => "explored".to_string(),
     };
     let first_line = Headline::new(verdict, tone, how);
     let headline = terminal::headline(&first_line, session.style());
@@ -212,16 +264,20 @@ fn print(arguments: &Arguments, loaded: &Loaded, run: &Run, session: &mut Sessio
                 stem: steps(&run.records[..stem]),
                 cycle: steps(&run.records[stem..]),
                 ultimate_model: model.map(|model| shown(program, &model)),
+                invariants: violations
+                    .iter()
+                    .map(|found| InvariantObject::violated(program, &found.property, &found.violation))
+                    .collect(),
                 cost: Some(cost(loaded, run, stem)),
                 ..object(arguments, loaded, verdict, basis, session)
             })
         }
         Format::Sarif => {
-            let stopped = match run.end {
-                End::Stopped(bound) => vec![sarif::of_bound(bound)],
-                _ => Vec::new(),
-            };
-            json_text(&sarif::log(&session.diagnostics, stopped))
+            let mut findings = sarif::of_violations(program, &loaded.sources, violations);
+            if let End::Stopped(bound) = run.end {
+                findings.push(sarif::of_bound(bound));
+            }
+            json_text(&sarif::log(&session.diagnostics, findings))
         }
         Format::Text => {
             let mut rows: Vec<Row> = Vec::new();
@@ -241,7 +297,8 @@ fn print(arguments: &Arguments, loaded: &Loaded, run: &Run, session: &mut Sessio
                 analysis: &loaded.analysis,
             };
             let page = &arguments.page;
-            let document = document(&requested, page.is_page());
+            let mut document = document(&requested, page.is_page());
+            document.summary.extend(violations.iter().flat_map(|found| violated(program, found)));
             page.write(document, "run", &arguments.program.names(), &loaded.sources, session)
         }
     };

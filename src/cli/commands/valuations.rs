@@ -1,36 +1,23 @@
 //! `watershed check` and `watershed explore` for a program with unknown inputs: an answer for all their values.
 
-use crate::commands::Exit;
-use crate::commands::check::{QuestionOptions, conclude, points_of_found, read_limits, runtime_error_diagnostic};
+use crate::commands::check::show::Decided;
+use crate::commands::check::{Asking, runtime_error_diagnostic};
 use crate::session::console::Verbosity;
-use crate::session::options::ProgramOptions;
 use crate::session::progress::Watch;
-use crate::session::{Session, no_nodes};
+use crate::session::{Loaded, Session, no_nodes};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::resolve::unsupported;
 use dedalus::source::SourceMap;
-use questions::check::Case;
-use questions::check::explained::explained;
-use verify::instance;
-use verify::question::{ENOUGH, Options, RuntimeFailure};
+use verify::RuntimeFailure;
 use verify::read::Read;
 use verify::read::open::Open;
 use verify::valuations::{NoAnswer, search};
 
-/// Runs `check` or `explore` for all values of the unknown inputs.
-pub fn run(
-    command: &str,
-    program: &ProgramOptions,
-    question: &QuestionOptions,
-    theorems: bool,
-    (open, mut sources): (Open, SourceMap),
-    session: &mut Session,
-) -> Exit {
-    let format = question.page.plain();
-    let refuse = |session: &mut Session| session.refuse(command, program.names(), format);
+/// Decides the questions for all values of the unknown inputs. Returns `None` after it has reported an error.
+pub(super) fn decide(asking: &Asking<'_>, open: Open, sources: SourceMap, session: &mut Session) -> Option<Decided> {
     let refusal = if !cfg!(feature = "z3") {
         Some(no_solver())
-    } else if question.needs_one_instance() {
+    } else if asking.question.needs_one_instance() {
         let message = "`--shrink`, `--verify-reduction`, `--checkpoint`, `--workers` and `--processes` need values \
             for the unknown inputs";
         Some(Diagnostic::new(codes::NOT_SYMBOLIC, message).help("give the values with `--valuation`"))
@@ -39,65 +26,23 @@ pub fn run(
     } else {
         None
     };
-    if let Some(finding) = refusal {
-        session.report_placeless(&[finding]);
-        return refuse(session);
+    let compound = || Some(unsupported(&open.program)?.help("without unknown inputs, `check` supports them"));
+    if let Some(finding) = refusal.or_else(compound) {
+        session.report(&sources, &[finding]);
+        return None;
     }
-    if let Some(finding) = unsupported(&open.program) {
-        session.report(&sources, &[finding.help("without unknown inputs, `check` supports them")]);
-        return refuse(session);
-    }
-    let Some(limits) = read_limits(question, session) else { return refuse(session) };
-    let budget = limits.budget(session);
-    let every = command == "explore";
-    let enough = (!every).then_some(ENOUGH);
-    let instance = instance::Options { every_model: every, ..limits.instance() };
+    let goals = asking.problem(&open.program, &open.analysis, session)?.goals;
     let mut watch = Watch::new(session.verbosity > Verbosity::Quiet);
-    let update = &mut |progress| watch.update(progress);
-    let outcome = search(&open, every, &budget, Options { theorems, instance, enough, ..Options::default() }, update);
+    let outcome = search(&open, goals, asking.plan, &asking.budget, &mut |progress| watch.update(progress));
     drop(watch);
-    let outcome = match outcome {
-        Ok(outcome) => outcome,
-        Err(NoAnswer::Contradictory) => {
-            session.report_placeless(&[contradictory()]);
-            return refuse(session);
-        }
-        Err(NoAnswer::RuntimeError(error, read, valuation)) => {
-            report_failing_rule(&error, &read, &valuation, session);
-            return refuse(session);
-        }
-    };
-    let (mut of, mut analysis) = (open.program, open.analysis);
-    if let Some(found) = outcome.found {
-        sources = found.sources;
-        if let Some(found) = found.program {
-            (of, analysis) = found;
-        }
-    }
-    let mut described = program.clone();
-    described.reading.valuation = outcome.searched.valuation().map(str::to_string);
-    let (files, shell_words) = (program.names(), described.shell_words());
-    let mut answer = outcome.answer;
-    let points = question.points.then(|| points_of_found(&of, &analysis, &mut answer, &budget));
-    let explained = question.explains().then(|| explained(&of, &answer, &budget));
-    let case = Case {
-        command,
-        files: &files,
-        shell_words: &shell_words,
-        sources: &sources,
-        program: &of,
-        analysis: &analysis,
-        answer: &answer,
-        explained: explained.as_deref(),
-        points: points.as_ref(),
-        race: None,
-        fewer: None,
-        idle: &[],
-        instances: None,
-        instance: None,
-        valuations: Some(&outcome.searched),
-    };
-    conclude(&case, question, session)
+    let outcome = outcome.map_err(|why| match why {
+        NoAnswer::Contradictory => session.report_placeless(&[contradictory()]),
+        NoAnswer::RuntimeError(error, read, valuation) => report_failing_rule(&error, &read, &valuation, session),
+    });
+    let outcome = outcome.ok()?;
+    let mut loaded = Loaded { sources, program: open.program, analysis: open.analysis };
+    outcome.found.into_iter().for_each(|read| loaded.replace(read));
+    Some(Decided { loaded, answer: outcome.answer, instances: None, valuations: Some(outcome.searched) })
 }
 
 /// Returns the error for unknown inputs in a build without a solver.

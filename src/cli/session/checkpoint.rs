@@ -3,12 +3,11 @@
 use crate::session::Loaded;
 use crate::session::options::seconds;
 use dedalus::diagnostic::{Diagnostic, codes};
-use semantics::checkpoint::Checkpoints;
+use search::checkpoint::Checkpoints;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use verify::question::Options;
 
 /// Options that save a search.
 #[derive(Debug, Clone, clap::Args)]
@@ -31,16 +30,14 @@ impl CheckpointOptions {
         self.checkpoint.is_some()
     }
 
-    /// Opens the checkpoint file. Returns `None` without `--checkpoint`.
+    /// Opens the checkpoint file for a question, which says what is searched and how. Returns `None` without `--checkpoint`.
     ///
     /// # Errors
     /// Returns an error if the search cannot resume from the file, or if `--checkpoint-every` is invalid.
     pub fn open(
         &self,
-        command: &str,
+        question: &str,
         loaded: &Loaded,
-        options: &Options,
-        max_facts: usize,
         is_shared: bool,
     ) -> Result<Option<Checkpoints>, Box<Diagnostic>> {
         let mut wrong = Vec::new();
@@ -54,9 +51,7 @@ impl CheckpointOptions {
             let finding = Diagnostic::new(codes::CHECKPOINT_REFUSED, message);
             return Err(Box::new(finding.help("remove `--checkpoint`, or remove `--workers` and `--processes`")));
         }
-        // Limits may change between two runs, except `max_facts`, which changes what a local step derives.
-        let question = [command, &format!("{options:?} {max_facts}"), &format!("{:?}", loaded.program)];
-        let opened = Checkpoints::open(path, &question, every);
+        let opened = Checkpoints::open(path, &[question, &format!("{:?}", loaded.program)], every);
         opened.map(Some).map_err(|why| Box::new(not_resumed(&path.display().to_string(), &why.to_string())))
     }
 

@@ -12,7 +12,7 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::syntax::load::{Input, read_text};
 use engine::system::asynchronous::Asynchronous;
-use search::explore::{Exploration, Progress};
+use search::explore::{Exploration, Supervisor};
 use semantics::budget::Budget;
 use std::path::{Path, PathBuf};
 use verify::instance::searcher::{Alone, Searcher, Task};
@@ -196,12 +196,20 @@ impl Searcher for Crew {
         system: &mut Asynchronous<'_>,
         task: Task<'_>,
         budget: &Budget,
-        watch: &mut dyn FnMut(Progress),
+        supervisor: &mut Supervisor<'_>,
     ) -> Exploration {
         match self {
-            Crew::Alone(alone) => alone.explore(system, task, budget, watch),
+            Crew::Alone(alone) => alone.explore(system, task, budget, supervisor),
             #[cfg(feature = "timely")]
-            Crew::Workers(workers, _) => workers.explore(system, task, budget, watch),
+            Crew::Workers(workers, _) => workers.explore(system, task, budget, supervisor),
+        }
+    }
+
+    fn note_limit(&mut self) {
+        match self {
+            Crew::Alone(alone) => alone.note_limit(),
+            #[cfg(feature = "timely")]
+            Crew::Workers(workers, _) => workers.note_limit(),
         }
     }
 }

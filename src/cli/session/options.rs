@@ -96,6 +96,15 @@ impl FaultOptions {
     /// # Errors
     /// Returns a diagnostic for each invalid number.
     pub fn apply(&self, program: &ProgramOptions) -> Result<ProgramOptions, Vec<Diagnostic>> {
+        let reading = ReadingOptions { faults: self.limits()?, ..program.reading.clone() };
+        Ok(ProgramOptions { reading, ..program.clone() })
+    }
+
+    /// Returns the limits on faults.
+    ///
+    /// # Errors
+    /// Returns a diagnostic for each invalid number.
+    pub fn limits(&self) -> Result<resolve::Faults, Vec<Diagnostic>> {
         let mut wrong = Vec::new();
         let mut limit = |option, text| {
             let number = count(option, text, &mut wrong).unwrap_or(0);
@@ -112,8 +121,7 @@ impl FaultOptions {
             let message = "`--faulty` says which nodes can fail, but no option allows faults";
             wrong.push(Diagnostic::new(codes::FAULT_PARAMETERS, message).help("add for example `--crashes 1`"));
         }
-        let reading = ReadingOptions { faults, ..program.reading.clone() };
-        if wrong.is_empty() { Ok(ProgramOptions { reading, ..program.clone() }) } else { Err(wrong) }
+        if wrong.is_empty() { Ok(faults) } else { Err(wrong) }
     }
 }
 
@@ -421,10 +429,8 @@ impl Limits {
             max_memory: max_memory / 8 * 7,
             deadline,
             interrupted: session.interrupted.clone(),
-            enough: Default::default(),
             memory: session.meter.allocated,
             threads: Threads::new(self.threads.unwrap_or_else(Threads::available)),
-            checkpoints: None,
         }
     }
 

@@ -20,8 +20,8 @@ use questions::view::advice;
 use report::document::Headline;
 use report::style::{Style, Tone};
 use report::terminal;
+use search::checkpoint::Checkpoints;
 use semantics::budget::Bound;
-use semantics::checkpoint::Checkpoints;
 use std::io::IsTerminal as _;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError};
@@ -59,6 +59,8 @@ pub struct Output {
     /// The line with the verdict, and its exit code, as soon as the verdict is known. Writing the details may still
     /// take a long time.
     pub headline: Option<(String, Exit)>,
+    /// The whole answer in the requested format, once a counterexample is known and other work goes on.
+    pub fallback: Option<String>,
     /// The exit code of the answer, once the answer is printed.
     pub answered: Option<Exit>,
 }
@@ -170,7 +172,7 @@ impl Watchdog {
         // The lock is held until the process ends, so the command prints nothing after this answer.
         let answered = output.as_ref().and_then(|output| output.answered.or_else(|| self.answer(bound, output)));
         let exit = match bound {
-            Bound::Interrupt => Exit::Interrupted,
+            Bound::Interrupt if answered != Some(Exit::No) => Exit::Interrupted,
             _ => answered.unwrap_or(Exit::Inconclusive),
         };
         signal_hook::low_level::exit(i32::from(exit.code()))
@@ -194,11 +196,15 @@ impl Watchdog {
 
     /// Prints an `inconclusive` answer, or the verdict if it is already known. Returns the exit code of a known
     /// verdict.
-    fn answer(&self, bound: Bound, Output { diagnostics, headline, .. }: &Output) -> Option<Exit> {
+    fn answer(&self, bound: Bound, Output { diagnostics, headline, fallback, .. }: &Output) -> Option<Exit> {
         let Question { command, files, format, draws, is_silent } = &self.question;
         if std::io::stderr().is_terminal() {
             // Remove the line that shows the progress of the search.
             console::write_stderr("\r\u{1b}[2K");
+        }
+        if let Some((text, (_, exit))) = fallback.as_ref().zip(headline.as_ref()) {
+            let _ = console::write_stdout(text);
+            return Some(*exit);
         }
         let [states, transitions] = progress::latest();
         let statistics = Statistics {

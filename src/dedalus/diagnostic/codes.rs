@@ -358,10 +358,11 @@ table! {
          wrong: watershed check --witness no/such/directory/w.json program.ded\n\
          right: watershed check --witness w.json program.ded";
     MALFORMED_EXPECTATION = "E0609", "an invalid expectation in a comment",
-        "`// expect:` is followed by one of: `class C`, `confluent`, `diffluent FACT, …`, `violated RELATION, …`,\n\
-         `inconclusive`, `inconclusive bound:B`, `error`, `error CODE, …`, `states N`, `transitions N`.\n\
-         `// expect[fifo]: …` is about the program with `--network fifo`. It accepts all of these except `class`\n\
-         and `error`.\n\
+        "`// expect:` stands at the start of a line, and is followed by one of: `class C`, `confluent`,\n\
+         `diffluent FACT, …`, `holds`, `holds PROPERTY, …`, `violated PROPERTY, …`, `inconclusive`,\n\
+         `inconclusive bound:B`, `error`, `error CODE, …`, `states N`, `transitions N`.\n\
+         `// expect[--restarts 1 --faulty a]: …` is about the program with these options of `check`: those for\n\
+         faults, `--network`, `--delivery` and `--drift`. `// expect[fifo]: …` is short for `--network fifo`.\n\
          `// expect[faults EOT/EFF/CRASHES]: …` is about faults. It accepts `certified`, `vacuous`,\n\
          `counterexample` and `counterexample N`, where N is the number of faults.\n\n\
          wrong: // expect: deadlock\n\
@@ -428,9 +429,9 @@ table! {
          wrong: n1 loop: s   where n1 has sent m(#s, a)\n\
          right: n1 ; s{m(#s, a)} loop: n1 ; s";
     CLAIM_NOT_REPRODUCED = "E0709", "a schedule that does not prove its claim",
-        "The schedule is possible, but the claim about it is wrong. Either a fact becomes permanently true\n\
-         although the claim says that it does not (or the other way round), or the relation of a `never`\n\
-         declaration is empty in the last step.\n\n\
+        "The schedule is possible, but the claim about it is wrong. A fact may become permanently true although\n\
+         the claim says that it does not, or the run may not violate the property. Or the runs refute nothing that\n\
+         the program asks: they have too many faults, differ in no output, or make different choices.\n\n\
          wrong: {\"fact\": \"seen(#s, a)\", …, \"holds\": false, …}   where the loop keeps seen(#s, a)\n\
          right: {\"fact\": \"seen(#s, a)\", …, \"holds\": true, …}";
     OVERTAKING_DELIVERY = "E0710", "a delivery out of order",

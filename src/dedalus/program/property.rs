@@ -58,6 +58,11 @@ impl Program {
         format!("{words} {}", self.relation(property.about()).name)
     }
 
+    /// Returns whether `name` names a property: `never two`, or `two` for short.
+    pub fn is_named(&self, property: &Property, name: &str) -> bool {
+        name == self.show_property(property) || name == self.relation(property.about()).name
+    }
+
     /// Returns whether input facts break a declared key. Then the program is not about this instance.
     ///
     /// The time is linear in the number of facts, except for sorting.

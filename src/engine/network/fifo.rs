@@ -36,10 +36,10 @@
 
 use super::{Delivery, MOST_DELIVERIES};
 use rustc_hash::FxHashSet;
+use search::checkpoint::{Reader, Writer};
 use search::system::{Copies, OMEGA, Stop};
 use search::words::{SharedSlices, Slices, growth_of};
 use semantics::budget::{Bound, Budget};
-use semantics::checkpoint::{Reader, Writer};
 use std::io;
 
 /// The number of the buffer that stands for all buffers with too many entries.

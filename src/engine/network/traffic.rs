@@ -3,8 +3,8 @@
 use super::fifo::{FifoBuffers, OVERFLOW};
 use super::{Buffers, Count, Delivery, EMPTY};
 use dedalus::program::{Program, RelationId};
+use search::checkpoint::{Reader, Writer};
 use search::system::{Copies, OMEGA, Stop};
-use semantics::checkpoint::{Reader, Writer};
 use std::collections::BTreeMap;
 use std::io;
 

@@ -23,12 +23,23 @@
 //! argument.
 
 use super::Mutation;
-use dedalus::program::{Order, Program, RelationId, RuleKind};
+use dedalus::program::{Feature, Program, RelationId, RuleKind};
+
+/// Returns whether the argument above covers programs with a feature. With restarts, only `durable` relations absorb.
+pub fn supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        Serial | Drift | Omissions | Crashes | Restarts | Duplications => true,
+        Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
+        // An absorbed copy would still hold up the messages behind it.
+        Fifo => false,
+    }
+}
 
 /// Returns for each relation whether its messages can be absorbed. The result is empty if this is true of none.
 pub fn kept(program: &Program, mutation: Option<Mutation>) -> Vec<bool> {
     let mut kept = vec![mutation == Some(Mutation::Absorbed); program.relations.len()];
-    if program.order != Order::Any {
+    if !program.is_within(supports) {
         return Vec::new();
     }
     for rule in program.rules.iter().filter(|rule| rule.is_exact_persistence()) {

@@ -94,9 +94,23 @@ use super::atoms::{Atom, Atoms, Rule};
 use super::observed::{Reading, is_order_unobserved, lasting, readings, relations};
 use super::once::answered;
 use crate::eval::ground::Ground;
-use dedalus::program::{NodeId, Order, Program, RelationId, RuleKind};
+use dedalus::program::{Feature, NodeId, Order, Program, RelationId, RuleKind};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+
+/// Returns whether the argument above covers programs with a feature. No message to a `serial` node is eager.
+pub fn supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        Serial | Fifo => true,
+        Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
+        // `drift` limits how many steps a node can take before the others, and the argument moves steps.
+        Drift => false,
+        // A fault has an effect only in its step. If a message is delivered earlier, its consequences may be sent in a
+        // step with a fault, or forgotten in a restart.
+        Omissions | Crashes | Restarts | Duplications => false,
+    }
+}
 
 /// The eager messages of a program, and what they affect.
 #[derive(Debug, Clone)]

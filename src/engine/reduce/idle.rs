@@ -3,7 +3,22 @@
 //! Otherwise nearly every state would lie on a cycle. Every fair run takes another choice at some time, because messages in
 //! flight are delivered, and because idle steps with an effect are taken. So the idle step can be left out of the run.
 
+use dedalus::program::Feature;
 use search::system::{Choice, Stop, System};
+
+/// Returns whether idle steps and batches can be left out in programs with a feature. Only steps without faults are
+/// compared, and all choices with faults are kept.
+pub fn supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        Serial | Omissions | Crashes | Restarts | Duplications => true,
+        Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
+        // `drift` limits how many steps a node can take before the others, and the argument moves steps.
+        Drift => false,
+        // On ordered channels, the parts of a batch cannot be delivered in every order.
+        Fifo => false,
+    }
+}
 
 /// Removes idle steps that change nothing from `choices`, if there are other choices. Returns whether any were removed.
 ///

@@ -65,8 +65,22 @@ use super::atoms::{Atom, Atoms, Rule};
 use super::observed::{lasting, readings, relations};
 use super::{Condition, Mutation};
 use crate::eval::ground::Ground;
-use dedalus::program::{FaultLimits, NodeId, Order, Program, RuleKind};
+use dedalus::program::{FaultLimits, Feature, NodeId, Program, RuleKind};
 use std::collections::BTreeMap;
+
+/// Returns whether the argument above covers programs with a feature. [`repeatable`] excludes the messages that
+/// `serial`, omissions and crashes affect.
+pub fn supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        Serial | Drift | Omissions | Crashes | Duplications => true,
+        Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
+        // A further copy holds up the messages behind it.
+        Fifo => false,
+        // After a restart, a further copy has an effect again.
+        Restarts => false,
+    }
+}
 
 /// The maximum number of rules to examine for all messages together.
 const MOST_LOOKS: usize = 1 << 24;
@@ -74,7 +88,7 @@ const MOST_LOOKS: usize = 1 << 24;
 /// Returns for each atom whether it is a repeatable message: the greatest set Q.
 pub fn repeatable(program: &Program, ground: &Ground, atoms: &Atoms, mutation: Option<Mutation>) -> Vec<bool> {
     let ignored = |condition| mutation == Some(Mutation::Repeated(condition));
-    if (program.order != Order::Any || program.faults.restarts > 0) && !ignored(Condition::Network) {
+    if !program.is_within(supports) && !ignored(Condition::Network) {
         return vec![false; atoms.len()];
     }
     let node = |atom: Atom| NodeId(atoms.node_of(atom) as u32);

@@ -42,7 +42,23 @@
 
 use super::atoms::{Atom, Atoms};
 use crate::eval::ground::Ground;
-use dedalus::program::{Program, RuleKind};
+use dedalus::program::{Feature, Program, RuleKind};
+
+/// Returns whether the argument above covers programs with a feature.
+///
+/// Omissions, duplications and crashes are choices of the node that takes the step. Their limits count all nodes
+/// together, so the order of steps does not matter.
+pub fn supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        Serial | Fifo | Omissions | Crashes | Duplications => true,
+        Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
+        // `drift` limits how many steps a node can take before the others, and the argument moves steps.
+        Drift => false,
+        // After a restart, a node may send what the argument rules out, because guarded atoms become false.
+        Restarts => false,
+    }
+}
 
 /// Computes what a node may send from a local state on.
 #[derive(Debug, Clone)]

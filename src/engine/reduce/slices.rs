@@ -40,8 +40,23 @@ use super::eager::Eager;
 use super::once::repeatable;
 use super::{Mutation, Reductions};
 use crate::eval::ground::Ground;
-use dedalus::program::{NodeId, Program, RuleKind};
+use dedalus::program::{Feature, NodeId, Program, RuleKind};
 use std::collections::BTreeMap;
+
+/// Returns whether the argument above covers programs with a feature.
+pub fn supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        Outcome | Choice | LocalNever | Lattices => true,
+        // A run of a slice becomes a run of the program by delivering all other messages immediately. Restrictions may
+        // forbid that.
+        Serial | Fifo | Drift => false,
+        // The limits on faults apply to all slices together, and a slice does not know how a node restarts.
+        Omissions | Crashes | Restarts | Duplications => false,
+        // A snapshot combines the steps of all nodes.
+        GlobalNever | Finally => false,
+    }
+}
 
 /// A closed set of atoms, and the nodes that it needs.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -71,7 +86,7 @@ impl Slices {
     /// Divides a program into slices. Returns `None` if slices would leave nothing out. The time is proportional to
     /// the total size of the cones. A cone is computed only for an output that is not in an earlier cone.
     pub fn new(program: &Program, ground: &Ground, wanted: Reductions) -> Option<Slices> {
-        if program.nodes.is_empty() || program.properties.iter().any(|property| program.is_global(property)) {
+        if program.nodes.is_empty() || !program.is_within(supports) {
             return None;
         }
         let graph = Graph::new(program, ground, wanted);

@@ -44,7 +44,22 @@
 use super::Mutation;
 use super::observed::readings;
 use crate::eval::ground::Ground;
-use dedalus::program::{NodeId, Order, Program, PropertyKind, RuleKind};
+use dedalus::program::{Feature, NodeId, Program, RuleKind};
+
+/// Returns whether the argument above covers programs with a feature.
+pub fn supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        Serial => true,
+        Choice | LocalNever | GlobalNever | Lattices => true,
+        // The argument is about finite runs, and says nothing about loops.
+        Outcome | Finally => false,
+        // A message that stays in flight blocks the later ones.
+        Fifo => false,
+        // The argument does not cover these. After a restart, a message is no longer stale.
+        Drift | Omissions | Crashes | Restarts | Duplications => false,
+    }
+}
 
 /// The maximum number of rules to examine for all messages together.
 const MOST_LOOKS: usize = 1 << 24;
@@ -57,8 +72,7 @@ pub fn stale_messages(
     node: NodeId,
     mutation: Option<Mutation>,
 ) -> Vec<(u32, Vec<u32>)> {
-    let seeks_loops = !program.outputs.is_empty() || program.properties.iter().any(|p| p.kind != PropertyKind::Never);
-    if seeks_loops || program.order != Order::Any || program.faults.restarts > 0 {
+    if !program.is_within(supports) {
         return Vec::new();
     }
     let rules = Rules::new(program, ground, node);

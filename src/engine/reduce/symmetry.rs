@@ -27,12 +27,22 @@ use super::Mutation;
 use crate::eval::ground::{Aggregation, Ground};
 use dedalus::program::rule::Behavior;
 use dedalus::program::{
-    Condition, Expr, Fact, HeadTerm, LocatedFact, NegatedTerm, NodeId, Program, Rule, RuleKind, Term, Value,
+    Condition, Expr, Fact, Feature, HeadTerm, LocatedFact, NegatedTerm, NodeId, Program, Rule, RuleKind, Term, Value,
 };
 use dedalus::syntax::ast::Comparator;
 use rustc_hash::FxHasher;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
+
+/// Returns whether the argument above covers programs with a feature.
+pub fn supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
+        // Restrictions, channels and the counts of faults are not renamed.
+        Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => false,
+    }
+}
 
 /// The approximate maximum number of ground atoms and rules to process when comparing swaps. Values that were not
 /// compared count as distinguished.

@@ -27,15 +27,14 @@ use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Order, Program};
 use ledger::Ledger;
 use reduced::Reduced;
 use rustc_hash::FxHashSet;
+use search::checkpoint::{Reader, Writer};
 use search::system::{Choice, Copies, Effect, Message, MessageKey, Output, OutputBounds, OutputSet, Stop, System};
 use search::words::equal;
 use semantics::budget::Budget;
-use semantics::checkpoint::{Reader, Writer};
 use serde::{Deserialize, Serialize};
 use snapshots::Contradictions;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use symmetric::Symmetric;
 use transitions::Caches;
@@ -66,7 +65,6 @@ pub struct Asynchronous<'p> {
     reduced: Reduced,
     symmetric: Option<Symmetric>,
     needed: Needed,
-    identity: u64,
     caches: Caches,
     /// Buffers for reuse.
     candidates: persistent::Candidates,
@@ -91,14 +89,6 @@ impl<'p> Asynchronous<'p> {
     ) -> Self {
         let observers = program.properties.iter().any(|property| program.is_global(property));
         let observed = if observers { snapshots::relations(program) } else { Vec::new() };
-        let identity = if budget.checkpoints.is_some() {
-            let mut hasher = DefaultHasher::new();
-            // The searches of one answer are about different parts of a program, which may have no ground rules.
-            format!("{counting:?} {reductions:?} {program:?} {ground:?}").hash(&mut hasher);
-            hasher.finish()
-        } else {
-            0
-        };
         let mut steps = LocalSteps::new(program, ground, budget, observed);
         let reduced = Reduced::new(program, steps.ground(), reductions);
         let lanes = Lanes::new(program);
@@ -122,8 +112,8 @@ impl<'p> Asynchronous<'p> {
         let link = |lane, addressee| traffic.link(addressee, |_| Some(lane));
         let pumped = numbered.iter().map(|&(lane, addressee, fact)| (link(lane, addressee), fact)).collect();
         let ledger = Ledger::new(program, &budget.threads);
-        // Symmetry is not supported for pumped messages, restrictions and faults.
-        let renames = reductions.symmetry && !program.is_restricted() && ledger.is_none() && counting.pumped.is_empty();
+        // The set of pumped messages is not renamed.
+        let renames = reductions.possible(program).symmetry && counting.pumped.is_empty();
         let symmetric = renames.then(|| Symmetric::new(program, &steps, &reduced, reductions.mutation)).flatten();
         Asynchronous {
             program,
@@ -139,7 +129,6 @@ impl<'p> Asynchronous<'p> {
             reduced,
             symmetric,
             needed: Needed::default(),
-            identity,
             caches: Caches::default(),
             candidates: persistent::Candidates::default(),
             kept: Vec::new(),
@@ -526,10 +515,6 @@ impl System for Asynchronous<'_> {
 
     fn growth(&self) -> usize {
         self.steps.growth() + self.traffic.growth()
-    }
-
-    fn identity(&self) -> u64 {
-        self.identity
     }
 
     fn save(&self, to: &mut Writer) -> io::Result<()> {

@@ -23,10 +23,10 @@ use dedalus::program::{Fact, InitialFact, Kind, NodeId, Program, RelationId, Whe
 pub use ground::GroundSteps;
 use memo::Memo;
 use relational::RelationalSteps;
+use search::checkpoint::{Reader, Writer};
 use search::system::{OutputBounds, OutputSet, Stop};
 use search::words::{SharedSlices, Slices};
 use semantics::budget::Budget;
-use semantics::checkpoint::{Reader, Writer};
 use std::io;
 
 /// The effects of a local step on the rest of the system.

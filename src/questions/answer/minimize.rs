@@ -45,7 +45,7 @@ impl FewerObject {
             least: fewer.least.name(),
             checks: fewer.checks,
             verdict: answer.verdict.name(),
-            contested: shown(program, &answer.findings.contested),
+            contested: shown(program, &answer.known.contested),
             witness: answer.witness.as_ref().map(|witness| {
                 let [holds, lacks] = &witness.runs;
                 WitnessObject::new(program, &witness.fact, [holds, lacks])

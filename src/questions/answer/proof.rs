@@ -3,14 +3,15 @@
 use crate::answer::semantic::SemanticObject;
 use crate::answer::{
     DiagnosticObject, EdbObject, InstancesObject, PolarityObject, SCHEMA, Statistics, TheoremObject, classification,
-    nodes, outputs, polarity, witness,
+    invariants, nodes, outputs, polarity, witness,
 };
 use crate::prove::proof::Proof;
-use crate::prove::question::Outcome;
+use analysis::Theorem;
 use report::words::shown;
 use schemars::JsonSchema;
 use serde::Serialize;
-use witness::file::WitnessObject;
+use verify::Goal;
+use witness::file::{InvariantObject, WitnessObject};
 
 /// The answer of `prove`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -26,9 +27,9 @@ pub struct ProofObject {
     /// `dedalus+`, `dedalus-s` or `dedalus`.
     #[schemars(extend("enum" = ["dedalus+", "dedalus-s", "dedalus"]))]
     pub class: &'static str,
-    /// `confluent` if this was proved for all instances. `diffluent` if the program's own instance or a small one is a
-    /// counterexample. Otherwise `inconclusive`.
-    #[schemars(extend("enum" = ["confluent", "diffluent", "inconclusive"]))]
+    /// `confluent` if all goals were proved for all instances. `diffluent` or `violated` if the program's own instance or
+    /// a small one is a counterexample. Otherwise `inconclusive`.
+    #[schemars(extend("enum" = ["confluent", "diffluent", "violated", "inconclusive"]))]
     pub verdict: &'static str,
     /// `all-instances` with a proof, `this-instance` with a counterexample, and otherwise `bounded`.
     #[schemars(extend("enum" = ["all-instances", "this-instance", "bounded"]))]
@@ -45,6 +46,10 @@ pub struct ProofObject {
     pub contested: Option<Vec<String>>,
     /// Two runs of the instance with different outcomes.
     pub witness: Option<WitnessObject>,
+    /// The answer for each property and all instances, in the order of the declarations.
+    pub invariants: Vec<InvariantObject>,
+    /// Whether all instances are confluent. `null` if this is open, or if the program does not ask.
+    pub confluent: Option<bool>,
     /// Warnings.
     pub diagnostics: Vec<DiagnosticObject>,
     /// The costs of the answer.
@@ -73,34 +78,36 @@ pub struct ProofObject {
 impl ProofObject {
     /// Creates the object for the answer of `prove`.
     pub fn new(proof: &Proof<'_>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
-        let Proof { program, analysis, sources, outcome, .. } = *proof;
+        let Proof { program, analysis, sources, found, .. } = *proof;
         let case = proof.case();
-        let refuted = case.as_ref().filter(|case| case.answer.witness.is_some());
+        let for_all =
+            |(index, object)| InvariantObject { holds: proof.ruling(Goal::Property(index)).holds(), ..object };
         ProofObject {
             schema: SCHEMA,
             command: "prove",
             program: proof.files.to_vec(),
             class: analysis.classification.class.name(),
             verdict: proof.verdict().name(),
-            scope: proof.scope().name(),
+            scope: case.answer.scope.name(),
             basis: proof.basis(),
-            nodes: nodes(case.as_ref().map_or(program, |case| case.program)),
+            nodes: nodes(case.program),
             outputs: outputs(program),
-            contested: refuted.map(|case| shown(case.program, &case.answer.findings.contested)),
-            witness: case.as_ref().and_then(witness),
+            contested: case.answer.witness.as_ref().map(|_| shown(case.program, &case.answer.known.contested)),
+            witness: witness(&case),
+            invariants: invariants(&case).into_iter().enumerate().map(for_all).collect(),
+            confluent: proof.ruling(Goal::Outcome).holds(),
             diagnostics,
             statistics,
-            theorem: match outcome {
-                Outcome::Proved(theorem) => {
-                    Some(TheoremObject { name: theorem.name, source: theorem.source, argument: theorem.argument })
-                }
-                _ => None,
-            },
-            proof: proof.semantic.map(|semantic| SemanticObject::new(program, sources, semantic, proof)),
+            theorem: found.theorem().map(|Theorem { name, source, argument, .. }| TheoremObject {
+                name,
+                source,
+                argument,
+            }),
+            proof: found.semantic.as_ref().map(|semantic| SemanticObject::new(program, sources, semantic, proof)),
             instance_confluent: proof.confluence(),
-            instances: proof.small.map(|small| InstancesObject::new(small.searched)),
-            instances_bound: proof.small.and_then(|small| small.cut).map(|bound| bound.to_string()),
-            instance: proof.refuting().map(|one| one.text.clone()),
+            instances: case.instances.map(InstancesObject::new),
+            instances_bound: found.small.as_ref().and_then(|small| small.bound).map(|bound| bound.to_string()),
+            instance: case.instance.map(str::to_string),
             edb: classification::edb(program),
             assumptions: proof.assumptions(),
             polarity: polarity::polarity(program, sources, &proof.known()),

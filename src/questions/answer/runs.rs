@@ -3,7 +3,7 @@
 use crate::answer::{DiagnosticObject, Statistics};
 use schemars::JsonSchema;
 use serde::Serialize;
-use witness::file::StepObject;
+use witness::file::{InvariantObject, StepObject};
 
 /// The answer of `run`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -22,9 +22,9 @@ pub struct RunObject {
     /// `asynchronous` for a run. `stratified` if the model was computed stratum by stratum, without a run.
     #[schemars(extend("enum" = ["asynchronous", "stratified"]))]
     pub semantics: &'static str,
-    /// `ended` if the run repeats a loop or the model was computed. `left` if the user stopped an interactive run.
-    /// Otherwise `inconclusive`.
-    #[schemars(extend("enum" = ["ended", "left", "inconclusive"]))]
+    /// `violated` if the run violates a property. Otherwise `ended` if the run repeats a loop or the model was computed,
+    /// `left` if the user stopped an interactive run, or `inconclusive`.
+    #[schemars(extend("enum" = ["violated", "ended", "left", "inconclusive"]))]
     pub verdict: &'static str,
     /// `explored` for a run, `evaluated` for a model without a run, or the limit that was reached.
     #[schemars(regex(pattern = "^(explored|evaluated|bound:.+)$"))]
@@ -49,6 +49,8 @@ pub struct RunObject {
     pub cycle: Vec<StepObject>,
     /// The ultimate model of the run. `null` if the run did not end in a loop.
     pub ultimate_model: Option<Vec<String>>,
+    /// The properties that the run violates, each with the part of the run that does.
+    pub invariants: Vec<InvariantObject>,
     /// The number of messages and rounds of the run. `null` if there is no run.
     pub cost: Option<CostObject>,
 }
@@ -114,6 +116,6 @@ pub struct ReplayedRun {
     pub cycle: Vec<StepObject>,
     /// The ultimate model of the run. `null` if the schedule is finite or the run is not fair.
     pub ultimate_model: Option<Vec<String>>,
-    /// The facts of `never` relations that hold in the last step or in the snapshot after it.
+    /// For each property that the run violates, the facts with which it first does.
     pub violations: Vec<String>,
 }

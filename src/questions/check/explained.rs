@@ -5,7 +5,7 @@ use semantics::budget::Budget;
 use semantics::violation::Violation;
 use semantics::{LassoRun, StepRecord};
 use std::borrow::Cow;
-use verify::question::Answer;
+use verify::Answer;
 use witness::why::{Why, why_last, why_none, why_ultimate, with_second_round};
 
 /// One explanation.

@@ -10,7 +10,8 @@ use dedalus::program::{InitialFact, Program, When};
 use dedalus::source::Span;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
-use verify::question::{Answer, Options, Verdict, check};
+use verify::problem::Goals;
+use verify::{Answer, Plan, Problem, Verdict, decide};
 
 /// A program with fewer facts and the same verdict.
 #[derive(Debug, Clone)]
@@ -56,14 +57,15 @@ const MOST_PARTS: usize = 2_000;
 
 /// Removes facts from `program` while the verdict stays the same. Returns `None` if the verdict is neither `diffluent`
 /// nor `violated`.
-pub fn minimize(program: &Program, answer: &Answer, budget: &Budget, options: Options) -> Option<MinimizedProgram> {
+pub fn minimize(program: &Program, answer: &Answer, budget: &Budget, plan: Plan) -> Option<MinimizedProgram> {
     if !matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated) {
         return None;
     }
     // A fact that is true at every node occurs once in the text, and is removed as a whole.
     let spans: BTreeSet<Span> = program.facts.iter().map(|fact| fact.span).collect();
     let spans: Vec<Span> = spans.into_iter().collect();
-    let mut trial = Trial { program, wanted: answer.verdict, budget, options, checks: 0, bounded: false };
+    let mut trial =
+        Trial { program, goals: &answer.goals, wanted: answer.verdict, budget, plan, checks: 0, bounded: false };
     let mut best: (Vec<Span>, Answer) = (spans.clone(), answer.clone());
     let mut length = best.0.len();
     while length > 0 {
@@ -122,9 +124,10 @@ impl MinimizedProgram {
 
 struct Trial<'a> {
     program: &'a Program,
+    goals: &'a Goals,
     wanted: Verdict,
     budget: &'a Budget,
-    options: Options,
+    plan: Plan,
     checks: usize,
     /// Whether some instance could not be decided.
     bounded: bool,
@@ -139,8 +142,9 @@ impl Trial<'_> {
         }
         self.checks += 1;
         let program = part(self.program, facts);
-        let budget = Budget { enough: Default::default(), checkpoints: None, ..self.budget.clone() };
-        let answer = check(&program, &analyse(&program), &budget, self.options, &mut |_| ()).ok()?;
+        let analysis = analyse(&program);
+        let problem = Problem { goals: self.goals.clone(), ..Problem::new(&program, &analysis) };
+        let answer = decide(&problem, self.plan, self.budget, &mut |_| ()).ok()?;
         self.bounded |= answer.verdict == Verdict::Inconclusive;
         (answer.verdict == self.wanted).then_some(answer)
     }

@@ -51,7 +51,8 @@ use semantics::budget::Budget;
 use semantics::replay::check_lasso;
 use std::collections::{BTreeMap, BTreeSet};
 use trial::{Seen, messages};
-use verify::question::{Answer, Basis, Scope, Verdict, Witness};
+use verify::answer::Witness;
+use verify::{Answer, Goal, Problem};
 use witness::reorder::{Causes, Ending, Following};
 use witness::run::{End, interact};
 use witness::shrink::{Claim, shrink_loop};
@@ -143,20 +144,20 @@ impl Points {
 /// Ranks the points of order of `program`, and looks for races in runs of its instance.
 ///
 /// If the answer is `confluent`, there is no race to find. If nodes can crash, there is no search either. Then two runs
-/// may differ only in what a crashed node lacks, which is no race. If the answer is `inconclusive` and a race is found,
-/// the answer becomes `diffluent`, with two runs that have different outcomes.
+/// may differ only in what a crashed node lacks, which is no race. If the outcome is an open goal, the runs of a race
+/// are added to the answer ([`Answer::add_witness`]).
 ///
 /// # Panics
 /// Panics if a run contradicts the answer. That is an internal error, and better than a wrong verdict.
 pub fn points(program: &Program, analysis: &Analysis, answer: &mut Answer, budget: &Budget) -> Points {
-    if answer.verdict == Verdict::Confluent || program.faults.crashes > 0 {
+    if answer.ruling(Goal::Outcome).holds() == Some(true) || program.faults.crashes > 0 {
         return unsearched(program, analysis);
     }
     let places = places(program, analysis);
     let known: Vec<LassoRun> = answer.witness.iter().flat_map(|witness| witness.runs.iter().cloned()).collect();
-    let contested: BTreeSet<LocatedFact> = answer.findings.contested.iter().cloned().collect();
+    let contested: BTreeSet<LocatedFact> = answer.known.contested.iter().cloned().collect();
     let found = search(program, &places, &known, &contested, budget);
-    let certain = answer.findings.certain.iter().flatten();
+    let certain = answer.known.certain.iter().flatten();
     assert!(
         certain.into_iter().all(|fact| !found.contested.contains(fact)),
         "internal error: a run contradicts the exploration"
@@ -164,14 +165,8 @@ pub fn points(program: &Program, analysis: &Analysis, answer: &mut Answer, budge
     let unexplained = found.contested.difference(&found.explained).cloned().collect();
     let list = ranked(program, analysis, places, found.races);
     let points = Points { list, unexplained, runs: found.runs };
-    if answer.verdict == Verdict::Inconclusive
-        && let Some((_, race)) = points.races().next()
-    {
-        (answer.verdict, answer.scope, answer.basis) = (Verdict::Diffluent, Scope::ThisInstance, Basis::Explored);
-        answer.witness = Some(race.witness.clone());
-        answer.findings.undecided.retain(|fact| !found.contested.contains(fact));
-        answer.findings.contested = found.contested.into_iter().collect();
-    }
+    let problem = Problem { goals: answer.goals.clone(), ..Problem::new(program, analysis) };
+    points.races().for_each(|(_, race)| answer.add_witness(&problem, &race.witness, budget));
     points
 }
 

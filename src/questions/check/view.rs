@@ -16,8 +16,9 @@ use report::reasons::{Picture, of_run};
 use report::style::Tone;
 use report::words::{listed, shown, shown_models};
 use std::collections::BTreeSet;
-use verify::instance::Invariant;
-use verify::question::{Basis, Scope, Verdict};
+use verify::answer::ReplayedViolation;
+use verify::knowledge::Reason;
+use verify::{Basis, Goal, Ruling, Scope, Verdict};
 
 /// The maximum number of facts in a sentence.
 const MAX_FACTS: usize = 12;
@@ -32,11 +33,7 @@ pub fn headline(case: &Case<'_>) -> Headline {
         Verdict::Confluent => {
             let meaning = match answer.scope {
                 Scope::AllInstances => format!("for every network and every input, {SAME}"),
-                Scope::Bounded => {
-                    let failing = case.instances.is_some_and(|searched| searched.erring > 0);
-                    let which = if failing { " in which no rule fails" } else { "" };
-                    format!("in every small instance{which}, {SAME}")
-                }
+                Scope::Bounded => format!("{}{SAME}", small_instances(case)),
                 Scope::ThisInstance if case.valuations.is_some() => {
                     format!("for all values of the unknown inputs, {SAME}")
                 }
@@ -44,7 +41,7 @@ pub fn headline(case: &Case<'_>) -> Headline {
             };
             // A race may decide the `choice` relations, so there can be several outcomes.
             let chosen: Vec<String> = (case.program.choices.iter())
-                .filter(|_| !answer.findings.chosen.is_empty())
+                .filter(|_| !answer.known.chosen.is_empty())
                 .map(|&relation| format!("`{}`", case.program.relation(relation).name))
                 .collect();
             let besides = match &chosen[..] {
@@ -54,25 +51,25 @@ pub fn headline(case: &Case<'_>) -> Headline {
             (Tone::Good, format!("{besides}{meaning}"))
         }
         Verdict::Holds => {
-            let all: Vec<&Property> = case.program.properties.iter().collect();
+            let all = with_ruling(case, |ruling| matches!(ruling, Ruling::Holds(_)));
             let (noun, names) = properties(case.program, &all);
             let verb = if all.len() == 1 { "holds" } else { "hold" };
-            (Tone::Good, format!("the {noun} {names} {verb} no matter when messages arrive"))
+            let scope = match answer.scope {
+                Scope::Bounded => small_instances(case),
+                _ if case.valuations.is_some() => "for all values of the unknown inputs, ",
+                _ => "",
+            };
+            (Tone::Good, format!("{scope}the {noun} {names} {verb} no matter when messages arrive"))
         }
         Verdict::Diffluent if has_faults(case) => {
             (Tone::Bad, "the outcome depends on faults, and on when messages arrive".to_string())
         }
         Verdict::Diffluent => (Tone::Bad, "the outcome depends on when messages arrive".to_string()),
-        Verdict::Violated => {
-            let violated: Vec<&Property> = answer.violations.iter().map(|violation| &violation.property).collect();
-            let (noun, names) = properties(case.program, &violated);
-            let verb = if violated.len() == 1 { "does" } else { "do" };
-            (Tone::Bad, format!("the {noun} {names} {verb} not hold"))
-        }
+        Verdict::Violated => (Tone::Bad, violated_properties(case)),
         Verdict::Inconclusive => {
             let meaning = match answer.basis {
                 Basis::Bound(bound) => {
-                    advice::no_answer(bound, &advice::meaning_of(case.program, bound, &answer.findings.figures))
+                    advice::no_answer(bound, &advice::meaning_of(case.program, bound, &answer.known.figures))
                 }
                 _ => "a limit was reached".to_string(),
             };
@@ -80,6 +77,30 @@ pub fn headline(case: &Case<'_>) -> Headline {
         }
     };
     Headline::new(answer.verdict.name(), tone, meaning)
+}
+
+/// Returns a clause that names the violated properties.
+pub fn violated_properties(case: &Case<'_>) -> String {
+    let violated = with_ruling(case, |ruling| ruling == Ruling::Fails);
+    let (noun, names) = properties(case.program, &violated);
+    format!("the {noun} {names} {} not hold", if violated.len() == 1 { "does" } else { "do" })
+}
+
+/// Returns the beginning of a sentence about all small instances.
+fn small_instances(case: &Case<'_>) -> &'static str {
+    if case.instances.is_some_and(|searched| searched.erring > 0) {
+        "in every small instance in which no rule fails, "
+    } else {
+        "in every small instance, "
+    }
+}
+
+/// Returns the properties with a certain kind of answer.
+fn with_ruling<'a>(case: &Case<'a>, is_wanted: fn(Ruling<'_>) -> bool) -> Vec<&'a Property> {
+    let all = case.program.properties.iter().enumerate();
+    all.filter(|&(index, _)| is_wanted(case.answer.ruling(Goal::Property(index))))
+        .map(|(_, property)| property)
+        .collect()
 }
 
 /// Returns whether one of the two runs that differ has a fault.
@@ -103,7 +124,7 @@ fn properties(program: &Program, properties: &[&Property]) -> (String, String) {
 
 /// Returns the answer. `in_full` adds the details of each step, which only a page shows.
 pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> Document<'a> {
-    let figures = &case.answer.findings.figures;
+    let figures = &case.answer.known.figures;
     let mut parts = pictures(case, in_full);
     parts.push(view::rows("answer", rows(case)));
     parts.extend(models(case));
@@ -148,22 +169,27 @@ fn summary(case: &Case<'_>) -> Vec<Text> {
             sentences.push(rule.and(format!(": {}.", points::races(program, race))));
         }
         // The runs fill a screen, and the answers to these questions follow them.
-        let kept = answer.findings.invariants.iter().zip(&program.properties);
-        let kept: Vec<&Property> =
-            kept.filter(|(invariant, _)| **invariant == Invariant::Kept).map(|(_, property)| property).collect();
+        let kept = with_ruling(case, |ruling| matches!(ruling, Ruling::Holds(_)));
         if !kept.is_empty() {
             let verb = if kept.len() == 1 { "holds" } else { "hold" };
             let (noun, names) = properties(program, &kept);
             sentences.push(format!("The {noun} {names} {verb}.").into());
         }
+        let open = with_ruling(case, |ruling| ruling == Ruling::Open);
+        if !open.is_empty() {
+            let (noun, names) = properties(program, &open);
+            let why =
+                answer.known.bound().map(|bound| format!(", because {}", advice::meaning(bound))).unwrap_or_default();
+            sentences.push(format!("There is no answer for the {noun} {names}{why}.").into());
+        }
         return sentences;
     }
     let Basis::Bound(bound) = answer.basis else { return Vec::new() };
-    let found = &answer.findings.figures;
+    let found = &answer.known.figures;
     let mut sentences = Vec::new();
     if found.frontier > 0 {
         let are = if found.frontier == 1 { "is" } else { "are" };
-        let asks = program.asks_for_outcome();
+        let asks = answer.ruling(Goal::Outcome) == Ruling::Open;
         let open = if asks { "so the program may be confluent or not" } else { "so a run may violate a property" };
         sentences
             .push(format!("{} of the {} states {are} not explored yet, {open}.", found.frontier, found.states).into());
@@ -173,7 +199,8 @@ fn summary(case: &Case<'_>) -> Vec<Text> {
     sentences
 }
 
-fn violated(program: &Program, found: &verify::question::ReplayedViolation) -> Vec<Text> {
+/// Returns the sentences that say where a run violates a property.
+pub fn violated(program: &Program, found: &ReplayedViolation) -> Vec<Text> {
     let records = &found.violation.records;
     let facts = listed(&found.violation.facts, MAX_FACTS);
     if found.property.kind.is_eventual() {
@@ -269,18 +296,7 @@ fn pictures<'a>(case: &Case<'a>, in_full: bool) -> Vec<Part<'a>> {
 
 /// Returns what is known about the outcomes, and on what the answer rests.
 pub fn rows(case: &Case<'_>) -> Vec<Row> {
-    let mut rows = Vec::new();
-    for (invariant, property) in case.answer.findings.invariants.iter().zip(&case.program.properties) {
-        let state = match invariant {
-            Invariant::Kept if property.kind == PropertyKind::Finally => {
-                "holds (from some step on, it always has a fact)"
-            }
-            Invariant::Kept => "holds",
-            Invariant::Violated(_) => "violated",
-            Invariant::Unknown => "unknown",
-        };
-        rows.push(view::property(case.program, property, state));
-    }
+    let mut rows = questions(case);
     rows.extend(outcome(case));
     if case.instances.is_none() || case.instance.is_some() {
         rows.extend(view::network(case.program));
@@ -300,9 +316,34 @@ pub fn rows(case: &Case<'_>) -> Vec<Row> {
     rows
 }
 
+/// Returns a row for each question. If confluence is the only one, the verdict says it all.
+fn questions(case: &Case<'_>) -> Vec<Row> {
+    let (program, answer) = (case.program, case.answer);
+    let state = |goal, holds: &str, fails: &str| match answer.ruling(goal) {
+        Ruling::NotAsked => "not checked, because `--property` does not select it".to_string(),
+        Ruling::Open => "open".to_string(),
+        Ruling::Holds(Reason::Explored) => holds.to_string(),
+        Ruling::Holds(Reason::Theorem(theorem)) => {
+            format!("{holds} for every network and every input ({})", theorem.basis())
+        }
+        Ruling::Fails => fails.to_string(),
+        Ruling::FailsFor(other) => format!("{fails} for `{other}`"),
+    };
+    let row = |(index, property): (usize, &Property)| {
+        let is_finally = property.kind == PropertyKind::Finally;
+        let holds = if is_finally { "holds (from some step on, it always has a fact)" } else { "holds" };
+        view::property(program, property, &state(Goal::Property(index), holds, "violated"))
+    };
+    let mut rows: Vec<Row> = program.properties.iter().enumerate().map(row).collect();
+    if program.asks_for_outcome() && !program.properties.is_empty() {
+        rows.push(Row::new("outcome", state(Goal::Outcome, "confluent", "diffluent")));
+    }
+    rows
+}
+
 /// Returns the rows about the facts that become permanently true.
 pub fn outcome(case: &Case<'_>) -> Vec<Row> {
-    let (program, findings) = (case.program, &case.answer.findings);
+    let (program, findings) = (case.program, &case.answer.known);
     let mut rows = Vec::new();
     if !program.asks_for_outcome() && findings.certain.is_none() {
         let how = "not compared between runs, because the program declares no `output`";
@@ -340,7 +381,7 @@ pub fn outcome(case: &Case<'_>) -> Vec<Row> {
 
 /// Returns all known outcomes.
 fn models<'a>(case: &Case<'_>) -> Option<Part<'a>> {
-    let findings = &case.answer.findings;
+    let findings = &case.answer.known;
     if findings.models.len() < 2 {
         return None;
     }
@@ -354,7 +395,7 @@ fn models<'a>(case: &Case<'_>) -> Option<Part<'a>> {
 }
 
 fn basis(case: &Case<'_>) -> String {
-    let answered_for_all = case.valuations.filter(|_| case.answer.findings.cut.is_none());
+    let answered_for_all = case.valuations.filter(|_| case.answer.known.cut.is_none());
     match case.answer.basis {
         Basis::Theorem(theorem) => view::theorem(&theorem),
         Basis::Explored if case.instances.is_some() && case.instance.is_none() => {
@@ -420,7 +461,7 @@ fn minimized<'a>(case: &Case<'_>) -> Option<Part<'a>> {
         Row::new("minimal", how),
     ];
     if found.answer.verdict == Verdict::Diffluent {
-        rows.push(Row::new("contested", Text::facts(shown(case.program, &found.answer.findings.contested))));
+        rows.push(Row::new("contested", Text::facts(shown(case.program, &found.answer.known.contested))));
     }
     let pair = found.answer.witness.iter().flat_map(|witness| &witness.schedules);
     let violating = found.answer.violations.iter().map(|violation| &violation.schedule);
@@ -441,6 +482,11 @@ fn next<'a>(case: &Case<'_>) -> Part<'a> {
         let finder = format!("{}{}", case.command, view::fault_options(program));
         view::replays(case.shell_words, Some(&finder), &schedules)
     };
+    view::next(commands, &next_steps(case))
+}
+
+fn next_steps(case: &Case<'_>) -> Vec<String> {
+    let (program, answer) = (case.program, case.answer);
     let mut steps = Vec::new();
     match answer.verdict {
         Verdict::Diffluent if has_faults(case) => {
@@ -478,5 +524,9 @@ fn next<'a>(case: &Case<'_>) -> Part<'a> {
         }
         _ => {}
     }
-    view::next(commands, &steps)
+    let has_open = answer.goals.iter().any(|goal| answer.ruling(goal) == Ruling::Open);
+    if answer.verdict == Verdict::Violated && case.command == "check" && has_open && answer.known.bound().is_none() {
+        steps.push("`--all` goes on with the open questions".to_string());
+    }
+    steps
 }

@@ -11,8 +11,8 @@ use semantics::budget::{Bound, Budget};
 use semantics::{Impossible, Simulation, StepRecord};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
+use verify::RuntimeFailure;
 use verify::instance::figures::Figures;
-use verify::question::RuntimeFailure;
 
 /// The numbers of copies of a message that are counted, one after the other.
 const CAPS: [u32; 5] = [4, 32, 256, 2048, 16384];

@@ -8,10 +8,10 @@ use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use std::collections::BTreeSet;
+use verify::Answer;
 use verify::datalog_model::stratified_model;
 use verify::instance;
 use verify::instance::explore_instance;
-use verify::question::Answer;
 use verify::read::read;
 
 /// The facts of a model, written as in the program.
@@ -87,12 +87,12 @@ pub fn own_models(
     options: instance::Options,
     watch: &mut dyn FnMut(Progress),
 ) -> (Vec<Shown>, bool) {
-    let as_shown = |findings: &instance::Findings| {
+    let as_shown = |findings: &verify::Knowledge| {
         let models = findings.models.iter().map(|model| shown(program, model)).collect();
         (models, findings.models_complete)
     };
-    if before.findings.models_complete {
-        return as_shown(&before.findings);
+    if before.known.models_complete {
+        return as_shown(&before.known);
     }
     let options = instance::Options { every_model: true, ..options };
     as_shown(&explore_instance(program, &budget.search_share(), options, watch))

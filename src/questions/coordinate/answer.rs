@@ -8,7 +8,7 @@ use dedalus::source::SourceMap;
 use report::words::counted;
 use report::words::listed;
 use std::collections::BTreeSet;
-use verify::question::Verdict;
+use verify::Verdict;
 
 /// An answer of `coordinate`, with the program that it is about.
 #[derive(Debug)]
@@ -85,7 +85,7 @@ impl CoordinateCase<'_> {
         if self.class <= Class::DedalusS && matches!(self.answered.aim, Some(Aim::Stratified(_))) {
             return Some(true);
         }
-        let findings = &self.answered.before.findings;
+        let findings = &self.answered.before.known;
         let is_shown = |own: &BTreeSet<LocatedFact>| {
             own.len() == model.len()
                 && own.iter().all(|fact| model.contains(&self.program.show_fact(fact.node, &fact.fact)))

@@ -14,10 +14,9 @@ use logic::solver::least::{Demand, least};
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use verify::instance;
 use verify::instances::Searched;
-use verify::question::{self, Answer, RuntimeFailure, Scope, Verdict, check};
+use verify::{Answer, Problem, RuntimeFailure, Scope, Verdict, decide};
 
 /// A plan that was checked.
 #[derive(Debug, Clone)]
@@ -132,9 +131,8 @@ pub fn as_it_is(
     watch: &mut dyn FnMut(Progress),
 ) -> Result<Answered, Box<RuntimeFailure>> {
     let channels = Channels::of(program, &analysis.dependencies);
-    let checking = question::Options { instance: options, proofs: true, outcome: true, ..question::Options::default() };
-    let own = Budget { enough: Arc::default(), ..budget.clone() };
-    let before = check(program, analysis, &own, checking, watch)?;
+    let problem = Problem::new(program, analysis).with_single_outcome();
+    let before = decide(&problem, verify::Plan::CHECK.searching(options), budget, watch)?;
     let measured = measure(program, budget);
     Ok(Answered {
         channels,

@@ -39,7 +39,7 @@ pub(super) fn on_all(
     let subjects = [instances::Subject { program: subject.program, bare: small.bare }];
     let cut = instances::each(&subjects, small.bounds, budget, &mut |text| {
         let (read, trees) = small.bare.trees_with(text);
-        let (program, analysis) = instances::readable(&read, text);
+        let (program, analysis) = verify::family::readable(&read, text);
         if program.breaks_key() {
             searched.excluded += 1;
             return ControlFlow::Continue(());

@@ -9,12 +9,11 @@ use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::Input;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
-use std::sync::Arc;
 use verify::instance;
 use verify::instance::figures::Figures;
 use verify::instances::{NotSearched, Searched};
-use verify::question::{self, Scope, Verdict, check};
 use verify::read::read;
+use verify::{Basis, Problem, Scope, Verdict, decide};
 
 /// Why a plan was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -128,23 +127,21 @@ pub fn attempt(
         return trial;
     };
     trial.class = Some(analysis.classification.class);
-    let checking = question::Options { instance: options, outcome: true, ..question::Options::default() };
-    // An earlier search may have set this flag. It must not stop this search.
-    let budget = &Budget { enough: Arc::default(), ..budget.clone() };
-    let Ok(answer) = check(&program, &analysis, budget, checking, watch) else {
+    let problem = Problem::new(&program, &analysis).with_single_outcome();
+    let Ok(answer) = decide(&problem, verify::Plan::CHECK.without_proofs().searching(options), budget, watch) else {
         trial.failure = Some(Failure::Fault);
         return trial;
     };
-    trial.figures = answer.findings.figures;
+    trial.figures = answer.known.figures;
     trial.scope = answer.scope;
     trial.model = (answer.verdict == Verdict::Confluent)
-        .then(|| answer.findings.models.first().map(|model| shown(&program, model)))
+        .then(|| answer.known.models.first().map(|model| shown(&program, model)))
         .flatten();
     trial.failure = match answer.verdict {
         Verdict::Diffluent => Some(Failure::Diffluent),
         Verdict::Violated => Some(Failure::Violated),
         Verdict::Inconclusive => match answer.basis {
-            question::Basis::Bound(bound) => Some(Failure::Open(bound)),
+            Basis::Bound(bound) => Some(Failure::Open(bound)),
             _ => Some(Failure::Open(Bound::Models)),
         },
         Verdict::Confluent | Verdict::Holds => match trial.model.as_ref().map(|model| aim.meets(model)) {

@@ -77,7 +77,7 @@ fn rows(case: &CoordinateCase<'_>) -> Vec<Row> {
     let answered = case.answered;
     let before = format!("{}; a run takes {}", case.before().name(), measured(answered.measured));
     let mut rows = vec![Row::new("before", before)];
-    let contested = shown(case.program, &answered.before.findings.contested);
+    let contested = shown(case.program, &answered.before.known.contested);
     if !contested.is_empty() {
         rows.push(Row::new("contested", Text::facts(contested)));
     }

@@ -11,9 +11,10 @@ use crate::equiv::question::{
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use std::ops::ControlFlow;
+use verify::family::readable;
 use verify::instance;
 use verify::instance::figures::Figures;
-use verify::instances::{Bounds, NotSearched, Searched, Subject, each, readable};
+use verify::instances::{Bounds, NotSearched, Searched, Subject, each};
 
 /// An instance on which two programs differ.
 #[derive(Debug)]

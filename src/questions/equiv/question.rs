@@ -18,8 +18,9 @@ use semantics::replay::{LassoRun, check_lasso};
 use std::collections::BTreeSet;
 use verify::instance;
 use verify::instance::figures::Figures;
-use verify::instance::{Findings, run_with_model};
-use verify::question::{Basis, Options, RuntimeFailure, check};
+use verify::instance::run_with_model;
+use verify::plan::Until;
+use verify::{Basis, Knowledge, Plan, Problem, RuntimeFailure, decide};
 
 /// One of the two programs, with its analysis.
 #[derive(Debug, Clone)]
@@ -270,21 +271,17 @@ pub fn compare_by(
     options: instance::Options,
     watch: &mut dyn FnMut(Progress),
 ) -> Result<Compared, (usize, Box<RuntimeFailure>)> {
-    let options = Options {
-        theorems: true,
-        proofs: false,
-        enough: None,
-        outcome: true,
-        instance: instance::Options { every_model: true, ..options },
-    };
+    let options = instance::Options { every_model: true, ..options };
+    let plan = Plan::CHECK.without_proofs().until(Until::AllContested).searching(options);
     let mut found = Vec::new();
     let mut bound = None;
     for (number, side) in sides.iter().enumerate() {
-        let answer = check(&side.program, &side.analysis, budget, options, watch).map_err(|error| (number, error))?;
+        let problem = Problem::new(&side.program, &side.analysis).with_single_outcome().with_properties(|_| false);
+        let answer = decide(&problem, plan, budget, watch).map_err(|error| (number, error))?;
         if let Basis::Bound(hit) = answer.basis {
             bound = bound.or(Some(hit));
         }
-        found.push(answer.findings);
+        found.push(answer.known);
     }
     let [first, second] = [0, 1].map(|side: usize| named_models(&sides[side].program, &found[side]));
     let models = Some([found[0].models_found, found[1].models_found]);
@@ -298,7 +295,7 @@ pub fn compare_by(
             if others.contains(named) || !excludes(&sides[1 - side].program, &found[1 - side], named) {
                 continue;
             }
-            if let Some(difference) = run_to(&sides[side].program, side, model, budget, options.instance, watch) {
+            if let Some(difference) = run_to(&sides[side].program, side, model, budget, options, watch) {
                 return Ok(compared(Comparison::Different(Box::new(difference))));
             }
         }
@@ -318,7 +315,7 @@ pub fn compare_by(
 
 /// Returns whether a program has no run with `model`, which is not among the models that were found. Either all models
 /// were found, or a single fact shows it: `model` lacks a fact of every run, or has a fact that no run has.
-fn excludes(program: &Program, findings: &Findings, model: &BTreeSet<NamedFact>) -> bool {
+fn excludes(program: &Program, findings: &Knowledge, model: &BTreeSet<NamedFact>) -> bool {
     if findings.models_complete {
         return true;
     }
@@ -349,7 +346,7 @@ fn run_to(
     Some(Difference { side, model: model.clone(), schedule, run })
 }
 
-fn named_models(program: &Program, findings: &Findings) -> Vec<BTreeSet<NamedFact>> {
+fn named_models(program: &Program, findings: &Knowledge) -> Vec<BTreeSet<NamedFact>> {
     findings.models.iter().map(|model| model.iter().map(|fact| named(program, fact)).collect()).collect()
 }
 

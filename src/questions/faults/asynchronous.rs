@@ -36,12 +36,12 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 use verify::instance;
 use verify::instance::figures::Figures;
-use verify::instance::sampling;
-use verify::instance::sampling::RunSampler;
-use verify::instance::{Cut, Findings};
 use verify::instance::{explore_instance, run_with_model};
-use verify::question::RuntimeFailure;
+use verify::knowledge::Cut;
+use verify::methods::sampling;
+use verify::methods::sampling::RunSampler;
 use verify::read::read;
+use verify::{Knowledge, RuntimeFailure};
 use witness::shrink::{Claim, shrink_loop};
 
 /// The name of the program text with faults in messages.
@@ -323,8 +323,8 @@ impl Search<'_> {
         let mut found: Vec<(BTreeSet<LocatedFact>, Option<Schedule>)> =
             findings.models.iter().map(|model| (model.clone(), None)).collect();
         if more && states == FIRST_STATES {
-            let mut sampler = RunSampler::new(&program, &left);
-            sampler.sample(1, sampling::WORK);
+            let mut sampler = RunSampler::new(program.clone(), &left);
+            sampler.sample(sampling::WORK);
             found.extend(sampler.models().map(|(model, schedule)| (model.clone(), Some(schedule.clone()))));
         }
         let mut outcomes = Vec::new();
@@ -539,10 +539,10 @@ impl Search<'_> {
 }
 
 /// Returns the reason why a search did not find all ultimate models, if it did not. `is_late` says that its time is over.
-fn unfinished(findings: &Findings, budget: &Budget, is_late: bool) -> Option<Bound> {
+fn unfinished(findings: &Knowledge, budget: &Budget, is_late: bool) -> Option<Bound> {
     match findings.cut {
         Some(Cut::Bound(bound)) => return Some(bound),
-        Some(Cut::RuntimeError { .. }) | None => {}
+        Some(Cut::RuntimeError { .. } | Cut::Dismissed) | None => {}
     }
     if findings.models_complete {
         None

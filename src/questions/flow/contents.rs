@@ -26,8 +26,7 @@ use semantics::budget::{Bound, Budget};
 use semantics::replay::{LassoRun, check_lasso};
 use std::collections::{BTreeMap, BTreeSet};
 use verify::instance::figures::Figures;
-use verify::question;
-use verify::question::{Answer, Basis, Options, RuntimeFailure, Verdict};
+use verify::{Answer, Basis, Plan, Problem, RuntimeFailure, Verdict, decide};
 
 /// The result of exploring the contents of a stream.
 #[derive(Debug, Clone)]
@@ -117,7 +116,7 @@ pub fn contents(
     program: &Program,
     asked: Asked,
     budget: &Budget,
-    options: Options,
+    plan: Plan,
     watch: &mut dyn FnMut(Progress),
 ) -> Result<Contents, Box<RuntimeFailure>> {
     if let Err(bound) = budget.check() {
@@ -125,13 +124,11 @@ pub fn contents(
     }
     let relation = asked.relation;
     let mut explore = |explored: &Program, claim: Claim| -> Result<Contents, Box<RuntimeFailure>> {
-        // A search that has found enough must not stop the next one, so each has its own flag.
-        let budget = Budget { enough: Default::default(), ..budget.clone() };
-        let answer = question::check(explored, &analyse(explored), &budget, options, watch)?;
-        let figures = answer.findings.figures;
+        let answer = decide(&Problem::new(explored, &analyse(explored)), plan, budget, watch)?;
+        let figures = answer.known.figures;
         let found = match (answer.verdict, answer.basis) {
             (Verdict::Diffluent, _) => {
-                Found::Different(Box::new(difference(program, (relation, claim), answer, &budget)))
+                Found::Different(Box::new(difference(program, (relation, claim), answer, budget)))
             }
             (Verdict::Confluent, basis) => Found::Same(basis),
             (_, Basis::Bound(bound)) => Found::Open(bound),

@@ -21,8 +21,8 @@ use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use std::path::{Path, PathBuf};
 use verify::instance::figures::Figures;
-use verify::question::{Options, RuntimeFailure};
 use verify::read::read as read_program;
+use verify::{Plan, RuntimeFailure};
 
 /// The result of reading a description.
 #[derive(Debug, Default)]
@@ -31,7 +31,7 @@ pub struct Read {
     pub sources: SourceMap,
     /// The graph, unless there is an error.
     pub described: Option<Described>,
-    /// Findings about the description and the program.
+    /// Knowledge about the description and the program.
     pub diagnostics: Vec<Diagnostic>,
 }
 
@@ -244,7 +244,7 @@ impl Examined {
 pub fn examine(
     described: &Described,
     budget: &Budget,
-    options: Options,
+    plan: Plan,
     watch: &mut dyn FnMut(Progress),
 ) -> Result<Examined, Box<RuntimeFailure>> {
     let answer = analyse(described.graph());
@@ -255,7 +255,7 @@ pub fn examine(
     for (at, (stream, &relation)) in derived.graph.streams.iter().zip(&derived.carries).enumerate() {
         // If a relation occurs, the label makes no statement about the facts that eventually remain.
         let lasts = derived.lasting[at] && !analysis.polarity.flags(relation).occurs;
-        let contents = contents(program, Asked { relation, lasts }, budget, options, watch)?;
+        let contents = contents(program, Asked { relation, lasts }, budget, plan, watch)?;
         figures.add(&contents.figures);
         let copied = stream.from.iter().find(|port| derived.graph.components[port.component].replicated);
         let apart = match (&contents.found, copied) {

@@ -100,7 +100,6 @@ fn take(program: &Program, number: u64, budget: &Budget) -> Run {
     let budget = Budget {
         max_states: budget.max_states.min(STEPS),
         max_transitions: budget.max_transitions.min(STEPS),
-        checkpoints: None,
         ..budget.clone()
     };
     if number == 0 {

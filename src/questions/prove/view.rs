@@ -1,79 +1,100 @@
 //! The answer of `prove` as a document.
 
 use crate::answer::Statistics;
-use crate::check::view::outcome;
+use crate::check::view::{first_difference, outcome, violated, violated_properties};
 use crate::prove::obligations;
 use crate::prove::proof::Proof;
-use crate::prove::question::Outcome;
 use crate::prove::reached::Sought;
 use crate::view;
 use crate::view::{classification, runs};
-use dedalus::program::{Program, Promise};
+use dedalus::program::Program;
 use logic::joining::{Attempt, Obligation, Steps};
 use logic::semantic::Semantic;
 use report::document::{Block, Document, Headline, Part, Row};
 use report::style::Tone;
 use report::words::counted;
-use verify::question::Verdict;
+use verify::{Goal, Ruling, Verdict};
 
 /// Returns the first line of the answer.
 pub fn headline(proof: &Proof<'_>) -> Headline {
+    let on = if proof.refuting().is_some() { "on a small network" } else { "on the network of the program" };
     match proof.verdict() {
-        Verdict::Confluent => {
+        Verdict::Confluent | Verdict::Holds => {
             let meaning = "for every network and every input, the outcome is the same no matter when messages arrive";
             Headline::new("proved", Tone::Good, meaning)
         }
         Verdict::Diffluent => {
-            let on = if proof.refuting().is_some() { "on a small network" } else { "on the network of the program" };
             Headline::new("refuted", Tone::Bad, format!("{on}, the outcome depends on when messages arrive"))
         }
-        _ => {
-            let searched = if proof.small.is_some() { "this network or on small ones" } else { "this network" };
-            let meaning = format!("there is no proof, and no counterexample was found on {searched}");
-            Headline::new("not proved", Tone::Open, meaning)
+        Verdict::Violated => {
+            Headline::new("refuted", Tone::Bad, format!("{on}, {}", violated_properties(&proof.case())))
+        }
+        Verdict::Inconclusive => {
+            let searched = if proof.found.small.is_some() { "this network or on small ones" } else { "this network" };
+            let lacks = if proof.found.theorem().is_some() {
+                "the outcome is proved, but the properties have no proof"
+            } else {
+                "there is no proof"
+            };
+            Headline::new("not proved", Tone::Open, format!("{lacks}, and no counterexample was found on {searched}"))
         }
     }
 }
 
 /// Returns the answer.
 pub fn document<'a>(proof: &Proof<'a>, statistics: &Statistics) -> Document<'a> {
-    let Proof { program, analysis, sources, outcome: found, .. } = *proof;
+    let Proof { program, sources, found, .. } = *proof;
     let case = proof.case();
-    let mut summary = Vec::new();
-    let mut parts = Vec::new();
-    let mut commands = Vec::new();
-    if let Some(case) = &case
-        && let Some(witness) = &case.answer.witness
-        && let Some([first, second]) = runs::witness(case)
-    {
+    let (mut summary, mut pictures, mut schedules) = (Vec::new(), Vec::new(), Vec::new());
+    if let Some(violation) = case.answer.violations.first() {
+        summary = violated(case.program, violation);
+        pictures.push(runs::violation(case.program, violation).picture(case.program));
+        schedules.push(violation.schedule.show(case.program));
+    } else if let Some((witness, pair)) = case.answer.witness.as_ref().zip(runs::witness(&case)) {
         let fact = case.program.show_fact(witness.fact.node, &witness.fact.fact);
         summary.push(format!("{fact} becomes permanently true in run 1, but not in run 2.").into());
-        summary.push(crate::check::view::first_difference(case.program, &witness.schedules).into());
-        parts.push(Part::new(
-            "runs",
-            vec![Block::Runs(vec![first.picture(case.program), second.picture(case.program)])],
-        ));
-        let schedules = witness.schedules.each_ref().map(|schedule| schedule.show(case.program));
-        commands = view::replays(case.shell_words, None, &schedules);
+        summary.push(first_difference(case.program, &witness.schedules).into());
+        pictures.extend(pair.map(|run| run.picture(case.program)));
+        schedules.extend(witness.schedules.each_ref().map(|schedule| schedule.show(case.program)));
     }
+    let mut parts = Vec::new();
+    if !pictures.is_empty() {
+        parts.push(Part::new("runs", vec![Block::Runs(pictures)]));
+    }
+    parts.push(view::rows("answer", rows(proof)));
+    if let Some(semantic) = &found.semantic {
+        parts.push(view::rows("attempts", tried(proof, semantic)).heading("What was tried to prove it"));
+    }
+    parts.push(classification::polarities(program, sources, &proof.known()));
+    parts.push(view::next(view::replays(case.shell_words, None, &schedules), &[]));
+    Document { headline: headline(proof), summary, parts, statistics: view::statistics(statistics, None) }
+}
+
+/// Returns what is known about each question, and on what the answer rests.
+fn rows(proof: &Proof<'_>) -> Vec<Row> {
+    let Proof { program, analysis, sources, found, .. } = *proof;
     let mut rows = Vec::new();
-    if let Outcome::Proved(theorem) = found {
-        rows.push(Row::new("basis", view::theorem(theorem)));
+    if let Some(theorem) = found.theorem() {
+        rows.push(Row::new("basis", view::theorem(&theorem)));
         rows.push(Row::new("inputs", classification::inputs(program)));
-        rows.extend(
-            proof
-                .assumptions()
-                .into_iter()
-                .enumerate()
-                .map(|(number, assumption)| Row::new(if number == 0 { "assumed" } else { "" }, assumption)),
-        );
+        let labels = std::iter::once("assumed").chain(std::iter::repeat(""));
+        rows.extend(labels.zip(proof.assumptions()).map(|(label, assumption)| Row::new(label, assumption)));
     }
-    rows.extend(program.properties.iter().map(|property| {
-        let is_assumed = matches!(property.promise, Some(Promise::Key(about)) if program.relation(about).is_edb());
-        let state = if is_assumed { "assumed" } else { "not covered by `prove`; `check` checks it for one network" };
-        view::property(program, property, state)
-    }));
-    if matches!(found, Outcome::Explored(_)) {
+    let state = |goal, fails| match (proof.ruling(goal), found.own.ruling(goal)) {
+        (Ruling::NotAsked, _) => "assumed",
+        (Ruling::Holds(_), _) => "proved",
+        (Ruling::Fails | Ruling::FailsFor(_), _) => fails,
+        (Ruling::Open, Ruling::Holds(_)) => "not proved; it holds on the network of the program",
+        (Ruling::Open, _) => "not proved",
+    };
+    for (index, property) in program.properties.iter().enumerate() {
+        rows.push(view::property(program, property, state(Goal::Property(index), "violated")));
+    }
+    if found.own.goals.outcome && !found.own.goals.properties.is_empty() {
+        rows.push(Row::new("outcome", state(Goal::Outcome, "diffluent")));
+    }
+    let is_searched = found.own.goals.outcome && found.theorem().is_none() && !program.nodes.is_empty();
+    if is_searched {
         let answer = match proof.confluence() {
             Some(true) => "confluent: every order of messages was explored",
             Some(false) => "diffluent",
@@ -81,24 +102,17 @@ pub fn document<'a>(proof: &Proof<'a>, statistics: &Statistics) -> Document<'a> 
         };
         rows.push(Row::new("this input", answer));
     }
-    if let Some(small) = proof.small {
-        let instance = proof.refuting().map(|one| one.text.as_str());
-        rows.extend(view::instances(small.searched, instance));
-        if let Some(cut) = small.cut.filter(|_| instance.is_none()) {
-            rows.push(Row::new("", format!("not all of them completely: bound:{cut}")));
-        }
+    let case = proof.case();
+    if let Some((small, searched)) = found.small.as_ref().zip(case.instances) {
+        rows.extend(view::instances(searched, case.instance));
+        let cut = small.bound.filter(|_| case.instance.is_none());
+        rows.extend(cut.map(|cut| Row::new("", format!("not all of them completely: bound:{cut}"))));
     }
-    if let Some(case) = &case {
-        rows.extend(outcome(case));
+    if is_searched || case.instance.is_some() || !found.own.goals.outcome {
+        rows.extend(outcome(&case));
     }
     rows.push(classification::row(sources, analysis));
-    parts.push(view::rows("answer", rows));
-    if let Some(semantic) = proof.semantic {
-        parts.push(view::rows("attempts", tried(proof, semantic)).heading("What was tried to prove it"));
-    }
-    parts.push(classification::polarities(program, sources, &proof.known()));
-    parts.push(view::next(commands, &[]));
-    Document { headline: headline(proof), summary, parts, statistics: view::statistics(statistics, None) }
+    rows
 }
 
 /// Returns what was tried to prove the program from the meaning of its rules.

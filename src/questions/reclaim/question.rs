@@ -15,10 +15,11 @@ use dedalus::syntax::load::Input;
 use dedalus::syntax::print::print;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
-use std::sync::Arc;
-use verify::instance::{self, Invariant};
-use verify::question::{self, Basis, ReplayedViolation, RuntimeFailure, check};
+use verify::answer::ReplayedViolation;
+use verify::instance::{self};
+use verify::plan::Until;
 use verify::read::{Read, read_trees};
+use verify::{Basis, Problem, RuntimeFailure, decide};
 
 /// Options for `reclaim`.
 #[derive(Debug, Clone, Copy)]
@@ -234,7 +235,7 @@ pub fn recheck(
     let versions = versions(program, trees, text);
     let mut compared = |faults: [u32; 2], demand| {
         let sides = versions.each_ref().map(|version| version.read(faults).0);
-        let found = compare_by(&sides, demand, &fresh(budget), options.instance, watch).map_err(|(_, error)| error)?;
+        let found = compare_by(&sides, demand, budget, options.instance, watch).map_err(|(_, error)| error)?;
         Ok::<Compared, Box<RuntimeFailure>>(Compared { comparison: found.comparison, models: found.models })
     };
     let outputs = compared([0; 2], Demand::Same)?;
@@ -253,11 +254,6 @@ pub fn recheck(
         }
     }
     Ok(Checks { outputs, faults: found })
-}
-
-/// Returns the budget for a new search. An earlier search may have set the flag that ends it.
-fn fresh(budget: &Budget) -> Budget {
-    Budget { enough: Arc::default(), ..budget.clone() }
 }
 
 /// Rewrites a program and checks the result.
@@ -305,24 +301,15 @@ pub fn attempt(
     };
     let mut answer = Answer { written, broken: Vec::new(), storage, checks: None, bound: None };
     if program.properties.iter().any(|property| property.promise.is_some()) {
-        // Without their promises, these are plain `never` properties, and nothing else is checked.
-        let mut promised = program.clone();
-        promised.properties.retain(|property| property.promise.is_some());
-        promised.properties.iter_mut().for_each(|property| property.promise = None);
-        let checking = question::Options { outcome: false, instance: options.instance, ..question::Options::default() };
-        let checked = check(&promised, analysis, &fresh(budget), checking, watch)?;
-        let is_open = checked.findings.invariants.contains(&Invariant::Unknown);
-        let declared = |found: &ReplayedViolation| {
-            program.properties.iter().copied().find(|property| property.relation == found.property.relation)
-        };
-        answer.broken = (checked.violations.into_iter())
-            .map(|found| ReplayedViolation { property: declared(&found).unwrap_or(found.property), ..found })
-            .collect();
+        let promises = Problem::new(program, analysis).without_outcome().with_properties(|one| one.promise.is_some());
+        let plan = verify::Plan::CHECK.until(Until::AllDecided).searching(options.instance);
+        let checked = decide(&promises, plan, budget, watch)?;
+        answer.broken = checked.violations;
         if !answer.broken.is_empty() {
             return Ok(answer);
         }
-        if is_open {
-            answer.bound = Some(if let Basis::Bound(bound) = checked.basis { bound } else { Bound::Copies });
+        if let Basis::Bound(bound) = checked.basis {
+            answer.bound = Some(bound);
             return Ok(answer);
         }
     }

@@ -20,6 +20,7 @@ pub fn meaning(bound: Bound) -> &'static str {
         Bound::Copies => "some messages are sent forever, and counting their copies up to a cap decides nothing",
         Bound::Models => "there are more outcomes than `--max-models` allows, and each has to be examined",
         Bound::Solver => "the solver could not decide a condition on unknown inputs",
+        Bound::Proof => "no proof was found",
         Bound::Process => "another process of the search was lost",
         Bound::Interrupt => "the command was interrupted",
     }
@@ -63,7 +64,8 @@ pub fn no_answer(bound: Bound, meaning: &str) -> String {
 /// Returns what to try after a limit was reached. Each item can follow the word "Try".
 pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, figures: &Figures) -> Vec<String> {
     let mut advice = Vec::new();
-    for counter in &analysis.counters {
+    // A search that was interrupted may have been about to end.
+    for counter in analysis.counters.iter().filter(|_| !matches!(bound, Bound::Interrupt | Bound::Process)) {
         let (relation, column) = counter.column;
         let name = &program.relation(relation).name;
         let extent = match counter.extent {
@@ -108,6 +110,7 @@ pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, figures: &Fi
         Bound::Solver => {
             advice.push("`assume` with what is known about the inputs, or values for them (`--valuation`)".to_string());
         }
+        Bound::Proof => advice.push("`watershed check`, which answers for one network".to_string()),
         Bound::Process => advice.push("the same command again, in all processes".to_string()),
         Bound::Interrupt => advice.push("the same command again".to_string()),
     }

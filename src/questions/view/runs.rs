@@ -9,7 +9,7 @@ use dedalus::source::SourceMap;
 use report::document::{Block, Document, Headline, Part, Row, Shown};
 use report::run::Recorded;
 use semantics::violation::Violation;
-use verify::question::{ReplayedViolation, Witness};
+use verify::answer::{ReplayedViolation, Witness};
 
 /// Returns all runs of an answer: one for each violation, then the two runs with different outcomes.
 pub fn of_case<'a>(case: &Case<'a>) -> Vec<Recorded<'a>> {

@@ -17,20 +17,35 @@ mod parallel;
 
 use super::part::Allowance;
 use super::reference::{AND_AGAIN, CYCLES_AFTER};
-use super::{Exploration, Omitted, Progress, Statistics, Stopped};
+use super::{Exploration, Omitted, Progress, Statistics, Stopped, Supervisor};
 use crate::system::System;
+pub use checkpoint::Saving;
 use estimate::ProgressEstimate;
 use parallel::Parallel;
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 
 /// Explores `system` breadth-first within `budget`, on all its threads. Calls `watch` regularly with the progress.
 pub fn explore(system: &mut dyn System, budget: &Budget, watch: &mut dyn FnMut(Progress)) -> Exploration {
+    explore_until(system, budget, None, &mut |progress| {
+        watch(progress);
+        ControlFlow::Continue(())
+    })
+}
+
+/// Like [`explore`], but `supervisor` can end the search between two rounds. With `saving`, the search resumes from its
+/// checkpoint, and is saved.
+pub fn explore_until(
+    system: &mut dyn System,
+    budget: &Budget,
+    saving: Option<Saving<'_>>,
+    supervisor: &mut Supervisor<'_>,
+) -> Exploration {
     let mut search = Search::default();
-    let mut store = Parallel::new(system, budget);
-    let stopped = store.resume(&mut search).and_then(|()| search.run(&mut store, budget, watch)).err();
+    let mut store = Parallel::new(system, budget, saving);
+    let stopped = store.resume(&mut search).and_then(|()| search.run(&mut store, budget, supervisor)).err();
     if stopped.is_none() {
         store.save_if_long(&search);
     }
@@ -128,12 +143,12 @@ impl Search {
         &mut self,
         store: &mut dyn Store,
         budget: &Budget,
-        watch: &mut dyn FnMut(Progress),
+        supervisor: &mut Supervisor<'_>,
     ) -> Result<(), Stopped> {
         loop {
             let expanded = self.statistics.expanded();
             if expanded < self.level_end || !self.on_cycles.is_empty() {
-                self.round(store, budget, watch)?;
+                self.round(store, budget, supervisor)?;
             } else if expanded >= self.cycles_after {
                 self.cycles_after = AND_AGAIN * expanded;
                 self.find_cycles(store)?;
@@ -164,7 +179,7 @@ impl Search {
         &mut self,
         store: &mut dyn Store,
         budget: &Budget,
-        watch: &mut dyn FnMut(Progress),
+        supervisor: &mut Supervisor<'_>,
     ) -> Result<(), Stopped> {
         let Statistics { states, taken, expansions, .. } = self.statistics;
         let grain = budget.threads.grain();
@@ -177,10 +192,10 @@ impl Search {
             Sources::Frontier(first as u32..self.level_end.min(first + count) as u32)
         };
         if (expansions.next_multiple_of(REPORT_EVERY) < expansions + sources.len() || self.degree >= grain)
-            && let Err(bound) = self.report(store, budget, watch)
+            && let Err(stopped) = self.report(store, budget, sources.get(0), supervisor)
         {
             store.save_at_limit(self);
-            return Err(Stopped::At { stop: bound.into(), state: sources.get(0) });
+            return Err(stopped);
         }
         let allowance = Allowance {
             reduces: self.reduces && !is_again,
@@ -198,13 +213,21 @@ impl Search {
         stopped.map_or(Ok(()), Err)
     }
 
-    /// Checks the limits, and reports the progress.
-    fn report(&self, store: &dyn Store, budget: &Budget, watch: &mut dyn FnMut(Progress)) -> Result<(), Bound> {
-        budget.check_growth(store.growth())?;
-        let Statistics { states, alarm, .. } = self.statistics;
+    /// Checks the limits before a round that starts with `state`, and reports the progress.
+    fn report(
+        &self,
+        store: &dyn Store,
+        budget: &Budget,
+        state: u32,
+        supervisor: &mut Supervisor<'_>,
+    ) -> Result<(), Stopped> {
+        budget.check_growth(store.growth()).map_err(|bound| Stopped::At { stop: bound.into(), state })?;
+        let Statistics { states, exact_alarm: alarm, .. } = self.statistics;
         let (expanded, transitions) = (self.statistics.expanded(), self.statistics.transitions());
-        watch(Progress { states, expanded, transitions, share: self.estimate.share(expanded), alarm });
-        if budget.is_enough() { Err(Bound::Transitions) } else { Ok(()) }
+        match supervisor(Progress { states, expanded, transitions, share: self.estimate.share(expanded), alarm }) {
+            ControlFlow::Continue(()) => Ok(()),
+            ControlFlow::Break(()) => Err(Stopped::Dismissed),
+        }
     }
 }
 

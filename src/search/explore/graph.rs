@@ -12,11 +12,11 @@
 use super::components::on_cycles;
 use super::label::Label;
 use super::part::Part;
+use crate::checkpoint::{Reader, Writer, misfit};
 use crate::system::{Choice, Stop, System};
 use crate::words::{Rows, number};
 use bitvec::vec::BitVec;
 use rustc_hash::FxHashMap;
-use semantics::checkpoint::{Reader, Writer, misfit};
 use semantics::threads::Threads;
 use serde::{Deserialize, Serialize};
 use std::io;

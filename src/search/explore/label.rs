@@ -12,6 +12,7 @@ const ALARM: u8 = 2;
 const LOOPS: u8 = 4;
 const MAY_STAY: u8 = 8;
 const QUIET: u8 = 16;
+const EXACT_ALARM: u8 = 32;
 
 impl Label {
     /// Returns the label of `state`. `choices` are the choices that were taken, and `loops` says for each of them
@@ -48,7 +49,8 @@ impl Label {
         } else {
             LOOPS | MAY_STAY
         };
-        Label(fairness | if is_partial { PARTIAL } else { 0 } | if alarm { ALARM } else { 0 })
+        let alarm = if alarm { ALARM | if system.saturated(state) { 0 } else { EXACT_ALARM } } else { 0 };
+        Label(fairness | if is_partial { PARTIAL } else { 0 } | alarm)
     }
 
     /// Whether a reduction left out choices.
@@ -59,6 +61,11 @@ impl Label {
     /// Whether a `never` relation holds in some transition.
     pub fn has_alarm(self) -> bool {
         self.0 & ALARM != 0
+    }
+
+    /// Whether a `never` relation holds in some transition, and the message counts of the state are exact.
+    pub fn has_exact_alarm(self) -> bool {
+        self.0 & EXACT_ALARM != 0
     }
 
     /// Whether some transition leads back to the state.

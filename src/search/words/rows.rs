@@ -10,7 +10,7 @@
 
 use super::index::{Index, WINDOW, equal, hash, read_ahead, shards_for};
 use super::number;
-use semantics::checkpoint::{Reader, Writer, misfit};
+use crate::checkpoint::{Reader, Writer, misfit};
 use semantics::threads::{Padded, Threads};
 use std::hint::black_box;
 use std::io;

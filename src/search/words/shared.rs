@@ -5,7 +5,7 @@
 
 use super::index::{Index, WINDOW, equal, hash, read_ahead, shards_for};
 use super::number;
-use semantics::checkpoint::{Reader, Writer, misfit};
+use crate::checkpoint::{Reader, Writer, misfit};
 use semantics::threads::{Padded, Threads, lock};
 use std::io;
 use std::ops::Range;

@@ -3,6 +3,7 @@
 use crate::instance::recheck::Rechecked;
 use dedalus::program::NodeId;
 use engine::reduce::Reductions;
+use search::explore::Progress;
 
 /// The statistics of one or several searches.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
@@ -61,5 +62,23 @@ impl Figures {
         self.components += other.components;
         self.searches += other.searches;
         self.solver_calls += other.solver_calls;
+        if let Some(rechecked) = other.rechecked {
+            self.rechecked.get_or_insert_default().add(rechecked);
+        }
+    }
+
+    /// Returns the statistics of this work and of later work on the same instance. What is about the last search is
+    /// taken from the later work, if it has a search with states.
+    #[must_use]
+    pub fn followed_by(self, later: Figures) -> Figures {
+        let (mut last, other) = if later.states > 0 { (later, self) } else { (self, later) };
+        last.add(&other);
+        last
+    }
+
+    /// Returns these searches as the progress from which further searches start.
+    pub fn progress(&self, alarm: bool) -> Progress {
+        let (states, transitions) = (self.states + self.joint_states, self.transitions + self.joint_transitions);
+        Progress { states, expanded: states, transitions, share: None, alarm }
     }
 }

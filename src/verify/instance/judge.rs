@@ -1,12 +1,14 @@
 //! Evaluates a finished search: which facts are certain or contested, which properties hold, and which runs show it.
 
+use crate::instance::Options;
 use crate::instance::figures::Figures;
 use crate::instance::orbits;
 use crate::instance::part::Part;
 use crate::instance::recheck::{Rechecked, recheck, scheduled};
-use crate::instance::{Cut, Divergence, Findings, Invariant, Options};
+use crate::knowledge::{Cut, Divergence, Knowledge, Model, Status};
+use crate::methods::LARGE;
 use bitvec::vec::BitVec;
-use dedalus::program::{LocatedFact, Property, PropertyKind};
+use dedalus::program::{LocatedFact, NodeId, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use engine::system::asynchronous::Asynchronous;
 use search::explore::{Exploration, Stopped};
@@ -14,7 +16,7 @@ use search::system::{Choice, Output, Stop, System};
 use search::ultimate::fairness::{Component, Region};
 use search::ultimate::lasso;
 use search::ultimate::lasso::{Claim, Path};
-use search::ultimate::{Analysis, analyse, common, keeping, with_model};
+use search::ultimate::{Analysis, Models, analyse, common, keeping, with_model};
 use semantics::budget::{Bound, Budget};
 use semantics::replay::replay;
 use semantics::simulate::Impossible;
@@ -31,95 +33,92 @@ pub(super) struct Judge<'p> {
 }
 
 impl Judge<'_> {
-    pub fn findings(&mut self) -> Findings {
-        let mut cut = self.cut();
-        let exact = self.exact_part();
-        if matches!(cut, Some(Cut::RuntimeError { .. })) {
-            return self.nothing(cut);
+    /// Returns what the search has found.
+    pub fn knowledge(&mut self) -> Knowledge {
+        let cut = self.cut();
+        let mut known = Knowledge { cut, figures: self.figures, ..Knowledge::open(self.part.program()) };
+        if matches!(known.cut, Some(Cut::RuntimeError { .. })) {
+            return known;
         }
-        let mut invariants = self.invariants(exact.as_ref(), cut.is_none());
-        if cut == Some(Cut::Bound(Bound::Interrupt)) {
-            return Findings { invariants, ..self.nothing(cut) };
+        let (exact, complete) = (self.exact_part(), known.cut.is_none());
+        known.properties = self.nevers(exact.as_ref(), complete);
+        // The fair parts of a large graph take time, and a violation must not wait for them.
+        let is_urgent = !complete && known.has_violation() && self.figures.transitions >= LARGE;
+        if is_urgent || known.bound() == Some(Bound::Interrupt) {
+            return known;
         }
-        let readings = self.readings(exact.as_ref(), cut.is_none());
-        let (under, over) = match readings {
+        let (under, over) = match self.readings(exact.as_ref(), complete) {
             Ok(readings) => readings,
             Err(stop) => {
-                cut = cut.or(Some(match stop {
+                let cut = match stop {
                     Stop::Bound(bound) => Cut::Bound(bound),
                     error @ Stop::RuntimeError { .. } => Cut::RuntimeError { error, schedule: Schedule::default() },
-                }));
-                return Findings { invariants, ..self.nothing(cut) };
+                };
+                return Knowledge { cut: known.cut.take().or(Some(cut)), ..known };
             }
         };
-        self.figures.components = over.as_ref().unwrap_or(&under).components + self.found.omitted.components;
-        self.eventual(&mut invariants, exact.as_ref(), [&under, over.as_ref().unwrap_or(&under)], cut.is_none());
-        let contested = under.contested();
-        let mut contested_facts = self.facts(&contested);
-        let undecided: Vec<Output> = over.as_ref().map_or_else(Vec::new, |over| {
-            over.contested().into_iter().filter(|fact| contested.binary_search(fact).is_err()).collect()
-        });
-        let mut certain = cut.is_none().then(|| self.facts(&over.as_ref().unwrap_or(&under).certain));
+        let whole = over.as_ref().unwrap_or(&under);
+        known.figures.components = whole.components + self.found.omitted.components;
+        self.eventual(&mut known.properties, exact.as_ref(), [&under, whole], complete);
+        self.add_outcomes(&mut known, &under, over.as_ref());
+        if let Some(model) = &self.part.wants_run {
+            known.run = self.run_of(&under, exact.as_ref(), model).ok().flatten();
+        }
+        let wanted = self.part.wants_divergence;
+        known.with_divergence(if wanted { self.divergence(&under, exact.as_ref()).ok().flatten() } else { None })
+    }
+
+    /// Adds the certain and contested facts and the models. `under` describes runs with exact counts, and `over` all runs
+    /// and perhaps others.
+    fn add_outcomes(&mut self, known: &mut Knowledge, under: &Analysis, over: Option<&Analysis>) {
+        let (complete, contested) = (known.cut.is_none(), under.contested());
+        let undecided = over.map(Analysis::contested).unwrap_or_default();
+        let undecided: Vec<Output> =
+            undecided.into_iter().filter(|fact| contested.binary_search(fact).is_err()).collect();
+        (known.contested, known.undecided) = (self.facts(&contested), self.facts(&undecided));
+        known.certain = complete.then(|| self.facts(&over.unwrap_or(under).certain));
         // If the whole graph has a single model, all runs have this model. The part with exact counts may have none,
         // because all its loops may lead above the cap.
-        let only = over.as_ref().map(|over| &over.models).filter(|models| models.complete && models.len() == 1);
+        let only = over.map(|over| &over.models).filter(|models| models.complete && models.len() == 1);
         let listed = only.unwrap_or(&under.models);
-        let models_complete = cut.is_none()
+        known.models_found = self.found.omitted.all_models.unwrap_or(listed.len());
+        known.models_complete = complete
             && undecided.is_empty()
             && listed.complete
-            && over.as_ref().is_none_or(|over| over.models.complete && over.models.len() == listed.len());
-        let plain_models: Vec<BTreeSet<LocatedFact>> = (0..listed.len().min(self.options.max_models))
-            .map(|model| {
-                let facts = listed.facts(&mut self.system, model);
-                facts.into_iter().map(|output| self.system.output(output)).collect()
-            })
-            .collect();
-        let mut models_found = self.found.omitted.all_models.unwrap_or(listed.len());
-        let mut models_complete = models_complete && listed.len() <= self.options.max_models;
-        let models = match self.system.symmetric() {
-            None => plain_models,
-            Some(symmetric) => {
-                let plain = |outputs: &[Output]| -> Vec<LocatedFact> {
-                    outputs.iter().map(|&output| self.system.output(output)).collect()
-                };
-                let always = orbits::kept(symmetric, &plain(&under.certain));
-                let mut possible = orbits::images(symmetric, &plain(&under.possible));
-                possible.retain(|fact| always.binary_search(fact).is_err());
-                certain = certain.map(|_| self.located(always));
-                contested_facts = self.located(possible);
-                let (models, whole) = orbits::models(symmetric, plain_models, self.options.max_models);
-                models_found = models_found.max(models.len());
-                models_complete &= whole;
-                models.into_iter().collect()
+            && listed.len() <= self.options.max_models
+            && over.is_none_or(|over| over.models.complete && over.models.len() == listed.len());
+        let mut models: Vec<Model> = Vec::new();
+        for model in 0..listed.len().min(self.options.max_models) {
+            let facts = listed.facts(&mut self.system, model);
+            models.push(facts.into_iter().map(|output| self.system.output(output)).collect());
+            if self.part.program().faults.crashes > 0 {
+                known.crashes.insert((self.crashed(listed, model), models[model].clone()));
             }
-        };
-        let mut models: Vec<BTreeSet<LocatedFact>> =
-            models.into_iter().map(|model| self.located(model).into_iter().collect()).collect();
-        models.sort();
-        // Models that differ only in which nodes have crashed have the same facts.
-        let known = models.len();
-        models.dedup();
-        models_found -= known - models.len();
-        let wanted = self.part.wants_divergence;
-        let divergence = if wanted { self.divergence(&under, exact.as_ref()).ok().flatten() } else { None };
-        let run = match &self.part.wants_run {
-            Some(model) => self.run_of(&under, exact.as_ref(), model).ok().flatten(),
-            None => None,
-        };
-        Findings {
-            certain,
-            contested: contested_facts,
-            chosen: Vec::new(),
-            undecided: self.facts(&undecided),
-            models,
-            models_found,
-            models_complete,
-            divergence,
-            run,
-            invariants,
-            cut,
-            figures: self.figures,
         }
+        if let Some(symmetric) = self.system.symmetric() {
+            let plain = |outputs: &[Output]| -> Vec<LocatedFact> {
+                outputs.iter().map(|&output| self.system.output(output)).collect()
+            };
+            let always = orbits::kept(symmetric, &plain(&under.certain));
+            let mut possible = orbits::images(symmetric, &plain(&under.possible));
+            possible.retain(|fact| always.binary_search(fact).is_err());
+            (known.certain, known.contested) = (complete.then(|| self.located(always)), self.located(possible));
+            let (images, whole) = orbits::models(symmetric, models, self.options.max_models);
+            known.models_found = known.models_found.max(images.len());
+            known.models_complete &= whole;
+            models = images.into_iter().collect();
+        }
+        known.models = models.into_iter().map(|model| self.located(model).into_iter().collect()).collect();
+        known.models.sort();
+        // Models that differ only in which nodes have crashed have the same facts.
+        let count = known.models.len();
+        known.models.dedup();
+        known.models_found -= count - known.models.len();
+    }
+
+    /// Returns the nodes that have crashed in the runs with a model.
+    fn crashed(&self, models: &Models, model: usize) -> BTreeSet<NodeId> {
+        self.part.program().node_ids().filter(|node| models.has_stopped(model, node.0)).collect()
     }
 
     /// Tests the choices that reductions left out.
@@ -144,12 +143,6 @@ impl Judge<'_> {
             show(wrong.kept),
             wrong.why
         );
-    }
-
-    /// Returns findings that say only why the search was cut.
-    fn nothing(&self, cut: Option<Cut>) -> Findings {
-        let invariants = vec![Invariant::Unknown; self.part.program().properties.len()];
-        Findings { invariants, cut, ..Findings::none(self.figures) }
     }
 
     fn output(&self, output: Output) -> LocatedFact {
@@ -178,6 +171,7 @@ impl Judge<'_> {
         };
         match stopped {
             Stopped::Pumped(_) => None,
+            Stopped::Dismissed => Some(Cut::Dismissed),
             Stopped::At { stop: Stop::Bound(bound), state } => {
                 if bound == Bound::Transitions {
                     let words = self.found.graph.states.get(state).to_vec();
@@ -232,12 +226,12 @@ impl Judge<'_> {
         Ok((under, over))
     }
 
-    /// Decides the `never` properties. The others stay unknown.
-    pub fn invariants(&mut self, exact: Option<&BitVec>, complete: bool) -> Vec<Invariant> {
+    /// Decides the `never` properties. The others stay open.
+    pub fn nevers(&mut self, exact: Option<&BitVec>, complete: bool) -> Vec<Status<Schedule>> {
         let properties = self.part.program().properties.clone();
         let is_decided = |property: &Property| complete && property.kind == PropertyKind::Never;
         if !self.found.statistics.alarm {
-            let kept = |property| if is_decided(property) { Invariant::Kept } else { Invariant::Unknown };
+            let kept = |property| if is_decided(property) { Status::EXPLORED } else { Status::Open };
             return properties.iter().map(kept).collect();
         }
         let (real, mut is_known) = self.violations(exact);
@@ -251,9 +245,9 @@ impl Judge<'_> {
         let paths: Vec<_> = real.into_iter().zip(possible).collect();
         (paths.iter().zip(&properties))
             .map(|(paths, property)| match paths {
-                (Some(path), _) => self.schedule(path, &[], None).map_or(Invariant::Unknown, Invariant::Violated),
-                (None, None) if is_known && is_decided(property) => Invariant::Kept,
-                _ => Invariant::Unknown,
+                (Some(path), _) => self.schedule(path, &[], None).map_or(Status::Open, Status::Fails),
+                (None, None) if is_known && is_decided(property) => Status::EXPLORED,
+                _ => Status::Open,
             })
             .collect()
     }
@@ -262,7 +256,7 @@ impl Judge<'_> {
     /// infinitely often. `under` describes runs with exact counts, and `over` all runs and perhaps others.
     fn eventual(
         &mut self,
-        invariants: &mut [Invariant],
+        invariants: &mut [Status<Schedule>],
         exact: Option<&BitVec>,
         [under, over]: [&Analysis; 2],
         complete: bool,
@@ -274,9 +268,9 @@ impl Judge<'_> {
             let found = under.contradicted.get(&index);
             let run = found.and_then(|&state| self.lasso_through(exact, state).ok().flatten());
             *invariant = match run {
-                Some(schedule) => Invariant::Violated(schedule),
-                None if complete && found.is_none() && !over.contradicted.contains_key(&index) => Invariant::Kept,
-                None => Invariant::Unknown,
+                Some(schedule) => Status::Fails(schedule),
+                None if complete && found.is_none() && !over.contradicted.contains_key(&index) => Status::EXPLORED,
+                None => Status::Open,
             };
         }
     }
@@ -416,7 +410,9 @@ impl Judge<'_> {
     ) -> Result<Option<Schedule>, Stop> {
         for found in 0..under.models.len() {
             let facts = under.models.facts(&mut self.system, found);
-            if facts.iter().map(|&output| self.output(output)).collect::<BTreeSet<_>>() == *model {
+            let is_wanted =
+                self.part.wants_crashed.as_ref().is_none_or(|nodes| *nodes == self.crashed(&under.models, found));
+            if is_wanted && facts.iter().map(|&output| self.output(output)).collect::<BTreeSet<_>>() == *model {
                 return self.run_to(under, exact, found);
             }
         }
@@ -491,7 +487,7 @@ impl Judge<'_> {
         };
         let system = &self.system;
         let step = |(at, &(state, choice)): (usize, &(u32, Choice))| {
-            let node = dedalus::program::NodeId(choice.node);
+            let node = NodeId(choice.node);
             let copies = system.delivered_copies(graph.states.get(state), choice).into_iter();
             let renamed = |fact| match (system.symmetric(), renamings.get(at)) {
                 (Some(symmetric), Some(renaming)) => {

@@ -67,6 +67,8 @@ pub struct Part<'p> {
     pub wants_divergence: bool,
     /// The ultimate model of the run to return.
     pub wants_run: Option<BTreeSet<LocatedFact>>,
+    /// The nodes that crash in that run. `None` if any may.
+    pub wants_crashed: Option<BTreeSet<NodeId>>,
 }
 
 impl<'p> Part<'p> {
@@ -79,6 +81,7 @@ impl<'p> Part<'p> {
             slice: None,
             wants_divergence: true,
             wants_run: None,
+            wants_crashed: None,
         }
     }
 
@@ -91,7 +94,15 @@ impl<'p> Part<'p> {
             ..whole.clone()
         };
         let ground = Some(piece.ground.clone());
-        Part { whole, program: Cow::Owned(program), ground, slice: Some(piece), wants_divergence, wants_run: None }
+        Part {
+            whole,
+            program: Cow::Owned(program),
+            ground,
+            slice: Some(piece),
+            wants_divergence,
+            wants_run: None,
+            wants_crashed: None,
+        }
     }
 
     /// The program that is searched.

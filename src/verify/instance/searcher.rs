@@ -4,8 +4,11 @@ use crate::instance::Options;
 use dedalus::program::Program;
 use engine::eval::ground::Ground;
 use engine::system::asynchronous::{Asynchronous, Counting};
-use search::explore::{Exploration, Progress, explore};
-use semantics::budget::Budget;
+use search::checkpoint::Checkpoints;
+use search::explore::{Exploration, Saving, Stopped, Supervisor, explore_until};
+use search::system::Stop;
+use semantics::budget::{Bound, Budget};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 /// What a system was created from, and what its search is for.
 #[derive(Debug, Clone, Copy)]
@@ -28,22 +31,44 @@ pub trait Searcher {
         system: &mut Asynchronous<'_>,
         task: Task<'_>,
         budget: &Budget,
-        watch: &mut dyn FnMut(Progress),
+        supervisor: &mut Supervisor<'_>,
     ) -> Exploration;
+
+    /// Records that the latest search could go on with greater limits, although the answer may not say so.
+    fn note_limit(&mut self) {}
 }
 
 /// Runs searches in this process only.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Alone;
+#[derive(Debug, Clone, Default)]
+pub struct Alone {
+    /// Where searches are saved, so that an interrupted answer can be resumed (`--checkpoint`).
+    pub checkpoints: Option<Checkpoints>,
+}
 
 impl Searcher for Alone {
     fn explore(
         &mut self,
         system: &mut Asynchronous<'_>,
-        _: Task<'_>,
+        task: Task<'_>,
         budget: &Budget,
-        watch: &mut dyn FnMut(Progress),
+        supervisor: &mut Supervisor<'_>,
     ) -> Exploration {
-        explore(system, budget, watch)
+        let saving = self.checkpoints.as_ref().map(|checkpoints| {
+            // The searches of one answer are about different parts of a program, which may have no ground rules.
+            let mut hasher = DefaultHasher::new();
+            format!("{task:?}").hash(&mut hasher);
+            Saving { checkpoints, identity: hasher.finish() }
+        });
+        let found = explore_until(system, budget, saving, supervisor);
+        if let Some(Stopped::At { stop: Stop::Bound(Bound::Time | Bound::Memory | Bound::Interrupt), .. }) =
+            found.stopped
+        {
+            self.note_limit();
+        }
+        found
+    }
+
+    fn note_limit(&mut self) {
+        self.checkpoints.iter().for_each(Checkpoints::note_cut);
     }
 }

@@ -8,7 +8,7 @@ use engine::eval::ground::Ground;
 use engine::reduce::Reductions;
 use engine::system::asynchronous::{Asynchronous, Counting};
 use search::explore::distributed::{Cluster, Layout, Wanted};
-use search::explore::{Exploration, Progress, explore};
+use search::explore::{Exploration, Supervisor, explore_until};
 use search::system::portable::Portable;
 use semantics::budget::Budget;
 
@@ -43,20 +43,20 @@ impl Searcher for Workers {
         system: &mut Asynchronous<'_>,
         task: Task<'_>,
         budget: &Budget,
-        watch: &mut dyn FnMut(Progress),
+        supervisor: &mut Supervisor<'_>,
     ) -> Exploration {
         let Task { program, ground, counting, options } = task;
         if program.nodes.is_empty() {
-            return explore(system, budget, watch);
+            return explore_until(system, budget, None, supervisor);
         }
         let encode = |ground| postcard::to_stdvec(&(program, ground, counting, options.reductions)).ok();
         let Some(bytes) = ground.and_then(encode) else {
             self.searched_alone = true;
-            return explore(system, budget, watch);
+            return explore_until(system, budget, None, supervisor);
         };
         let wanted = Wanted { models: options.max_models, everything: options.recheck || !counting.pumped.is_empty() };
         self.searched_together = true;
-        self.cluster.explore((bytes, system), wanted, budget, watch)
+        self.cluster.explore((bytes, system), wanted, budget, supervisor)
     }
 }
 

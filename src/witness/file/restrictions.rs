@@ -1,7 +1,32 @@
-//! The restrictions on deliveries and steps that a witness file names.
+//! The restrictions on deliveries and steps, and the limits on faults, that a witness file names.
 
-use dedalus::program::{Order, Program};
-use serde::Deserialize;
+use dedalus::program::{FaultLimits, Order, Program};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The maximum number of faults of each kind in a run.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct FaultLimitsObject {
+    /// The maximum number of lost messages.
+    pub omissions: u32,
+    /// The maximum number of crashes.
+    pub crashes: u32,
+    /// The maximum number of restarts.
+    pub restarts: u32,
+    /// The maximum number of duplicated messages.
+    pub duplications: u32,
+    /// The nodes whose steps can have faults. `null` if all can.
+    pub faulty: Option<Vec<String>>,
+}
+
+impl FaultLimitsObject {
+    /// Describes the limits of a program. Returns `None` if its runs have no faults.
+    pub fn new(program: &Program) -> Option<Self> {
+        let FaultLimits { omissions, crashes, restarts, duplications, ref nodes, .. } = program.faults;
+        let faulty = nodes.as_ref().map(|nodes| nodes.iter().map(|&node| program.show_node(node)).collect());
+        program.faults.allow_any().then_some(FaultLimitsObject { omissions, crashes, restarts, duplications, faulty })
+    }
+}
 
 /// The restrictions on deliveries and steps under which the runs of a witness file were found.
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -10,6 +35,7 @@ pub struct Restrictions {
     network: Option<String>,
     serial: Vec<String>,
     drift: Option<u32>,
+    faults: Option<FaultLimitsObject>,
 }
 
 impl Restrictions {
@@ -31,6 +57,15 @@ impl Restrictions {
         let declared =
             [("serial", program.node_ids().any(is_free)), ("drift", is_faster), ("fifo", is_unordered)].into_iter();
         declared.filter(|(_, is_ignored)| *is_ignored).map(|(name, _)| name).collect()
+    }
+
+    /// Returns the limits on the faults of the runs. A file that states none allows none.
+    pub fn faults(&self, program: &Program) -> FaultLimits {
+        let FaultLimitsObject { omissions, crashes, restarts, duplications, faulty } =
+            self.faults.clone().unwrap_or_default();
+        let nodes =
+            faulty.map(|names| program.node_ids().filter(|&node| names.contains(&program.show_node(node))).collect());
+        FaultLimits { omissions, crashes, restarts, duplications, nodes, lossy: None }
     }
 
     /// Replaces the restrictions of `program`, except for the order of deliveries.

@@ -46,6 +46,11 @@ pub fn run(arguments: &Arguments, loaded: &Loaded, budget: &Budget, session: &mu
         },
         Some(Ok(model)) => Ok(model),
     };
+    if let Some(property) = loaded.program.properties.first() {
+        let message = "the stratified model is not a run, so the properties of the program are not checked";
+        let finding = Diagnostic::at(codes::PROPERTIES_UNCHECKED, property.span, message, "not checked");
+        session.report(&loaded.sources, &[finding.help("`watershed check` checks them")]);
+    }
     print(arguments, loaded, model, session)
 }
 

@@ -1,26 +1,26 @@
 //! Checks one program against its expected answers.
 
-use crate::commands::test::expectation;
-use crate::commands::test::expectation::Expectation;
-use analysis::{Analysis, Class};
+use crate::commands::check::runtime_error_diagnostic;
+use crate::commands::test::expectation::{self, Expectation};
+use crate::commands::valuations::contradictory;
+use crate::session::no_nodes;
+use analysis::Class;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{LocatedFact, Order, Program, Property, resolve};
+use dedalus::program::{Program, resolve};
 use dedalus::schedule::parse::parse_fact;
 use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::load::Input;
 use engine::reduce::Reductions;
 use report::words::{listed, shown};
 use semantics::budget::{Bound, Budget};
+use std::collections::BTreeMap;
 use std::path::Path;
-use verify::instance;
-use verify::instance::Invariant;
 use verify::instance::figures::Figures;
-use verify::question::Options;
-use verify::question::{Answer, Basis, Verdict, check};
-use verify::read::Read;
-use verify::read::open::Open;
-use verify::read::read;
+use verify::plan::Until;
+use verify::problem::Goals;
+use verify::read::{Read, read};
 use verify::valuations::{NoAnswer, search};
+use verify::{Answer, Basis, Goal, Plan, Problem, Ruling, Verdict, decide, instance};
 
 /// The result of a test: a program, its answer, and the expectations that failed.
 #[derive(Debug, Clone)]
@@ -63,14 +63,6 @@ pub struct Failure {
     pub span: Option<Span>,
 }
 
-/// The answer for a program.
-enum Found {
-    /// The program is invalid.
-    Wrong,
-    /// The program is valid, and this is its answer.
-    Answered(Box<Answer>),
-}
-
 /// Reads a program, checks it, and compares the answer with its expectations.
 ///
 /// `includes` has the directories from which the program may include files. Expected numbers of states and transitions
@@ -83,234 +75,236 @@ pub fn examine(
     theorems: bool,
 ) -> Examined {
     let inputs = [&[Input::from_argument(path)], includes].concat();
-    let read = |synchronous| read(&inputs, &resolve::Options { synchronous, ..resolve::Options::default() });
-    let Read { sources, program, mut diagnostics, open } = read(false);
-    if let Some(open) = open {
-        return examine_open(path, (&open, sources, diagnostics), budget, options, theorems);
-    }
-    let first = sources.files().next().map(|(id, _)| id);
-    let (expectations, broken) = first.map(|id| expectation::read(&sources, id)).unwrap_or_default();
-    let under_faults = |(expectation, _): &(Expectation, Span)| matches!(expectation, Expectation::Faults(_));
-    let asynchronous = |(expectation, _): &(Expectation, Span)| {
-        !matches!(expectation, Expectation::Faults(_) | Expectation::Diagnostic { .. })
-    };
-    let mut synchronous = None;
-    if expectations.iter().any(under_faults) {
-        let rounds = read(true);
-        synchronous = rounds.program.as_ref().map(|(program, _)| program.clone());
-        // If all expectations are about rounds, the program is checked only for rounds.
-        if !expectations.iter().any(asynchronous) {
-            let classified = rounds.program.filter(|(program, _)| program.synchronous.is_empty());
-            let read = (rounds.sources, classified, rounds.diagnostics);
-            return examine_rounds(path, read, (&expectations, broken), synchronous, budget);
-        }
-    }
-    let fifo: Vec<&Expectation> = (expectations.iter())
-        .filter_map(|(e, _)| if let Expectation::Fifo(inner) = e { Some(inner.as_ref()) } else { None })
-        .collect();
-    let mut examined = Examined {
-        file: path.display().to_string(),
-        sources,
-        class: program.as_ref().map(|(_, analysis)| analysis.classification.class),
-        verdict: None,
-        rounds_only: false,
-        bound: None,
-        figures: None,
-        expectations: expectations.len(),
-        failures: Vec::new(),
-        broken,
-    };
-    let question = Question { budget, options, theorems };
-    let found = match &program {
-        Some((program, _)) if program.nodes.is_empty() => {
-            diagnostics.push(crate::session::no_nodes());
-            Found::Wrong
-        }
-        Some((program, analysis)) => {
-            let counts = expectations.iter().any(|(expectation, _)| is_count(expectation));
-            question.answer(program, analysis, counts, &mut examined, &mut diagnostics)
-        }
-        None => Found::Wrong,
-    };
-    let mut ordered = Examined { sources: SourceMap::new(), broken: Vec::new(), ..examined.clone() };
-    let found_in_order = match &program {
-        Some((program, analysis)) if !fifo.is_empty() && !program.nodes.is_empty() => {
-            let program = Program { order: Order::Fifo, ..program.clone() };
-            let counts = fifo.iter().any(|expectation| is_count(expectation));
-            // A run on ordered channels is also a run of the unordered network, so a failing rule is already reported.
-            question.answer(&program, analysis, counts, &mut ordered, &mut Vec::new())
-        }
-        _ => Found::Wrong,
-    };
-    let program = program.as_ref().map(|(program, _)| program);
-    let failures: Vec<Failure> = (expectations.iter())
-        .filter_map(|(expectation, span)| {
-            let message = match expectation {
-                Expectation::Faults(expected) => super::faults::failure(expected, synchronous.as_ref(), budget)?,
-                Expectation::Fifo(inner) => {
-                    let message = failure(&ordered, &found_in_order, program, &diagnostics, inner);
-                    format!("with `--network fifo`: {}", message?)
-                }
-                _ => failure(&examined, &found, program, &diagnostics, expectation)?,
-            };
-            Some(Failure { message, span: Some(*span) })
-        })
-        .collect();
-    examined.failures = failures;
-    examined.failures.extend(unexpected(&examined.sources, &diagnostics, &expectations));
-    examined
-}
-
-/// Checks a program with unknown inputs against its expectations.
-fn examine_open(
-    path: &Path,
-    (open, sources, mut diagnostics): (&Open, SourceMap, Vec<Diagnostic>),
-    budget: &Budget,
-    options: instance::Options,
-    theorems: bool,
-) -> Examined {
-    let first = sources.files().next().map(|(id, _)| id);
-    let (expectations, broken) = first.map(|id| expectation::read(&sources, id)).unwrap_or_default();
-    diagnostics.retain(|finding| finding.code != codes::VALUES_NEEDED);
-    let outcome = search(
-        open,
-        false,
-        budget,
-        Options { theorems, instance: options, enough: None, ..Options::default() },
-        &mut |_| {},
-    );
-    let mut examined = Examined {
-        file: path.display().to_string(),
-        sources,
-        class: Some(open.analysis.classification.class),
-        verdict: None,
-        rounds_only: false,
-        bound: None,
-        figures: None,
-        expectations: expectations.len(),
-        failures: Vec::new(),
-        broken,
-    };
-    let (found, program) = match outcome {
-        Ok(outcome) => {
-            examined.verdict = Some(outcome.answer.verdict);
-            examined.bound = if let Basis::Bound(bound) = outcome.answer.basis { Some(bound) } else { None };
-            examined.figures = Some(outcome.answer.findings.figures);
-            let program = outcome.found.and_then(|read| read.program).map(|(program, _)| program);
-            (Found::Answered(Box::new(outcome.answer)), program)
-        }
-        Err(NoAnswer::Contradictory) => {
-            diagnostics.push(Diagnostic::new(codes::CONTRADICTORY, "the assumptions contradict each other"));
-            (Found::Wrong, None)
-        }
-        Err(NoAnswer::RuntimeError(error, read, _)) => {
-            let finding = read
-                .program
-                .as_ref()
-                .map(|(program, _)| crate::commands::check::runtime_error_diagnostic(program, &error));
-            diagnostics.extend(finding);
-            (Found::Wrong, None)
-        }
-    };
-    let program = program.as_ref().unwrap_or(&open.program);
+    let plan = Plan { generalizes: false, ..Plan::CHECK.searching(options) };
+    let plan = if theorems { plan } else { plan.without_theorems() };
+    let own = read(&inputs, &resolve::Options::default());
+    let first = own.sources.files().next().map(|(id, _)| id);
+    let (expectations, broken) = first.map(|id| expectation::read(&own.sources, id)).unwrap_or_default();
+    let all = || expectations.iter().map(|(expectation, _)| expectation);
+    let has_rounds = all().any(|expectation| matches!(expectation, Expectation::Faults(_)));
+    let rounds =
+        has_rounds.then(|| read(&inputs, &resolve::Options { synchronous: true, ..resolve::Options::default() }));
+    let synchronous = rounds.as_ref().and_then(|rounds| rounds.program.as_ref()).map(|(program, _)| program.clone());
+    // If all expectations are about rounds, the program is checked only for rounds.
+    let rounds =
+        rounds.filter(|_| all().all(|one| matches!(one, Expectation::Faults(_) | Expectation::Diagnostic { .. })));
+    let rounds_only = rounds.is_some() && synchronous.is_some();
+    let mut own =
+        rounds.map_or_else(|| Checked::new(own, plan, budget), |rounds| Checked::unanswered(rounds, plan, budget));
+    let mut others: BTreeMap<&str, Checked<'_>> = BTreeMap::new();
+    let mut failures = Vec::new();
     for (expectation, span) in &expectations {
         let message = match expectation {
-            Expectation::Fifo(_) | Expectation::Faults(_) => {
-                Some("a program with unknown inputs cannot have this kind of expectation".to_string())
+            Expectation::Faults(expected) => super::faults::failure(expected, synchronous.as_ref(), budget),
+            Expectation::With(text, expected) => {
+                let options = expectation::options(text).expect("internal error: options that were valid are invalid");
+                let checked = others.entry(text).or_insert_with(|| Checked::new(read(&inputs, &options), plan, budget));
+                checked.failure(expected).map(|message| format!("with `{text}`: {message}"))
             }
-            _ => failure(&examined, &found, Some(program), &diagnostics, expectation),
+            _ => own.failure(expectation),
         };
-        examined.failures.extend(message.map(|message| Failure { message, span: Some(*span) }));
+        failures.extend(message.map(|message| Failure { message, span: Some(*span) }));
     }
-    let others = unexpected(&examined.sources, &diagnostics, &expectations);
-    examined.failures.extend(others);
-    examined
-}
-
-/// Checks a program whose expectations are all about synchronous rounds.
-fn examine_rounds(
-    path: &Path,
-    (sources, classified, diagnostics): (SourceMap, Option<(Program, Analysis)>, Vec<Diagnostic>),
-    (expectations, broken): (&[(Expectation, Span)], Vec<Diagnostic>),
-    program: Option<Program>,
-    budget: &Budget,
-) -> Examined {
-    let met = |expectation: &Expectation| match expectation {
-        Expectation::Faults(expected) => super::faults::failure(expected, program.as_ref(), budget),
-        Expectation::Diagnostic { code, text, line } => {
-            let met = diagnostics.iter().any(|diagnostic| at(&sources, diagnostic, code, text, *line));
-            (!met).then(|| format!("expected {code} at line {line} with `{text}`"))
-        }
-        _ => None,
-    };
-    let failed = expectations.iter().filter_map(|(expectation, span)| Some((met(expectation)?, *span)));
-    let mut failures: Vec<Failure> = failed.map(|(message, span)| Failure { message, span: Some(span) }).collect();
-    failures.extend(unexpected(&sources, &diagnostics, expectations));
+    failures.extend(unexpected(&own.read.sources, &own.read.diagnostics, &expectations));
+    let searched = own.answer.as_ref().map(|answer| answer.known.figures).filter(|figures| figures.searches > 0);
     Examined {
         file: path.display().to_string(),
-        class: classified.as_ref().map(|(_, analysis)| analysis.classification.class),
-        verdict: None,
-        rounds_only: program.is_some(),
-        bound: None,
-        figures: None,
+        class: own.class(),
+        verdict: own.answer.as_ref().map(|answer| answer.verdict),
+        rounds_only,
+        bound: own.bound(),
+        figures: own.counted.or(searched),
         expectations: expectations.len(),
         failures,
         broken,
-        sources,
+        sources: own.read.sources,
     }
 }
 
-fn is_count(expectation: &Expectation) -> bool {
-    matches!(expectation, Expectation::States(_) | Expectation::Transitions(_))
+/// A program with the answer of `check`. An expectation that needs more asks further questions.
+struct Checked<'b> {
+    read: Read,
+    plan: Plan,
+    budget: &'b Budget,
+    /// `None` if the program is invalid.
+    answer: Option<Answer>,
+    /// The program with the values to which the runs of the answer belong, if it has unknown inputs.
+    valued: Option<Program>,
+    /// The statistics of a search without reductions, once an expectation has needed them.
+    counted: Option<Figures>,
 }
 
-/// How to check a program.
-struct Question<'a> {
-    budget: &'a Budget,
-    options: instance::Options,
-    theorems: bool,
-}
+impl<'b> Checked<'b> {
+    fn unanswered(mut read: Read, plan: Plan, budget: &'b Budget) -> Self {
+        read.diagnostics.retain(|finding| read.open.is_none() || finding.code != codes::VALUES_NEEDED);
+        Checked { read, plan, budget, answer: None, valued: None, counted: None }
+    }
 
-impl Question<'_> {
-    /// Checks the program, and records the verdict, the limit and the statistics in `examined`. With `counts`, the
-    /// statistics are those of the whole instance.
-    fn answer(
-        &self,
-        program: &Program,
-        analysis: &Analysis,
-        counts: bool,
-        examined: &mut Examined,
-        diagnostics: &mut Vec<Diagnostic>,
-    ) -> Found {
-        let ask = |theorems, instance| {
-            check(
-                program,
-                analysis,
-                self.budget,
-                Options { theorems, instance, enough: None, ..Options::default() },
-                &mut |_| {},
-            )
+    fn new(read: Read, plan: Plan, budget: &'b Budget) -> Self {
+        let mut checked = Checked::unanswered(read, plan, budget);
+        match checked.ask(None, plan) {
+            Ok((answer, valued)) => (checked.answer, checked.valued) = (Some(answer), valued),
+            Err(error) => checked.read.diagnostics.extend(error.map(|error| *error)),
+        }
+        checked
+    }
+
+    fn program(&self) -> Option<(&Program, &analysis::Analysis)> {
+        let open = self.read.open.as_ref().map(|open| (&open.program, &open.analysis));
+        self.read.program.as_ref().map(|(program, analysis)| (program, analysis)).or(open)
+    }
+
+    fn class(&self) -> Option<Class> {
+        self.program()
+            .filter(|(program, _)| program.synchronous.is_empty())
+            .map(|(_, found)| found.classification.class)
+    }
+
+    fn bound(&self) -> Option<Bound> {
+        if let Basis::Bound(bound) = self.answer.as_ref()?.basis { Some(bound) } else { None }
+    }
+
+    /// Decides some goals, or those of the program. The error is `None` if the program could not even be read.
+    fn ask(&self, goals: Option<Goals>, plan: Plan) -> Result<(Answer, Option<Program>), Option<Box<Diagnostic>>> {
+        let (program, analysis) = self.program().ok_or(None)?;
+        if program.nodes.is_empty() {
+            return Err(Some(no_nodes().into()));
+        }
+        let problem = Problem::new(program, analysis);
+        let problem = Problem { goals: goals.unwrap_or(problem.goals), ..problem };
+        let Some(open) = &self.read.open else {
+            let answer = decide(&problem, plan, self.budget, &mut |_| ());
+            return answer
+                .map(|answer| (answer, None))
+                .map_err(|error| Some(runtime_error_diagnostic(program, &error).into()));
         };
-        match ask(self.theorems, self.options) {
-            Ok(answer) => {
-                let by_theorem = answer.findings.figures.searches == 0;
-                // Expected numbers are those of a search without reductions.
-                let whole = instance::Options { reductions: Reductions::NONE, ..self.options };
-                let again = counts && (by_theorem || whole != self.options);
-                let explored = if again { ask(false, whole).ok() } else { None };
-                let explored = explored.as_ref().or((!by_theorem).then_some(&answer));
-                examined.figures = explored.map(|answer| answer.findings.figures);
-                examined.verdict = Some(answer.verdict);
-                examined.bound = if let Basis::Bound(bound) = answer.basis { Some(bound) } else { None };
-                Found::Answered(Box::new(answer))
+        if let Some(finding) = resolve::unsupported(program) {
+            return Err(Some(finding.into()));
+        }
+        match search(open, problem.goals, plan, self.budget, &mut |_| ()) {
+            Ok(outcome) => {
+                Ok((outcome.answer, outcome.found.and_then(|read| read.program).map(|(program, _)| program)))
             }
-            Err(error) => {
-                diagnostics.push(crate::commands::check::runtime_error_diagnostic(program, &error));
-                examined.verdict = None;
-                Found::Wrong
+            Err(NoAnswer::Contradictory) => Err(Some(contradictory().into())),
+            Err(NoAnswer::RuntimeError(error, read, _)) => {
+                Err(read.program.map(|(program, _)| runtime_error_diagnostic(&program, &error).into()))
             }
         }
     }
+
+    /// Returns why an expectation fails, or `None` if it is met.
+    fn failure(&mut self, expected: &Expectation) -> Option<String> {
+        let diagnostics = &self.read.diagnostics;
+        let codes: Vec<String> = diagnostics.iter().map(|diagnostic| diagnostic.code.0.to_string()).collect();
+        match expected {
+            Expectation::Class(name) => {
+                let class = self.class().map_or("none", Class::name);
+                (class != name).then(|| format!("expected class {name}, found {class}"))
+            }
+            Expectation::Confluent => self.other_verdict(Verdict::Confluent),
+            Expectation::Diffluent(facts) => self.other_verdict(Verdict::Diffluent).or_else(|| self.uncontested(facts)),
+            Expectation::Violated(names) => self.other_verdict(Verdict::Violated).or_else(|| {
+                let missing = unmet(names, |name| self.rulings(name).contains(&Some(false)))?;
+                let (program, violations) = (self.program()?.0, &self.answer.as_ref()?.violations);
+                let violated: Vec<String> = violations.iter().map(|one| program.show_property(&one.property)).collect();
+                Some(format!("expected {missing} to be violated, found {}", listed(&violated, 12)))
+            }),
+            Expectation::Holds(names) if names.is_empty() || self.answer.is_none() => {
+                self.other_verdict(Verdict::Holds)
+            }
+            Expectation::Holds(names) => names.iter().find_map(|name| {
+                let found = match self.rulings(name) {
+                    all if all.is_empty() => "the program has no such property",
+                    all if all.contains(&Some(false)) => "it does not",
+                    all if all.contains(&None) => "it is open",
+                    _ => return None,
+                };
+                Some(format!("expected {name} to hold, but {found}"))
+            }),
+            Expectation::Inconclusive(bound) => self.other_verdict(Verdict::Inconclusive).or_else(|| {
+                let (wanted, hit) = (bound.as_ref()?, self.bound()?.to_string());
+                (*wanted != hit).then(|| format!("expected bound:{wanted}, found bound:{hit}"))
+            }),
+            Expectation::Error(wanted) => match &self.answer {
+                Some(answer) => Some(format!("expected an error, found {}", answer.verdict.name())),
+                None => {
+                    let missing = unmet(wanted, |code| codes.iter().any(|found| found == code))?;
+                    Some(format!("expected {missing}, found {}", listed(&codes, 12)))
+                }
+            },
+            Expectation::States(wanted) => other_count("states", *wanted, self.count().map(|all| all.states)),
+            Expectation::Transitions(wanted) => {
+                other_count("transitions", *wanted, self.count().map(|all| all.transitions))
+            }
+            Expectation::Diagnostic { code, text, line } => {
+                let met = diagnostics.iter().any(|diagnostic| at(&self.read.sources, diagnostic, code, text, *line));
+                (!met).then(|| format!("expected {code} at line {line} with `{text}`, found {}", listed(&codes, 12)))
+            }
+            Expectation::With(..) | Expectation::Faults(_) => unreachable!("internal error: nested expectations"),
+        }
+    }
+
+    fn other_verdict(&self, wanted: Verdict) -> Option<String> {
+        let verdict = self.answer.as_ref().map(|answer| answer.verdict);
+        let basis = self.bound().map(|bound| format!(" (bound:{bound})")).unwrap_or_default();
+        let found = verdict.map_or("error", Verdict::name);
+        (verdict != Some(wanted)).then(|| format!("expected {}, found {found}{basis}", wanted.name()))
+    }
+
+    /// Returns whether each property with this name holds. One that a violation has left open is checked by itself.
+    fn rulings(&self, name: &str) -> Vec<Option<bool>> {
+        let Some(((program, _), answer)) = self.program().zip(self.answer.as_ref()) else { return Vec::new() };
+        let holds = |index| match answer.ruling(Goal::Property(index)) {
+            Ruling::Open if answer.verdict == Verdict::Violated => {
+                let (alone, _) = self.ask(Some(Goals { outcome: false, properties: vec![index] }), self.plan).ok()?;
+                alone.ruling(Goal::Property(index)).holds()
+            }
+            ruling => ruling.holds(),
+        };
+        (0..program.properties.len())
+            .filter(|&index| program.is_named(&program.properties[index], name))
+            .map(holds)
+            .collect()
+    }
+
+    /// Says which of these facts are not contested. If the first search has not listed all, a complete one follows.
+    fn uncontested(&self, facts: &[String]) -> Option<String> {
+        let (own, _) = self.program()?;
+        let missing = |answer: &Answer, valued: Option<&Program>| {
+            let (program, contested) = (valued.unwrap_or(own), &answer.known.contested);
+            let is_contested =
+                |text: &str| parse_fact(program, "", text, None).is_ok_and(|fact| contested.contains(&fact));
+            let missing = unmet(facts, is_contested)?;
+            Some(format!("expected {missing} to be contested, found {}", listed(&shown(program, contested), 12)))
+        };
+        let answer = self.answer.as_ref()?;
+        let first = missing(answer, self.valued.as_ref())?;
+        match answer.known.certain.is_none().then(|| self.ask(None, self.plan.until(Until::AllContested))) {
+            Some(Ok((answer, valued))) => missing(&answer, valued.as_ref()),
+            _ => Some(first),
+        }
+    }
+
+    /// Returns the statistics of a search without theorems and reductions.
+    fn count(&mut self) -> Option<Figures> {
+        if self.counted.is_none() {
+            let search = instance::Options { reductions: Reductions::NONE, ..self.plan.search };
+            let plan = Plan { methods: &[], until: Until::AllContested, search, ..self.plan };
+            self.counted = self.ask(None, plan).ok().map(|(answer, _)| answer.known.figures);
+        }
+        self.counted
+    }
+}
+
+/// Lists the items for which `is_met` is false. Returns `None` if there are none.
+fn unmet(items: &[String], is_met: impl Fn(&str) -> bool) -> Option<String> {
+    let missing: Vec<String> = items.iter().filter(|item| !is_met(item)).cloned().collect();
+    (!missing.is_empty()).then(|| listed(&missing, 12))
+}
+
+fn other_count(what: &str, wanted: usize, found: Option<usize>) -> Option<String> {
+    let shown = found.map_or_else(|| "none".to_string(), |found| found.to_string());
+    (found != Some(wanted)).then(|| format!("expected {wanted} {what}, found {shown}"))
 }
 
 /// Returns the errors that the program does not expect.
@@ -336,97 +330,4 @@ fn unexpected(sources: &SourceMap, diagnostics: &[Diagnostic], expectations: &[(
 fn at(sources: &SourceMap, diagnostic: &Diagnostic, code: &str, text: &str, line: usize) -> bool {
     let place = diagnostic.primary.as_ref().map(|label| sources.line_column(label.span).0);
     diagnostic.code.0 == code && diagnostic.message.contains(text) && place == Some(line)
-}
-
-/// Returns whether an expectation names a property: `never two`, or `two` for short.
-fn names_it(program: &Program, name: &str, property: &Property) -> bool {
-    name == program.show_property(property) || name == program.relation(property.about()).name
-}
-
-/// Returns why an expectation fails, or `None` if it is met.
-fn failure(
-    examined: &Examined,
-    found: &Found,
-    program: Option<&Program>,
-    diagnostics: &[Diagnostic],
-    expected: &Expectation,
-) -> Option<String> {
-    let codes: Vec<String> = diagnostics.iter().map(|diagnostic| diagnostic.code.0.to_string()).collect();
-    let answer = match found {
-        Found::Answered(answer) => Some(answer.as_ref()),
-        Found::Wrong => None,
-    };
-    let verdict = |wanted: Verdict| {
-        (examined.verdict != Some(wanted)).then(|| {
-            let basis = examined.bound.map(|bound| format!(" (bound:{bound})")).unwrap_or_default();
-            format!("expected {}, found {}{basis}", wanted.name(), examined.verdict_name())
-        })
-    };
-    match expected {
-        Expectation::Class(name) => {
-            let class = examined.class.map_or("none", Class::name);
-            (class != name).then(|| format!("expected class {name}, found {class}"))
-        }
-        Expectation::Confluent => verdict(Verdict::Confluent),
-        Expectation::Diffluent(facts) => verdict(Verdict::Diffluent).or_else(|| {
-            let (answer, program) = (answer?, program?);
-            let missing: Vec<String> = facts.iter().filter(|fact| !contested(program, answer, fact)).cloned().collect();
-            (!missing.is_empty()).then(|| {
-                let all = listed(&shown(program, &answer.findings.contested), 12);
-                format!("expected {} to be contested, found {all}", listed(&missing, 12))
-            })
-        }),
-        Expectation::Violated(names) => verdict(Verdict::Violated).or_else(|| {
-            let (answer, program) = (answer?, program?);
-            let violated: Vec<&Property> = answer.violations.iter().map(|violation| &violation.property).collect();
-            let missing: Vec<String> =
-                names.iter().filter(|name| !violated.iter().any(|one| names_it(program, name, one))).cloned().collect();
-            let violated: Vec<String> = violated.into_iter().map(|one| program.show_property(one)).collect();
-            (!missing.is_empty())
-                .then(|| format!("expected {} to be violated, found {}", listed(&missing, 12), listed(&violated, 12)))
-        }),
-        Expectation::Holds(names) if names.is_empty() => verdict(Verdict::Holds),
-        Expectation::Holds(names) => {
-            let (Some(answer), Some(program)) = (answer, program) else { return verdict(Verdict::Holds) };
-            let holds = |name: &&String| {
-                let mut all = answer.findings.invariants.iter().zip(&program.properties);
-                all.any(|(found, property)| *found == Invariant::Kept && names_it(program, name, property))
-            };
-            let missing: Vec<String> = names.iter().filter(|name| !holds(name)).cloned().collect();
-            (!missing.is_empty()).then(|| format!("expected {} to hold, but it does not", listed(&missing, 12)))
-        }
-        Expectation::Inconclusive(bound) => verdict(Verdict::Inconclusive).or_else(|| {
-            let (wanted, hit) = (bound.as_ref()?, examined.bound?.to_string());
-            (*wanted != hit).then(|| format!("expected bound:{wanted}, found bound:{hit}"))
-        }),
-        Expectation::Error(wanted) => {
-            if examined.verdict.is_some() {
-                return Some(format!("expected an error, found {}", examined.verdict_name()));
-            }
-            let missing: Vec<String> = wanted.iter().filter(|code| !codes.contains(code)).cloned().collect();
-            (!missing.is_empty()).then(|| format!("expected {}, found {}", listed(&missing, 12), listed(&codes, 12)))
-        }
-        Expectation::Fifo(_) | Expectation::Faults(_) => {
-            unreachable!("internal error: an expectation of ordered channels or of faults among the others")
-        }
-        Expectation::States(wanted) => count("states", *wanted, examined.figures.map(|figures| figures.states)),
-        Expectation::Transitions(wanted) => {
-            count("transitions", *wanted, examined.figures.map(|figures| figures.transitions))
-        }
-        Expectation::Diagnostic { code, text, line } => {
-            let met = diagnostics.iter().any(|diagnostic| at(&examined.sources, diagnostic, code, text, *line));
-            (!met).then(|| format!("expected {code} at line {line} with `{text}`, found {}", listed(&codes, 12)))
-        }
-    }
-}
-
-fn count(what: &str, wanted: usize, found: Option<usize>) -> Option<String> {
-    let shown = found.map_or_else(|| "none".to_string(), |found| found.to_string());
-    (found != Some(wanted)).then(|| format!("expected {wanted} {what}, found {shown}"))
-}
-
-/// Returns whether the fact that `text` names is contested.
-fn contested(program: &Program, answer: &Answer, text: &str) -> bool {
-    let fact: Option<LocatedFact> = parse_fact(program, "<expectation>", text, None).ok();
-    fact.is_some_and(|fact| answer.findings.contested.contains(&fact))
 }

@@ -4,15 +4,20 @@
 //! `holds PROPERTY, …`, `violated PROPERTY, …`, `inconclusive`, `inconclusive bound:B`, `error`, `error CODE, …`,
 //! `states N` and `transitions N`. The listed facts, properties and codes must be among those that are found.
 //!
-//! - `// expect[fifo]: …`, with a verdict or a number, is about the program with `--network fifo`.
+//! - `// expect[--restarts 1]: …` is about the program with these options. `[fifo]` is short for `[--network fifo]`.
 //! - `// expect[faults 4/2/1]: …` is about lost messages and crashes (see [`super::faults`]).
 //! - `// error[CODE]: text` and `// warning[CODE]: text` expect a diagnostic on the same line, with `text` in its
 //!   message. If the comment is alone on its line, it is about the next line that is not such a comment.
+//!
+//! Any other comment that looks like an expectation is an error, so that none is ignored.
 
 use crate::commands::test::faults;
 use crate::commands::test::faults::FaultExpectation;
 use crate::commands::test::items;
+use crate::session::options::FaultOptions;
+use clap::Parser;
 use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::{Order, resolve};
 use dedalus::source::{FileId, SourceMap, Span};
 
 /// An expected answer.
@@ -38,8 +43,8 @@ pub enum Expectation {
     Transitions(usize),
     /// The effect of faults in synchronous rounds.
     Faults(FaultExpectation),
-    /// An expectation about the program on ordered channels.
-    Fifo(Box<Expectation>),
+    /// An expectation about the program with some options, which [`options`] reads.
+    With(String, Box<Expectation>),
     /// There is a diagnostic with this code and text on this line.
     Diagnostic {
         /// The code of the diagnostic.
@@ -60,41 +65,10 @@ pub fn read(sources: &SourceMap, file: FileId) -> (Vec<(Expectation, Span)>, Vec
         let here = Span::new(file, start, start + line.trim_end().len());
         start += line.len();
         let number = index + 1;
-        let expected = |mark| line.trim_start().strip_prefix(mark);
-        let ordered = expected("// expect[fifo]:");
-        if let Some((parameters, words)) = expected("// expect[faults").and_then(|rest| rest.split_once("]:")) {
-            match faults::read(parameters, words) {
-                Some(expectation) => expectations.push((Expectation::Faults(expectation), here)),
-                None => broken.push(
-                    Diagnostic::at(
-                        codes::MALFORMED_EXPECTATION,
-                        here,
-                        "this expectation about faults is invalid",
-                        "cannot be parsed",
-                    )
-                    .help("write `// expect[faults EOT/EFF/CRASHES]: VERDICT`")
-                    .help(
-                        "examples: `// expect[faults 4/2/1]: certified`, `// expect[faults 4/2/1]: counterexample 2`",
-                    ),
-                ),
-            }
-            continue;
-        }
-        if let Some(words) = expected("// expect:").or(expected("//expect:")).or(ordered) {
-            let read = expectation(words.trim());
-            let read = if ordered.is_some() { read.and_then(on_ordered_channels) } else { read };
+        if let Some(read) = stated(line, here) {
             match read {
-                Some(expectation) => expectations.push((expectation, here)),
-                None => broken.push(
-                    Diagnostic::at(
-                        codes::MALFORMED_EXPECTATION,
-                        here,
-                        format!("expected a class, a verdict or a number of states, found `{}`", words.trim()),
-                        "cannot be parsed",
-                    )
-                    .help("examples: `// expect: confluent`, `// expect: diffluent runaway(#n1)`")
-                    .help("`watershed explain E0609` lists all forms"),
-                ),
+                Ok(expectation) => expectations.push((expectation, here)),
+                Err(wrong) => broken.push(wrong.help("`watershed explain E0609` lists all forms")),
             }
             continue;
         }
@@ -116,6 +90,72 @@ pub fn read(sources: &SourceMap, file: FileId) -> (Vec<(Expectation, Span)>, Vec
     (expectations, broken)
 }
 
+/// Parses the expectation in a line. Returns `None` if no comment in the line looks like one.
+fn stated(line: &str, here: Span) -> Option<Result<Expectation, Diagnostic>> {
+    let (before, word, rest) = line.match_indices(['/', '*']).find_map(|(at, _)| {
+        let text = line[at + 1..].trim_start();
+        let (word, rest) = text.split_at(text.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(text.len()));
+        let is_word = ["expect", "expects", "expected"].iter().any(|known| word.eq_ignore_ascii_case(known));
+        let is_comment = line[..=at].ends_with("//") || line[..=at].ends_with("/*") || line[..=at].trim() == "*";
+        let first = rest.split_whitespace().next().unwrap_or_default();
+        let is_stated =
+            first.starts_with([':', '[', '(', '=']) || word == "expect" && expectation(rest.trim()).is_some();
+        (is_word && is_comment && is_stated).then_some((&line[..=at], word, rest))
+    })?;
+    let wrong = |message: String, help: &str| {
+        Some(Err(Diagnostic::at(codes::MALFORMED_EXPECTATION, here, message, "cannot be parsed").help(help)))
+    };
+    let parts = rest.strip_prefix(':').map(|words| (None, words));
+    let parts =
+        parts.or_else(|| rest.strip_prefix('[')?.split_once("]:").map(|(with, words)| (Some(with.trim()), words)));
+    let Some((with, words)) = parts.filter(|_| before.trim_start() == "//" && word == "expect") else {
+        let message = "expected `// expect:` or `// expect[OPTIONS]:` at the start of a line".to_string();
+        return wrong(message, "example: `// expect: confluent`");
+    };
+    if let Some(parameters) = with.and_then(|with| with.strip_prefix("faults")) {
+        let help =
+            "write `// expect[faults EOT/EFF/CRASHES]: VERDICT`, such as `// expect[faults 4/2/1]: counterexample 2`";
+        let read = faults::read(parameters, words).map(|expectation| Ok(Expectation::Faults(expectation)));
+        return read.or_else(|| wrong("this expectation about faults is invalid".to_string(), help));
+    }
+    let Some(expectation) = expectation(words.trim()) else {
+        let message = format!("expected a class, a verdict or a number of states, found `{}`", words.trim());
+        return wrong(message, "examples: `// expect: confluent`, `// expect: diffluent runaway(#n1)`");
+    };
+    match with.map(|with| if with == "fifo" { "--network fifo" } else { with }) {
+        None => Some(Ok(expectation)),
+        Some(_) if matches!(expectation, Expectation::Class(_) | Expectation::Error(_)) => {
+            wrong("a class or an error does not depend on options".to_string(), "remove the options in brackets")
+        }
+        Some(with) if options(with).is_some() => Some(Ok(Expectation::With(with.to_string(), Box::new(expectation)))),
+        Some(with) => wrong(
+            format!("expected options for faults or deliveries, found `{with}`"),
+            "examples: `// expect[--omissions 1 --faulty a]: violated`, `// expect[fifo]: confluent`",
+        ),
+    }
+}
+
+/// The options that an expectation can have. None of them names a file.
+#[derive(Parser)]
+#[command(no_binary_name = true, disable_help_flag = true)]
+struct Options {
+    #[command(flatten)]
+    faults: FaultOptions,
+    #[arg(long, value_parser = ["any", "fifo"])]
+    network: Option<String>,
+    #[arg(long, value_parser = ["any", "one"])]
+    delivery: Option<String>,
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..65536))]
+    drift: Option<u32>,
+}
+
+/// Parses the options of an expectation. Returns `None` if they are invalid.
+pub fn options(text: &str) -> Option<resolve::Options> {
+    let Options { faults, network, delivery, drift } = Options::try_parse_from(text.split_whitespace()).ok()?;
+    let (order, serial) = (network.and_then(|name| Order::named(&name)), delivery.map(|name| name == "one"));
+    Some(resolve::Options { faults: faults.limits().ok()?, order, serial, drift, ..resolve::Options::default() })
+}
+
 fn expectation(words: &str) -> Option<Expectation> {
     let (word, rest) = words.split_once(char::is_whitespace).unwrap_or((words, ""));
     let rest = rest.trim();
@@ -131,14 +171,6 @@ fn expectation(words: &str) -> Option<Expectation> {
         "states" => rest.parse().ok().map(Expectation::States),
         "transitions" => rest.parse().ok().map(Expectation::Transitions),
         _ => None,
-    }
-}
-
-/// Returns the expectation for `--network fifo`, or `None` if it does not depend on the order of messages.
-fn on_ordered_channels(expectation: Expectation) -> Option<Expectation> {
-    match expectation {
-        Expectation::Class(_) | Expectation::Error(_) | Expectation::Faults(_) | Expectation::Diagnostic { .. } => None,
-        expectation => Some(Expectation::Fifo(Box::new(expectation))),
     }
 }
 
@@ -183,10 +215,31 @@ mod tests {
     #[test]
     fn verdicts_and_numbers_may_be_of_ordered_channels() {
         let (expectations, broken) = read_text("// expect[fifo]: confluent\n  // expect[fifo]: states 3\n");
-        let fifo = |expectation| Expectation::Fifo(Box::new(expectation));
+        let fifo = |expectation| Expectation::With("--network fifo".to_string(), Box::new(expectation));
         assert_eq!((expectations, broken), (vec![fifo(Expectation::Confluent), fifo(Expectation::States(3))], vec![]));
         let (expectations, broken) = read_text("// expect[fifo]: class dedalus\n// expect[fifo]: nothing\n");
         assert_eq!((expectations.len(), broken.len()), (0, 2));
+    }
+
+    #[test]
+    fn no_comment_that_looks_like_an_expectation_is_ignored() {
+        for line in [
+            "// expect[omissions 1]: holds",
+            "// expect[--include ..]: holds",
+            "// expect[--omissions many]: holds",
+            "// expect [fifo]: holds",
+            "// expect[fifo] holds",
+            "// expect confluent",
+            "// Expect: confluent",
+            "// expected: confluent",
+            "/// expect: confluent",
+            "/* expect: confluent */",
+            "p(a); // expect: confluent",
+        ] {
+            let (expectations, broken) = read_text(line);
+            assert_eq!((expectations.len(), broken.len()), (0, 1), "{line}");
+        }
+        assert_eq!(read_text("// expect nothing of this node\n// We expect: little\nexpect(a);"), (vec![], vec![]));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Codes `062` and `063`: searches on several machines, and checkpoints.
+//! Codes `062` to `064`: searches on several machines, checkpoints, and which questions a command answers.
 
 use super::{Code, Entry};
 
@@ -52,4 +52,14 @@ table! {
          does not exist, watershed has no permission to write there, or the disk is full.\n\n\
          wrong: watershed check --checkpoint no/such/directory/c program.ded\n\
          right: watershed check --checkpoint program.ckpt program.ded";
+    NO_SUCH_PROPERTY = "E0640", "`--property` names no property of the program",
+        "`--property` selects properties by the name of their relation, or by their whole declaration, such as\n\
+         `never two` or `key log`. The program has no property with this name.\n\n\
+         wrong: watershed check --property tow p.ded   where p.ded has `never two;`\n\
+         right: watershed check --property two p.ded";
+    PROPERTIES_UNCHECKED = "W0641", "properties that this command does not check",
+        "Properties are about the steps of runs. The stratified model is not a run, so `run --semantics stratified`\n\
+         says nothing about them.\n\n\
+         wrong: watershed run --semantics stratified p.ded   to test `never two;`\n\
+         right: watershed check p.ded";
 }

@@ -6,10 +6,10 @@ use crate::eval::store::FactId;
 use dedalus::lattice::Lattice;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Value, When};
 use rustc_hash::FxHashMap;
+use search::checkpoint::{Reader, Writer};
 use search::system::{OutputBounds, OutputSet, Stop};
 use search::words::Sets;
 use semantics::budget::{Bound, Budget};
-use semantics::checkpoint::{Reader, Writer};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 

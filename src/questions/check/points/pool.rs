@@ -32,7 +32,6 @@ pub fn short(budget: &Budget) -> Budget {
     Budget {
         max_states: budget.max_states.min(STEPS),
         max_transitions: budget.max_transitions.min(STEPS),
-        checkpoints: None,
         ..budget.clone()
     }
 }

@@ -9,8 +9,8 @@ use dedalus::program::{Program, Rule, RuleKind};
 use report::document::{Block, Part};
 use report::words::{listed, shown};
 use std::collections::BTreeSet;
-use verify::instance::Cut;
-use verify::question::{Basis, Scope, Verdict};
+use verify::knowledge::Cut;
+use verify::{Basis, Scope, Verdict};
 
 /// The maximum number of facts in a sentence.
 const MAX_FACTS: usize = 8;
@@ -143,7 +143,7 @@ pub fn outcome(program: &Program, race: &Race) -> String {
 /// Returns what it means that no race was found.
 pub fn open(case: &Case<'_>, points: &Points) -> String {
     let answer = case.answer;
-    let cut = match answer.findings.cut {
+    let cut = match answer.known.cut {
         Some(Cut::Bound(bound)) => format!(", and not every delivery order was explored (bound:{bound})"),
         _ => String::new(),
     };
@@ -161,7 +161,7 @@ pub fn open(case: &Case<'_>, points: &Points) -> String {
         (Verdict::Confluent, _) => "no divergence found: this instance was explored to the end".to_string(),
         (Verdict::Inconclusive, basis) => format!("no divergence found up to {basis}"),
         (Verdict::Diffluent | Verdict::Violated, _)
-            if points.unexplained.is_empty() && answer.findings.contested.is_empty() =>
+            if points.unexplained.is_empty() && answer.known.contested.is_empty() =>
         {
             format!("no divergence found{cut}")
         }

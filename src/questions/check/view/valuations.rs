@@ -3,7 +3,7 @@
 use report::document::Row;
 use report::words::counted;
 use std::fmt::Write as _;
-use verify::question::Verdict;
+use verify::Verdict;
 use verify::valuations::{Decided, Searched};
 
 /// The maximum number of cases that are listed.

@@ -10,7 +10,7 @@ use dedalus::program::Program;
 use dedalus::schedule::critical;
 use report::document::{Block, Part, Row};
 use report::run::Recorded;
-use verify::question::Basis;
+use verify::Basis;
 
 const ONLY: &str = "the label follows only from the form of the rules";
 

@@ -1,4 +1,4 @@
-//! Saves a search, and resumes it later ([`semantics::checkpoint`]).
+//! Saves a search, and resumes it later ([`crate::checkpoint`]).
 //!
 //! A search is saved at regular intervals, when a limit or an interrupt ends it, and when all states are expanded. The
 //! file always has the search as it was before a round, so no state is half expanded. A resumed search has the same
@@ -6,20 +6,29 @@
 
 use super::Search;
 use super::parallel::Parallel;
+use crate::checkpoint::{Checkpoints, misfit};
 use crate::explore::{Graph, Stopped};
 use semantics::budget::Bound;
-use semantics::checkpoint::{Checkpoints, misfit};
+
+/// Where a search is saved.
+#[derive(Debug, Clone, Copy)]
+pub struct Saving<'a> {
+    /// The checkpoints of the answer to which the search belongs.
+    pub checkpoints: &'a Checkpoints,
+    /// A number that identifies the system. A search does not resume from the checkpoint of another system.
+    pub identity: u64,
+}
 
 impl Parallel<'_> {
     /// Restores the search from its segment, if it has one.
     pub(super) fn resume(&mut self, search: &mut Search) -> Result<(), Stopped> {
-        let Some(checkpoints) = &self.budget.checkpoints else { return Ok(()) };
+        let Some(Saving { checkpoints, identity }) = self.saving else { return Ok(()) };
         let number = *self.saved_as.insert(checkpoints.begin());
         let system = &mut *self.team.system;
         let restored = checkpoints.load(number).and_then(|from| {
             let Some(mut from) = from else { return Ok(()) };
             // With other limits, another search may have had this number.
-            if from.get::<u64>()? != system.identity() {
+            if from.get::<u64>()? != identity {
                 return Ok(());
             }
             let graph = Graph::restore(system.width(), &self.budget.threads, &mut from)?;
@@ -50,11 +59,11 @@ impl Parallel<'_> {
     }
 
     pub(super) fn save_if(&self, search: &Search, is_wanted: fn(&Checkpoints) -> bool) {
-        if let (Some(checkpoints), Some(number)) = (&self.budget.checkpoints, self.saved_as)
+        if let (Some(Saving { checkpoints, identity }), Some(number)) = (self.saving, self.saved_as)
             && is_wanted(checkpoints)
         {
             checkpoints.keep(number, |to| {
-                to.put(&self.team.system.identity())?;
+                to.put(&identity)?;
                 self.graph.save(to)?;
                 to.put(search)?;
                 self.team.system.save(to)

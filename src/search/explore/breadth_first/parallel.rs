@@ -4,7 +4,7 @@
 //! Then all threads number the successors ([`Rows::number`](crate::words::Rows::number)), look for pumping
 //! loops, and store the transitions.
 
-use super::{Search, Sources, Store};
+use super::{Saving, Search, Sources, Store};
 use crate::explore::part::{Allowance, Cut, Part};
 use crate::explore::{Graph, Statistics, Stopped};
 use crate::system::team::Team;
@@ -20,6 +20,7 @@ pub struct Parallel<'s> {
     pub graph: Graph,
     pub team: Team<'s>,
     pub budget: &'s Budget,
+    pub saving: Option<Saving<'s>>,
     /// The number of this search among those of an answer, if they are saved.
     pub saved_as: Option<u64>,
     /// The greatest number of transitions that a part has had.
@@ -29,11 +30,19 @@ pub struct Parallel<'s> {
 }
 
 impl<'s> Parallel<'s> {
-    pub fn new(system: &'s mut dyn System, budget: &'s Budget) -> Self {
+    pub fn new(system: &'s mut dyn System, budget: &'s Budget, saving: Option<Saving<'s>>) -> Self {
         let mut initial = Vec::new();
         system.initial(&mut initial);
         let graph = Graph::new(&initial, &budget.threads);
-        Parallel { graph, team: Team::new(system, budget), budget, saved_as: None, largest: 0, parts: Vec::new() }
+        Parallel {
+            graph,
+            team: Team::new(system, budget),
+            budget,
+            saving,
+            saved_as: None,
+            largest: 0,
+            parts: Vec::new(),
+        }
     }
 
     /// Finds the first new state of a part that covers a state on the path to it.

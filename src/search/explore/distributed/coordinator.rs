@@ -9,7 +9,7 @@ use super::worker::{Command, Setup};
 use crate::explore::breadth_first::{Search, Sources, Store};
 use crate::explore::label::Label;
 use crate::explore::part::Allowance;
-use crate::explore::{Exploration, Graph, Omitted, Progress, Statistics, Stopped};
+use crate::explore::{Exploration, Graph, Omitted, Statistics, Stopped, Supervisor};
 use crate::system::Stop;
 use crate::system::portable::Portable;
 use semantics::budget::{Bound, Budget};
@@ -33,7 +33,7 @@ impl Cluster {
         (task, system): (Vec<u8>, &mut dyn Portable),
         wanted: Wanted,
         budget: &Budget,
-        watch: &mut dyn FnMut(Progress),
+        supervisor: &mut Supervisor<'_>,
     ) -> Exploration {
         let (mut search, mut initial) = (Search::default(), Vec::new());
         system.initial(&mut initial);
@@ -42,7 +42,7 @@ impl Cluster {
         let setup = Setup { time, key: random_key(), grain: budget.threads.grain() };
         let started = self.ask(&Command::Start { task: task.into(), setup }).map_err(stopped_by);
         let mut coordinator = Coordinator { cluster: self, system, on_cycles: None };
-        let stopped = started.and_then(|_| search.run(&mut coordinator, budget, watch)).err();
+        let stopped = started.and_then(|_| search.run(&mut coordinator, budget, supervisor)).err();
         let graph = Graph::new(&initial, Threads::single());
         let mut found = Exploration { graph, stopped, statistics: search.statistics, omitted: Omitted::default() };
         if let Err(stop) = coordinator.excerpt(&search, wanted, &mut found) {
@@ -109,6 +109,7 @@ impl Coordinator<'_> {
         let (last, is_interrupted) = match found.stopped {
             // The caller starts over, and needs no graph.
             Some(Stopped::Pumped(_)) => return Ok(()),
+            Some(Stopped::Dismissed) => (0, false),
             Some(Stopped::At { stop, state }) => (state, stop == Bound::Interrupt.into()),
             None => (0, false),
         };

@@ -9,17 +9,22 @@
 //! Reductions preserve `never` properties, so the search finds a violation if there is one. If there is none, no rule
 //! was ever kept from firing, and the program with the bound has the same runs as the program itself.
 
-use crate::instance::{Divergence, Findings, Invariant};
+use super::{Simplification, Solver, Subject};
+use crate::knowledge::{Cut, Divergence, Knowledge, Status};
 use dedalus::program::{
-    Comparator, Condition, Destination, Expr, Head, HeadTerm, Kind, Program, Property, PropertyKind, Relation,
+    Comparator, Condition, Destination, Expr, Feature, Head, HeadTerm, Kind, Program, Property, PropertyKind, Relation,
     RelationId, Rule, RuleKind, Value, VariableId,
 };
+use engine::reduce::Reductions;
 use semantics::StepRecord;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::check_claim;
 use semantics::violation::check_violation;
 use std::collections::BTreeSet;
 use witness::run::{End, Policy, run};
+
+/// The simplification.
+pub const SIMPLIFICATION: Simplification = Simplification { name: "bounded integers", supports, solve };
 
 /// The number of simulated runs that suggest a bound.
 const RUNS: u64 = 16;
@@ -31,15 +36,37 @@ const STEPS: usize = 64;
 const FACTS: usize = 2_000;
 
 /// The maximum bound. Programs that compute greater values are searched without a bound.
-const MOST: i64 = 1 << 10;
+const MAX_BOUND: i64 = 1 << 10;
+
+/// The bound is one more `never` property, which changes no run as long as it holds.
+fn supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => true,
+        Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
+    }
+}
+
+fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
+    let (program, budget) = (subject.program, solver.budget);
+    if subject.ground(budget).is_some() || solver.options.reductions == Reductions::NONE {
+        return None;
+    }
+    let bounded = bounded(program, budget)?;
+    let smaller = Subject::new(&bounded);
+    smaller.ground(budget)?;
+    let (found, is_exceeded) = carry_over(program, solver.solve_subject(smaller));
+    // If the bound is too low, the program itself is searched, as long as there is time and no violation is known.
+    (!is_exceeded || found.has_violation() || budget.check().is_err()).then_some(found)
+}
 
 /// Returns the program with a bound for the results of arithmetic, as simulated runs suggest it. Returns `None` if no
 /// rule computes an integer, or if the values seem to grow forever.
-pub fn bounded(program: &Program, budget: &Budget) -> Option<Program> {
+fn bounded(program: &Program, budget: &Budget) -> Option<Program> {
     if program.rules.iter().all(|rule| computed(rule).is_empty()) {
         return None;
     }
-    let most = greatest(program, budget).filter(|&most| most <= MOST)?;
+    let most = greatest(program, budget).filter(|&most| most <= MAX_BOUND)?;
     let exceeded = RelationId(u32::try_from(program.relations.len()).ok()?);
     let mut bounded = program.clone();
     let span = program.rules[0].span;
@@ -78,35 +105,30 @@ pub fn bounded(program: &Program, budget: &Budget) -> Option<Program> {
     Some(bounded)
 }
 
-/// Returns the findings of a search of the bounded program as findings of `program`. Returns `None` if some run exceeds
-/// the bound, or if this is not known after a complete search.
+/// Returns what a search of the bounded program shows about `program`, and whether the bound failed: some run exceeds it,
+/// or this is not known after a complete search.
 ///
-/// If a limit cut the search, some run may still exceed the bound. Then only runs that replay in `program` count.
-pub fn accept(program: &Program, mut findings: Findings) -> Option<Findings> {
-    match findings.invariants.pop() {
-        Some(Invariant::Kept) => return Some(findings),
-        Some(Invariant::Unknown) if findings.cut.is_some() => {}
-        _ => return None,
-    }
+/// Unless the bound holds, only runs that replay in `program` count.
+fn carry_over(program: &Program, mut found: Knowledge) -> (Knowledge, bool) {
+    let is_exceeded = match found.properties.pop() {
+        Some(Status::Holds(_)) => return (found, false),
+        Some(Status::Open) => found.cut.is_none(),
+        _ => true,
+    };
     let budget = Budget { max_facts: FACTS, ..Budget::default() };
-    for (invariant, property) in findings.invariants.iter_mut().zip(&program.properties) {
-        let is_real = matches!(invariant, Invariant::Violated(schedule)
-            if check_violation(program, schedule, property, &budget).is_ok());
-        if !is_real {
-            *invariant = Invariant::Unknown;
+    for (status, property) in found.properties.iter_mut().zip(&program.properties) {
+        let is_real = |schedule| check_violation(program, schedule, property, &budget).is_ok();
+        if !status.counterexample().is_some_and(is_real) {
+            *status = Status::Open;
         }
     }
-    let divergence = findings.divergence.filter(|Divergence { fact, holds, lacks }| {
+    let divergence = found.outcome.counterexample().cloned().filter(|Divergence { fact, holds, lacks }| {
         let is_real = |schedule, claim| check_claim(program, schedule, fact, claim, &budget).is_ok();
         is_real(holds, true) && is_real(lacks, false)
     });
-    Some(Findings {
-        contested: divergence.iter().map(|found| found.fact.clone()).collect(),
-        divergence,
-        invariants: findings.invariants,
-        cut: findings.cut,
-        ..Findings::none(findings.figures)
-    })
+    let contested = divergence.iter().map(|found| found.fact.clone()).collect();
+    let cut = found.cut.take().or(Some(Cut::Dismissed));
+    (Knowledge { contested, cut, ..found.without_outcome() }.with_divergence(divergence), is_exceeded)
 }
 
 /// Returns the expressions of a head whose values a rule computes with arithmetic.
@@ -133,7 +155,7 @@ fn greatest(program: &Program, budget: &Budget) -> Option<i64> {
     // The runs are short. Their number does not depend on the time that is left, so that the same program is always
     // searched in the same way.
     let max_transitions = STEPS * program.nodes.len().max(1);
-    let short = Budget { max_transitions, max_facts: budget.max_facts.min(FACTS), checkpoints: None, ..budget.clone() };
+    let short = Budget { max_transitions, max_facts: budget.max_facts.min(FACTS), ..budget.clone() };
     let size = |value: &Value| value.integer().map_or(0, i64::saturating_abs);
     let mut most = program.facts.iter().flat_map(|given| given.fact.values.iter().map(size)).max().unwrap_or(0);
     for seed in 0..RUNS {
@@ -159,8 +181,6 @@ fn greatest(program: &Program, budget: &Budget) -> Option<i64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::instance::Cut;
-    use crate::instance::figures::Figures;
     use crate::read::read;
     use dedalus::program::{NodeId, resolve};
     use dedalus::schedule::{Schedule, ScheduledStep};
@@ -173,19 +193,17 @@ mod tests {
         let input = Input::Text { name: "test.ded".to_string(), text };
         let (program, _) = read(&[input], &resolve::Options::default()).program.expect("a program");
         let step = Schedule { stem: vec![ScheduledStep::of(NodeId(0), [])], cycle: Vec::new() };
-        let violated = Invariant::Violated(step);
-        let findings = |last: Invariant, cut: Option<Cut>| Findings {
-            invariants: vec![violated.clone(), violated.clone(), last],
-            cut,
-            ..Findings::none(Figures::default())
+        let violated = Status::Fails(step);
+        let carried = |first: &Status<Schedule>, bound: Status<Schedule>, cut: Option<Cut>| {
+            let properties = vec![first.clone(), violated.clone(), bound];
+            let (found, is_exceeded) = carry_over(&program, Knowledge { properties, cut, ..Knowledge::default() });
+            assert!(found.outcome.is_open() && found.properties[1].is_open());
+            (found.properties[0].clone(), is_exceeded)
         };
         let time = || Some(Cut::Bound(Bound::Time));
-        let accepted = accept(&program, findings(Invariant::Unknown, time())).expect("accepted in part");
-        assert_eq!(accepted.invariants, [violated.clone(), Invariant::Unknown]);
-        let kept =
-            Findings { invariants: vec![Invariant::Kept, Invariant::Unknown], ..findings(Invariant::Unknown, time()) };
-        assert_eq!(accept(&program, kept).expect("accepted in part").invariants, [Invariant::Unknown]);
-        assert!(accept(&program, findings(Invariant::Unknown, None)).is_none());
-        assert!(accept(&program, findings(violated.clone(), time())).is_none());
+        assert_eq!(carried(&violated, Status::Open, time()), (violated.clone(), false));
+        assert_eq!(carried(&Status::EXPLORED, Status::Open, time()), (Status::Open, false));
+        assert_eq!(carried(&Status::EXPLORED, Status::Open, None), (Status::Open, true));
+        assert_eq!(carried(&violated, violated.clone(), time()), (violated.clone(), true));
     }
 }

@@ -1,7 +1,11 @@
-//! Compares the answer of a search with reductions to the answer without (`--verify-reduction`). [`super::recheck`]
+//! Compares the answer of a search with reductions to the answer without (`--verify-reduction`). [`crate::instance::recheck`]
 //! tests single choices.
 
-use crate::instance::{Findings, Invariant, Options, explore_instance};
+use crate::decision::decide;
+use crate::instance::Options;
+use crate::knowledge::Knowledge;
+use crate::plan::{Plan, Until};
+use crate::problem::{Goal, Problem};
 use dedalus::program::{LocatedFact, Program};
 use engine::reduce::Reductions;
 use search::explore::Progress;
@@ -19,43 +23,50 @@ pub enum Verified {
     Different(String),
 }
 
-/// Searches `program` without reductions, and compares the answer to `reduced`.
+/// Decides a problem without reductions, and compares the result with `reduced`, which `plan` has found.
 pub fn verify(
-    program: &Program,
+    problem: &Problem<'_>,
+    plan: Plan,
+    reduced: &Knowledge,
     budget: &Budget,
-    options: Options,
-    reduced: &Findings,
     watch: &mut dyn FnMut(Progress),
 ) -> Verified {
-    let whole =
-        explore_instance(program, budget, Options { reductions: Reductions::NONE, recheck: false, ..options }, watch);
-    compare(program, &whole, reduced)
+    let search = Options { reductions: Reductions::NONE, recheck: false, ..plan.search };
+    let until = if reduced.cut.is_none() { Until::AllContested } else { plan.until };
+    match decide(problem, Plan { methods: &[], until, search, ..plan }, budget, watch) {
+        Ok(whole) => compare(&problem.program, &whole.known, reduced),
+        Err(_) if reduced.cut.is_some() => Verified::AsFarAsDecided,
+        Err(_) => Verified::Different("a rule fails with a runtime error only without reductions".to_string()),
+    }
 }
 
-/// Compares the findings of two searches of the same instance.
-pub fn compare(program: &Program, whole: &Findings, reduced: &Findings) -> Verified {
+/// Compares the results of two searches of the same instance.
+pub fn compare(program: &Program, whole: &Knowledge, reduced: &Knowledge) -> Verified {
     let show = |fact: &LocatedFact| program.show_fact(fact.node, &fact.fact);
     for (one, other) in [(whole, reduced), (reduced, whole)] {
         let certain: BTreeSet<&LocatedFact> = one.certain.iter().flatten().collect();
         if let Some(fact) = other.contested.iter().find(|fact| certain.contains(fact)) {
             return Verified::Different(format!("{} is certain by one search and contested by the other", show(fact)));
         }
-        for (number, (one, other)) in one.invariants.iter().zip(&other.invariants).enumerate() {
-            if *one == Invariant::Kept && matches!(other, Invariant::Violated(_)) {
+        for (number, (one, other)) in one.properties.iter().zip(&other.properties).enumerate() {
+            if one.holds() && other.fails() {
                 let name = program.show_property(&program.properties[number]);
                 return Verified::Different(format!("`{name}` holds in one search and is violated in the other"));
             }
         }
     }
-    if !is_decided(whole) || !is_decided(reduced) {
+    let is_open_in_one = |index| whole.status(Goal::Property(index)) != reduced.status(Goal::Property(index));
+    if !is_complete(whole) || !is_complete(reduced) || (0..program.properties.len()).any(is_open_in_one) {
         return Verified::AsFarAsDecided;
     }
     let pairs = [
         ("certain", whole.certain.clone().unwrap_or_default(), reduced.certain.clone().unwrap_or_default()),
         ("contested", whole.contested.clone(), reduced.contested.clone()),
     ];
+    // A search that was dismissed and started again for the other goals has not listed all facts.
+    let are_listed = whole.certain.is_some() == reduced.certain.is_some();
     for (what, whole, reduced) in pairs {
-        if whole != reduced {
+        if are_listed && whole != reduced {
             let list = |facts: &[LocatedFact]| facts.iter().map(show).collect::<Vec<_>>().join(", ");
             return Verified::Different(format!(
                 "{what}: {} without reductions, {} with",
@@ -70,6 +81,6 @@ pub fn compare(program: &Program, whole: &Findings, reduced: &Findings) -> Verif
     Verified::Same
 }
 
-fn is_decided(findings: &Findings) -> bool {
-    findings.cut.is_none() && findings.undecided.is_empty() && !findings.invariants.contains(&Invariant::Unknown)
+fn is_complete(known: &Knowledge) -> bool {
+    known.cut.is_none() && known.undecided.is_empty()
 }

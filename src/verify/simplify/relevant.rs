@@ -13,14 +13,35 @@
 //!
 //! Rules that can fail remain, because a program with an error has no answer.
 
+use super::{Simplification, Solver, Subject};
+use crate::knowledge::Knowledge;
 use analysis::faultless::is_faultless;
-use dedalus::program::{Order, Program, PropertyKind, RelationId, Rule};
+use dedalus::program::{Feature, Program, RelationId, Rule};
 
-/// Returns the part of `program` on which its `never` properties depend, without outputs. Returns `None` if the program
-/// has other properties, none at all, or ordered channels.
+/// The simplification.
+pub const SIMPLIFICATION: Simplification = Simplification { name: "relevant rules", supports, solve };
+
+/// Returns whether the argument above covers programs with a feature.
+fn supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        Serial | Drift | Omissions | Crashes | Restarts | Duplications => true,
+        LocalNever | GlobalNever | Lattices => true,
+        // These are about fair runs, which deliver all messages.
+        Outcome | Choice | Finally => false,
+        // A message in flight holds up others.
+        Fifo => false,
+    }
+}
+
+fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
+    Some(solver.solve(&relevant(subject.program)?))
+}
+
+/// Returns the part of `program` on which its `never` properties depend. Returns `None` if it has no such property, or
+/// a feature that the argument does not cover.
 pub fn relevant(program: &Program) -> Option<Program> {
-    let is_never = program.properties.iter().all(|property| property.kind == PropertyKind::Never);
-    if program.properties.is_empty() || !is_never || program.order != Order::Any {
+    if program.properties.is_empty() || !program.is_within(supports) {
         return None;
     }
     let rules = || program.rules.iter().chain(&program.observers);
@@ -43,12 +64,5 @@ pub fn relevant(program: &Program) -> Option<Program> {
     };
     let mut facts = program.facts.clone();
     facts.retain(|given| remains[given.fact.relation.0 as usize]);
-    Some(Program {
-        rules: keep(&program.rules),
-        observers: keep(&program.observers),
-        facts,
-        outputs: Vec::new(),
-        choices: Vec::new(),
-        ..program.clone()
-    })
+    Some(Program { rules: keep(&program.rules), observers: keep(&program.observers), facts, ..program.clone() })
 }

@@ -3,22 +3,29 @@
 //! [`engine::reduce::slices`] defines slices, and proves that their results for each fact are those of the whole
 //! program. Slices that differ only in names are searched once.
 //!
-//! Which models of diffluent slices occur in the same run is another question ([`super::joint`]). The answer may need a
+//! Which models of diffluent slices occur in the same run is another question ([`joint`]). The answer may need a
 //! search that is much larger than the searches of the slices. Then `check` gives it up, because it already has the
 //! verdict and the models of two runs.
 
+mod joint;
+
+use super::{Simplification, Solver, Subject};
+use crate::instance::explore_part;
 use crate::instance::figures::Figures;
-use crate::instance::joint::{combinations, groups};
 use crate::instance::part::{Part, Piece};
-use crate::instance::searcher::Searcher;
-use crate::instance::{Cut, Findings, Invariant, Options, explore_part};
+use crate::knowledge::{Cut, Knowledge, Status};
 use dedalus::program::{LocatedFact, Program, RelationId};
+use dedalus::schedule::Schedule;
 use engine::eval::ground::Ground;
-use engine::reduce::slices::{Slice, Slices};
+use engine::reduce::slices::{Slice, Slices, supports};
+use joint::{combinations, groups};
 use search::explore::Progress;
 use semantics::budget::Budget;
 use semantics::replay::check_lasso;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The simplification.
+pub const SIMPLIFICATION: Simplification = Simplification { name: "slices", supports, solve };
 
 /// The maximum size of the searches for models that slices have together, as a multiple of the searches of the slices.
 /// [`JOINT_STATES`] states are always allowed.
@@ -27,38 +34,30 @@ const JOINT_STATES: usize = 1 << 14;
 
 /// Searches `program` slice by slice. Returns `None` if two runs of a slice differ, but no runs of the program were
 /// found that contain them.
-pub fn explore_slices(
-    program: &Program,
-    ground: &Ground,
-    slices: &Slices,
-    budget: &Budget,
-    options: Options,
-    searcher: &mut dyn Searcher,
-    watch: &mut dyn FnMut(Progress),
-) -> Option<Findings> {
-    let mut searches = Searches {
-        program,
-        budget,
-        options,
-        searcher,
-        known: BTreeMap::new(),
-        done: Vec::new(),
-        figures: Figures { slices: slices.list.len(), ..Figures::default() },
-    };
+fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
+    let (program, budget, options) = (subject.program, solver.budget, solver.options);
+    let ground = if options.reductions.slices { subject.ground(budget)? } else { return None };
+    let slices = &Slices::new(program, ground, options.reductions)?;
+    let figures = Figures { slices: slices.list.len(), ..Figures::default() };
+    let mut searches =
+        Searches { program, solver: solver.reborrow(), by_shape: BTreeMap::new(), done: Vec::new(), figures };
     let mut found: Vec<SliceResult> = Vec::new();
     for slice in &slices.list {
         let piece = Piece { nodes: slice.nodes.clone(), ground: slices.ground(ground, slice) };
-        let searched = searches.find(&piece).unwrap_or_else(|| searches.search(piece.clone(), watch));
-        let (like, findings) = &searches.done[searched];
-        searches.figures.eager_messages += findings.figures.eager_messages;
-        found.push(SliceResult::new(&piece, like, findings));
+        let searched = searches.find(&piece).unwrap_or_else(|| searches.search(piece.clone()));
+        let (like, known) = &searches.done[searched];
+        searches.figures.eager_messages += known.figures.eager_messages;
+        found.push(SliceResult::new(&piece, like, known));
+        if known.cut == Some(Cut::Dismissed) {
+            break;
+        }
     }
     let searched = searches.done.len();
-    let all = || searches.done.iter().map(|(_, findings)| findings);
-    let cut: Option<Cut> = all().find_map(|findings| findings.cut.clone());
-    let divergence = all().find_map(|findings| findings.divergence.clone());
+    let all = || searches.done.iter().map(|(_, known)| known);
+    let cut: Option<Cut> = all().map(|known| known.cut.clone()).fold(None, Cut::worse);
+    let divergence = all().find_map(|known| known.outcome.counterexample().cloned());
     let contested = union(found.iter().map(|result| &result.contested));
-    if !contested.is_empty() && divergence.is_none() && budget.check().is_ok() {
+    if !contested.is_empty() && divergence.is_none() && cut != Some(Cut::Dismissed) && budget.check().is_ok() {
         return None;
     }
     let certain = union(found.iter().filter_map(|result| result.certain.as_ref()));
@@ -66,9 +65,9 @@ pub fn explore_slices(
     let undecided = union(found.iter().map(|result| &result.undecided));
     let undecided: BTreeSet<LocatedFact> = undecided.difference(&contested).cloned().collect();
     let undecided: BTreeSet<LocatedFact> = undecided.difference(&certain).cloned().collect();
-    let invariants = searches.invariants();
+    let properties = searches.properties(found.len() == slices.list.len());
     let decided = cut.is_none() && found.iter().all(|result| result.undecided.is_empty());
-    let models = if decided { searches.joint(ground, slices, &found, watch) } else { None };
+    let models = if decided { searches.joint(ground, slices, &found) } else { None };
     let models = models.unwrap_or_else(|| {
         let runs = divergence.iter().flat_map(|divergence| [&divergence.holds, &divergence.lacks]);
         let runs = runs.filter_map(|schedule| check_lasso(program, schedule, &Budget::default()).ok());
@@ -76,20 +75,19 @@ pub fn explore_slices(
         let found = models.len();
         Models { models: models.into_iter().take(options.max_models).collect(), found, complete: false }
     });
-    Some(Findings {
+    let known = Knowledge {
+        properties,
         certain: cut.is_none().then(|| certain.into_iter().collect()),
         contested: contested.into_iter().collect(),
-        chosen: Vec::new(),
         undecided: undecided.into_iter().collect(),
         models: models.models,
         models_found: models.found,
         models_complete: models.complete,
-        divergence,
-        run: None,
-        invariants,
         cut,
         figures: Figures { searched_slices: searched, ..searches.figures },
-    })
+        ..Knowledge::default()
+    };
+    Some(known.with_divergence(divergence))
 }
 
 fn union<'a>(lists: impl Iterator<Item = &'a Vec<LocatedFact>>) -> BTreeSet<LocatedFact> {
@@ -116,17 +114,17 @@ struct SliceResult {
 }
 
 impl SliceResult {
-    /// Converts `findings` about `like` to results for `piece`, which is a renaming of `like`.
-    fn new(piece: &Piece, like: &Piece, findings: &Findings) -> SliceResult {
+    /// Converts `known` about `like` to results for `piece`, which is a renaming of `like`.
+    fn new(piece: &Piece, like: &Piece, known: &Knowledge) -> SliceResult {
         let rename = |fact: &LocatedFact| piece.renamed(fact, like);
         let all = |facts: &Vec<LocatedFact>| facts.iter().map(rename).collect::<Vec<LocatedFact>>();
         SliceResult {
-            certain: findings.certain.as_ref().map(all),
-            contested: all(&findings.contested),
-            undecided: all(&findings.undecided),
-            models: findings.models.iter().map(|model| model.iter().map(rename).collect()).collect(),
-            models_found: findings.models_found,
-            models_complete: findings.models_complete,
+            certain: known.certain.as_ref().map(all),
+            contested: all(&known.contested),
+            undecided: all(&known.undecided),
+            models: known.models.iter().map(|model| model.iter().map(rename).collect()).collect(),
+            models_found: known.models_found,
+            models_complete: known.models_complete,
         }
     }
 }
@@ -134,32 +132,30 @@ impl SliceResult {
 /// The searches of slices so far.
 struct Searches<'p> {
     program: &'p Program,
-    budget: &'p Budget,
-    searcher: &'p mut dyn Searcher,
-    options: Options,
+    solver: Solver<'p>,
     /// For each shape, the numbers of the searches of pieces with this shape.
-    known: BTreeMap<Vec<usize>, Vec<usize>>,
-    done: Vec<(Piece, Findings)>,
+    by_shape: BTreeMap<Vec<usize>, Vec<usize>>,
+    done: Vec<(Piece, Knowledge)>,
     figures: Figures,
 }
 
 impl Searches<'_> {
     /// Returns the number of a search of a piece that is a renaming of this one.
     fn find(&self, piece: &Piece) -> Option<usize> {
-        let alike = self.known.get(&piece.shape())?;
+        let alike = self.by_shape.get(&piece.shape())?;
         alike.iter().copied().find(|&search| piece.ground.is_renaming_of(&self.done[search].0.ground))
     }
 
-    /// Returns the rest of the budget.
-    fn left(&self) -> Budget {
-        let (states, transitions) = (self.figures.joint_states, self.figures.joint_transitions);
-        self.budget.after(self.figures.states + states, self.figures.transitions + transitions)
+    /// Returns the progress of all searches so far.
+    fn progress(&self) -> Progress {
+        self.figures.progress(self.done.iter().any(|(_, known)| known.has_violation()))
     }
 
-    fn search(&mut self, piece: Piece, watch: &mut dyn FnMut(Progress)) -> usize {
-        let shown = self.done.iter().any(|(_, findings)| findings.divergence.is_some());
-        let findings = self.explore(&piece, !shown, &self.left(), watch);
-        let (sum, more) = (&mut self.figures, &findings.figures);
+    fn search(&mut self, piece: Piece) -> usize {
+        let shown = self.done.iter().any(|(_, known)| known.outcome.fails());
+        let part = Part::slice(self.program, &piece, !shown);
+        let known = self.solver.after(self.progress(), |solver| explore_part(&part, solver));
+        let (sum, more) = (&mut self.figures, &known.figures);
         sum.states += more.states;
         sum.frontier += more.frontier;
         sum.transitions += more.transitions;
@@ -169,40 +165,13 @@ impl Searches<'_> {
         sum.cap = sum.cap.max(more.cap);
         sum.crowd = sum.crowd.or(more.crowd);
         sum.in_part.iter_mut().zip(more.in_part).for_each(|(sum, more)| *sum += more);
-        self.count(&findings);
-        self.keep(piece, findings)
-    }
-
-    fn explore(
-        &mut self,
-        piece: &Piece,
-        wants_divergence: bool,
-        budget: &Budget,
-        watch: &mut dyn FnMut(Progress),
-    ) -> Findings {
-        let so_far = self.figures;
-        let mut watch = |now: Progress| {
-            watch(Progress {
-                states: so_far.states + so_far.joint_states + now.states,
-                expanded: so_far.states + so_far.joint_states - so_far.frontier + now.expanded,
-                transitions: so_far.transitions + so_far.joint_transitions + now.transitions,
-                // The estimate is about a single slice.
-                share: None,
-                alarm: now.alarm,
-            });
-        };
-        explore_part(
-            &Part::slice(self.program, piece, wants_divergence),
-            budget,
-            self.options,
-            self.searcher,
-            &mut watch,
-        )
+        self.count(&known);
+        self.keep(piece, known)
     }
 
     /// Adds the statistics that include all searches, of single slices and of several together.
-    fn count(&mut self, findings: &Findings) {
-        let (sum, more) = (&mut self.figures, &findings.figures);
+    fn count(&mut self, known: &Knowledge) {
+        let (sum, more) = (&mut self.figures, &known.figures);
         sum.duplicates += more.duplicates;
         sum.local_steps += more.local_steps;
         sum.searches += more.searches;
@@ -211,46 +180,37 @@ impl Searches<'_> {
         }
     }
 
-    fn keep(&mut self, piece: Piece, findings: Findings) -> usize {
-        self.known.entry(piece.shape()).or_default().push(self.done.len());
-        self.done.push((piece, findings));
+    fn keep(&mut self, piece: Piece, known: Knowledge) -> usize {
+        self.by_shape.entry(piece.shape()).or_default().push(self.done.len());
+        self.done.push((piece, known));
         self.done.len() - 1
     }
 
-    /// Returns the answer for each `never` relation. It follows from the slices that contain atoms of the relation.
-    fn invariants(&self) -> Vec<Invariant> {
+    /// Returns the status of each `never` relation. It follows from the slices that contain atoms of the relation.
+    /// `has_all` says whether all slices were searched.
+    fn properties(&self, has_all: bool) -> Vec<Status<Schedule>> {
         let fate = |(number, relation): (usize, RelationId)| {
-            let having = self.done.iter().filter(|(piece, _)| piece.has(relation));
-            let fates: Vec<&Invariant> = having.map(|(_, findings)| &findings.invariants[number]).collect();
-            let violations = fates.iter().filter_map(|fate| match fate {
-                Invariant::Violated(schedule) => Some(schedule),
-                Invariant::Kept | Invariant::Unknown => None,
-            });
-            match violations.min_by_key(|schedule| schedule.stem.len()) {
-                Some(shortest) => Invariant::Violated(shortest.clone()),
-                None if fates.contains(&&Invariant::Unknown) => Invariant::Unknown,
-                None => Invariant::Kept,
+            let mut status = if has_all { Status::EXPLORED } else { Status::Open };
+            for (_, known) in self.done.iter().filter(|(piece, _)| piece.has(relation)) {
+                status.add_case(known.properties[number].clone());
             }
+            status
         };
         // A program is sliced only if all its properties are `never` properties of nodes.
         self.program.nevers().enumerate().map(fate).collect()
     }
 
     /// Returns the ultimate models of the whole program. Returns `None` if a search for them was given up.
-    fn joint(
-        &mut self,
-        ground: &Ground,
-        slices: &Slices,
-        found: &[SliceResult],
-        watch: &mut dyn FnMut(Progress),
-    ) -> Option<Models> {
+    fn joint(&mut self, ground: &Ground, slices: &Slices, found: &[SliceResult]) -> Option<Models> {
         let is_diffluent = |result: &&SliceResult| !result.contested.is_empty();
         let certain = found.iter().filter(|result| !is_diffluent(result)).filter_map(|result| result.certain.as_ref());
         let always = union(certain);
         let diffluent: Vec<(&Slice, &SliceResult)> =
             slices.list.iter().zip(found).filter(|(_, result)| is_diffluent(result)).collect();
-        let groups =
-            groups(&diffluent.iter().map(|&(slice, _)| slice).collect::<Vec<_>>(), self.options.reductions.mutation);
+        let groups = groups(
+            &diffluent.iter().map(|&(slice, _)| slice).collect::<Vec<_>>(),
+            self.solver.options.reductions.mutation,
+        );
         let mut lists = Vec::new();
         let (mut count, mut complete) = (1usize, true);
         for group in groups {
@@ -261,7 +221,7 @@ impl Searches<'_> {
                 _ => {
                     let union = slices.union(self.program, ground, members.iter().map(|&(slice, _)| slice));
                     let piece = Piece { nodes: union.nodes.clone(), ground: slices.ground(ground, &union) };
-                    together = self.together(piece, watch)?;
+                    together = self.together(piece)?;
                     agree(&members, &together);
                     &together
                 }
@@ -270,32 +230,35 @@ impl Searches<'_> {
             count = count.saturating_mul(result.models_found);
             lists.push(result.models.clone());
         }
-        let models = combinations(&always, &lists, self.options.max_models);
-        Some(Models { models, found: count, complete: complete && count <= self.options.max_models })
+        let models = combinations(&always, &lists, self.solver.options.max_models);
+        Some(Models { models, found: count, complete: complete && count <= self.solver.options.max_models })
     }
 
     /// Searches the union of several slices. Returns `None` if the search was given up or left something undecided.
-    fn together(&mut self, piece: Piece, watch: &mut dyn FnMut(Progress)) -> Option<SliceResult> {
+    fn together(&mut self, piece: Piece) -> Option<SliceResult> {
         let search = match self.find(&piece) {
             Some(search) => search,
             None => {
-                let mut budget = self.left();
-                if !self.options.every_model {
-                    let most = (JOINT_TO_SLICES * self.figures.states).max(JOINT_STATES);
-                    let most = most.saturating_sub(self.figures.joint_states);
-                    budget.max_states = budget.max_states.min(most);
-                    budget.max_transitions = budget.max_transitions.min(JOINT_TO_SLICES * most);
-                }
-                let findings = self.explore(&piece, false, &budget, watch);
-                self.figures.joint_states += findings.figures.states;
-                self.figures.joint_transitions += findings.figures.transitions;
-                self.count(&findings);
-                self.keep(piece.clone(), findings)
+                let max_states = (JOINT_TO_SLICES * self.figures.states).max(JOINT_STATES);
+                let max_states = max_states.saturating_sub(self.figures.joint_states);
+                let part = Part::slice(self.program, &piece, false);
+                let known = self.solver.after(self.progress(), |solver| {
+                    let mut budget = solver.budget.clone();
+                    if !solver.options.every_model {
+                        budget.max_states = budget.max_states.min(max_states);
+                        budget.max_transitions = budget.max_transitions.min(JOINT_TO_SLICES * max_states);
+                    }
+                    explore_part(&part, &mut Solver { budget: &budget, ..solver.reborrow() })
+                });
+                self.figures.joint_states += known.figures.states;
+                self.figures.joint_transitions += known.figures.transitions;
+                self.count(&known);
+                self.keep(piece.clone(), known)
             }
         };
-        let (like, findings) = &self.done[search];
-        let whole = findings.cut.is_none() && findings.undecided.is_empty() && !findings.models.is_empty();
-        whole.then(|| SliceResult::new(&piece, like, findings))
+        let (like, known) = &self.done[search];
+        let whole = known.cut.is_none() && known.undecided.is_empty() && !known.models.is_empty();
+        whole.then(|| SliceResult::new(&piece, like, known))
     }
 }
 

@@ -1,0 +1,216 @@
+//! Prints the answer of `check` and `explore`, with the explanations that the options request.
+
+use super::Asking;
+use crate::commands::Exit;
+use crate::session::console::Verbosity;
+use crate::session::options::{Format, ProgramOptions};
+use crate::session::page::PageFormat;
+use crate::session::{Loaded, Session, json_text};
+use analysis::classify::persistence_rule;
+use analysis::polarity::distributive;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::escape;
+use questions::answer::{self, CheckObject};
+use questions::check::explained::explained;
+use questions::check::minimize::minimize;
+use questions::check::points::{first_race, points, unsearched};
+use questions::check::vacuous::{idle, vacuous};
+use questions::check::{Case, view};
+use questions::sarif;
+use questions::view::runs;
+use report::formats::Drawable;
+use report::terminal;
+use semantics::budget::{Bound, Budget};
+use verify::{Answer, Basis, Verdict, instances, valuations};
+use witness::file::WitnessFile;
+
+/// An answer, and the instance that it is about.
+pub struct Decided {
+    /// The program. If the runs of the answer belong to a small instance or a valuation, it has these.
+    pub loaded: Loaded,
+    pub answer: Answer,
+    /// The small instances that were searched, and the text of the one that was found.
+    pub instances: Option<(instances::Searched, Option<String>)>,
+    /// The cases of the unknown inputs.
+    pub valuations: Option<valuations::Searched>,
+}
+
+impl Decided {
+    /// Returns the options that name the instance of the answer.
+    fn options(&self, program: &ProgramOptions) -> ProgramOptions {
+        let mut options = program.clone();
+        if let Some((_, instance)) = &self.instances {
+            options.reading.instance.clone_from(instance);
+        }
+        if let Some(searched) = &self.valuations {
+            options.reading.valuation = searched.valuation().map(str::to_string);
+        }
+        options
+    }
+
+    fn case<'a>(&'a self, command: &'a str, names: &'a [Vec<String>; 2]) -> Case<'a> {
+        let Loaded { sources, program, analysis } = &self.loaded;
+        Case {
+            instances: self.instances.as_ref().map(|(searched, _)| *searched),
+            instance: self.instances.as_ref().and_then(|(_, instance)| instance.as_deref()),
+            valuations: self.valuations.as_ref(),
+            ..Case::new(command, [&names[0], &names[1]], sources, (program, analysis), &self.answer)
+        }
+    }
+}
+
+/// Adds the explanations to an answer, and prints it. They use the rest of the time limit, not a new one.
+pub fn show(asking: &Asking<'_>, mut decided: Decided, session: &mut Session) -> Exit {
+    let Asking { command, question, plan, ref budget, .. } = *asking;
+    let names = [asking.program.names(), decided.options(&asking.program).shell_words()];
+    let is_refuted = matches!(decided.answer.verdict, Verdict::Diffluent | Verdict::Violated);
+    if is_refuted && (question.explains() || question.points || question.shrink) {
+        secure(asking, &decided.case(command, &names), session);
+    }
+    let is_single = decided.instances.is_none() && decided.valuations.is_none();
+    let Loaded { program, analysis, .. } = &decided.loaded;
+    // Without a counterexample, an answer about many instances has no instance to run.
+    let points = question.points.then(|| {
+        if is_single || is_refuted {
+            points(program, analysis, &mut decided.answer, budget)
+        } else {
+            unsearched(program, analysis)
+        }
+    });
+    let answer = &decided.answer;
+    let is_read =
+        matches!(question.page.format, PageFormat::Text | PageFormat::Html) && session.verbosity > Verbosity::Quiet;
+    let race =
+        (is_single && is_read && points.is_none()).then(|| first_race(program, analysis, answer, budget)).flatten();
+    let explained = question.explains().then(|| explained(program, answer, budget));
+    let fewer = question.shrink.then(|| minimize(program, answer, budget, plan)).flatten();
+    let idle = if is_single && session.verbosity == Verbosity::Verbose { idle(program, budget) } else { Vec::new() };
+    let case = Case {
+        explained: explained.as_deref(),
+        points: points.as_ref(),
+        race: race.as_ref(),
+        fewer: fewer.as_ref(),
+        idle: &idle,
+        ..decided.case(command, &names)
+    };
+    conclude(asking, &case, session)
+}
+
+/// Hands an answer to the watchdog, which prints it if it has to end the command.
+pub fn secure(asking: &Asking<'_>, case: &Case<'_>, session: &Session) {
+    let page = &asking.question.page;
+    let text = (page.output_file.is_none() && !page.is_page()).then(|| match page.format {
+        PageFormat::Runs(_) => None,
+        PageFormat::Text => Some(escape::terminal(&text(asking, case, session)).to_string()),
+        _ => Some(text(asking, case, session)),
+    });
+    let mut output = session.output();
+    output.headline = Some((terminal::headline(&view::headline(case), session.style()), exit_of(case.answer)));
+    output.fallback = text.flatten();
+}
+
+/// Prints the answer and writes the witness.
+fn conclude(asking: &Asking<'_>, case: &Case<'_>, session: &mut Session) -> Exit {
+    let Asking { question, .. } = *asking;
+    if case.answer.basis == Basis::Bound(Bound::Law) {
+        session.report(case.sources, case.program.broken_law().as_slice());
+        return asking.refuse(session);
+    }
+    let mut exit = exit_of(case.answer);
+    warn(case, session);
+    if let Some(path) = &question.witness
+        && let Some(file) = witness_file(case)
+        && !session.write_file(path, &file.to_json())
+    {
+        exit = Exit::Wrong;
+    }
+    let headline = terminal::headline(&view::headline(case), session.style());
+    session.output().headline = Some((headline.clone(), exit));
+    let runs: Vec<Drawable<'_>> = runs::of_case(case).into_iter().map(Drawable::Run).collect();
+    match question.page.drawn(case.program, &runs) {
+        Some(drawn) => question.page.show_drawn(drawn, &headline, exit, session),
+        None => question.page.deliver(&text(asking, case, session), &headline, exit, session),
+    }
+}
+
+/// Returns the file with the runs of an answer, or `None` if it has none.
+pub fn witness_file(case: &Case<'_>) -> Option<WitnessFile> {
+    (case.answer.witness.is_some() || !case.answer.violations.is_empty()).then(|| WitnessFile {
+        instance: case.instance.map(str::to_string),
+        valuation: case.valuations.and_then(valuations::Searched::valuation).map(str::to_string),
+        ..WitnessFile::new(case.program, case.command, answer::witness(case), answer::invariants(case))
+    })
+}
+
+fn text(asking: &Asking<'_>, case: &Case<'_>, session: &Session) -> String {
+    let (page, statistics) = (&asking.question.page, session.statistics(&case.answer.known.figures));
+    match page.plain() {
+        Format::Json => json_text(&CheckObject::new(case, session.diagnostics.clone(), statistics)),
+        Format::Sarif => json_text(&sarif::log(&session.diagnostics, sarif::of_verdict(case))),
+        Format::Text => {
+            let document = view::document(case, &statistics, page.is_page());
+            let text = page.write(document, case.command, case.files, case.sources, session);
+            if asking.question.is_served {
+                crate::commands::serve::answer::verdict(case, &statistics, &text, session)
+            } else {
+                text
+            }
+        }
+    }
+}
+
+/// Reports the warnings that the answer makes relevant.
+fn warn(case: &Case<'_>, session: &mut Session) {
+    match (case.answer.verdict, case.answer.basis) {
+        // These warnings guess why a search does not end, but this one was not allowed to.
+        (Verdict::Inconclusive, Basis::Bound(Bound::Interrupt)) | (Verdict::Confluent | Verdict::Holds, _) => {}
+        (Verdict::Inconclusive, _) => session.report(case.sources, &case.analysis.warnings(case.program)),
+        (Verdict::Diffluent | Verdict::Violated, _) => {
+            session.report(case.sources, &distributive::warnings(case.program))
+        }
+    }
+    // A warning that is already reported may name the cause.
+    let mut causes =
+        session.diagnostics.iter().map(|finding| codes::Code(finding.code)).filter(|code| code.questions_answer());
+    let is_explained = causes.any(|code| code != codes::NEVER_DERIVED);
+    session.report_placeless(empty_outcome(case).filter(|_| !is_explained).as_slice());
+    let is_one_instance = case.instances.is_none() && case.valuations.is_none();
+    if matches!(case.answer.verdict, Verdict::Confluent | Verdict::Holds) && is_one_instance && !is_explained {
+        session.report(case.sources, vacuous_property(case).as_slice());
+    }
+}
+
+/// Returns a warning if the program is confluent only because no output fact becomes permanently true.
+fn empty_outcome(case: &Case<'_>) -> Option<Diagnostic> {
+    let nothing_lasts = case.answer.known.certain.as_ref().is_some_and(Vec::is_empty);
+    let chooses = !case.answer.known.chosen.is_empty();
+    if case.answer.verdict != Verdict::Confluent || !nothing_lasts || chooses || case.program.facts.is_empty() {
+        return None;
+    }
+    let keep = persistence_rule(case.program, *case.program.outputs.first()?);
+    let message = "all runs agree, but on an empty outcome: no output fact becomes permanently true";
+    Some(Diagnostic::new(codes::EMPTY_OUTCOME, message).help(format!(
+        "to keep an outcome, write a rule such as `{keep};`, and check that the rules before it can fire"
+    )))
+}
+
+/// Returns a warning if a property holds only because a rule never applies.
+fn vacuous_property(case: &Case<'_>) -> Option<Diagnostic> {
+    let found = vacuous(case.program, &Budget::default())?;
+    let property = case.program.show_property(found.property);
+    let name = &case.program.relation(found.rule.head.relation).name;
+    let message = format!("`{property}` holds only because this rule for `{name}` never applies");
+    Some(
+        Diagnostic::at(codes::VACUOUS_PROPERTY, found.rule.span, message, "derives nothing in any run")
+            .help("check the numbers and names in this rule, and where the facts that it reads are sent"),
+    )
+}
+
+fn exit_of(answer: &Answer) -> Exit {
+    match (answer.verdict, answer.basis) {
+        (Verdict::Confluent | Verdict::Holds, _) => Exit::Yes,
+        (Verdict::Diffluent | Verdict::Violated, _) => Exit::No,
+        (Verdict::Inconclusive, Basis::Bound(Bound::Interrupt)) => Exit::Interrupted,
+        (Verdict::Inconclusive, _) => Exit::Inconclusive,
+    }
+}

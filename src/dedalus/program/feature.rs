@@ -1,0 +1,95 @@
+//! The features of a program that a shortcut may or may not support.
+//!
+//! Each theorem, method, simplification and reduction has a function `supports`, next to its argument. The function
+//! answers for each [`Feature`] in a `match` without a wildcard. So a new feature does not compile until all of them have
+//! answered, and a shortcut is off for a program that has a feature which it does not support.
+
+use super::{Order, Program, PropertyKind};
+
+/// A restriction, a kind of fault, a kind of question, or a kind of value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Feature {
+    /// Some node receives at most one message in a step.
+    Serial,
+    /// Some messages arrive in the order in which they were sent.
+    Fifo,
+    /// A node can take only a limited number of steps more than another.
+    Drift,
+    /// Messages can be lost.
+    Omissions,
+    /// Nodes can stop.
+    Crashes,
+    /// Nodes can lose their state.
+    Restarts,
+    /// Messages can be doubled.
+    Duplications,
+    /// The outcomes of runs are compared.
+    Outcome,
+    /// A race may decide some relations (`choice`).
+    Choice,
+    /// A `never` property is about the steps of single nodes.
+    LocalNever,
+    /// A `never` property is about global snapshots.
+    GlobalNever,
+    /// There is a `finally` or `finally never` property.
+    Finally,
+    /// There are tuples, sets, maps, or columns that merge.
+    Lattices,
+}
+
+/// Says whether the argument of a shortcut covers programs with a feature.
+pub type Supports = fn(Feature) -> bool;
+
+/// Lists the variants, and fails to compile if one is missing.
+macro_rules! all_features {
+    ($($feature:ident),*) => {{
+        let (Feature::Serial $(| Feature::$feature)*) = Feature::Serial;
+        &[Feature::Serial, $(Feature::$feature),*]
+    }};
+}
+
+impl Feature {
+    /// All features.
+    pub const ALL: &[Feature] = all_features![
+        Fifo,
+        Drift,
+        Omissions,
+        Crashes,
+        Restarts,
+        Duplications,
+        Outcome,
+        Choice,
+        LocalNever,
+        GlobalNever,
+        Finally,
+        Lattices
+    ];
+}
+
+impl Program {
+    /// Returns whether the program has a feature.
+    pub fn has(&self, feature: Feature) -> bool {
+        let can_fail = |limit: u32| limit > 0 && self.faults.allow_any();
+        let nevers = || self.properties.iter().filter(|property| property.kind == PropertyKind::Never);
+        match feature {
+            Feature::Serial => self.delivery.serial.contains(&true),
+            Feature::Fifo => self.order == Order::Fifo,
+            Feature::Drift => self.delivery.drift.is_some(),
+            Feature::Omissions => can_fail(self.faults.omissions),
+            Feature::Crashes => can_fail(self.faults.crashes),
+            Feature::Restarts => can_fail(self.faults.restarts),
+            Feature::Duplications => can_fail(self.faults.duplications),
+            Feature::Outcome => !self.outputs.is_empty(),
+            Feature::Choice => !self.choices.is_empty(),
+            Feature::LocalNever => nevers().any(|property| !self.is_global(property)),
+            Feature::GlobalNever => nevers().any(|property| self.is_global(property)),
+            Feature::Finally => self.properties.iter().any(|property| property.kind.is_eventual()),
+            Feature::Lattices => self.first_compound().is_some(),
+        }
+    }
+
+    /// Returns whether a shortcut supports all features of the program.
+    pub fn is_within(&self, supports: Supports) -> bool {
+        Feature::ALL.iter().all(|&feature| supports(feature) || !self.has(feature))
+    }
+}

@@ -1,0 +1,80 @@
+//! Checks that fair runs are a counterexample to what a program asks (semantics §3 and §5).
+//!
+//! [`crate::replay`] checks that each run exists and obeys the restrictions. Two such runs may still be no
+//! counterexample: they may have too many faults, or differ only in what the program allows to differ.
+
+use crate::replay::{ClaimError, LassoRun};
+use dedalus::program::{Fault, LocatedFact, NodeId, Program, RelationId};
+use dedalus::schedule::Schedule;
+use std::collections::BTreeSet;
+
+/// Checks that a schedule has only faults that the limits of `program` allow.
+///
+/// # Errors
+/// Returns the first fault that exceeds a limit, or that belongs to a node that cannot fail.
+pub fn check_faults(program: &Program, schedule: &Schedule) -> Result<(), ClaimError> {
+    let mut left = program.faults.clone();
+    for step in schedule.steps() {
+        for &fault in &step.faults {
+            let limit = match fault {
+                Fault::Omission(_) => &mut left.omissions,
+                Fault::Duplication(_) => &mut left.duplications,
+                Fault::Restart => &mut left.restarts,
+                Fault::Crash => &mut left.crashes,
+            };
+            let fewer = limit.checked_sub(1).filter(|_| program.faults.allow(step.node));
+            *limit = fewer.ok_or(ClaimError::FaultNotAllowed(step.node, fault))?;
+        }
+    }
+    Ok(())
+}
+
+/// Checks that two runs show that `program` is diffluent. `fact` becomes permanently true in the first run only.
+///
+/// With `choice`, the runs must have the same choices and no crash. Otherwise, exactly one of them must have faults. Such
+/// a pair shows that the faults change the outcome. That no other run without faults has the same outcome is a claim
+/// about all runs, which only a search can check.
+///
+/// # Errors
+/// Returns the first reason why the runs are no counterexample.
+pub fn check_divergence(program: &Program, fact: &LocatedFact, runs: [&LassoRun; 2]) -> Result<(), ClaimError> {
+    if let Some((_, claimed)) = runs.into_iter().zip([true, false]).find(|(run, claimed)| run.holds(fact) != *claimed) {
+        return Err(ClaimError::Otherwise { fact: fact.clone(), claimed });
+    }
+    let is_by_faults = runs[0].has_faults() != runs[1].has_faults();
+    let relation = &fact.fact.relation;
+    let is_compared = program.outputs.contains(relation) || (is_by_faults && program.choices.contains(relation));
+    if !program.asks_for_outcome() || !is_compared {
+        return Err(ClaimError::NotCompared(*relation));
+    }
+    if runs[1].crashed().contains(&fact.node) {
+        return Err(ClaimError::Crashed(fact.node));
+    }
+    if program.choices.is_empty() || is_by_faults {
+        return Ok(());
+    }
+    if let Some(node) = runs.iter().find_map(|run| run.crashed().pop_first()) {
+        return Err(ClaimError::Crashed(node));
+    }
+    let [one, other] = runs.map(|run| run.ultimate_of(&program.choices));
+    one.symmetric_difference(&other).next().map_or(Ok(()), |choice| Err(ClaimError::OtherChoice(choice.clone())))
+}
+
+impl LassoRun {
+    /// Returns the facts of some relations that become permanently true.
+    pub fn ultimate_of(&self, relations: &[RelationId]) -> BTreeSet<LocatedFact> {
+        let relations: BTreeSet<&RelationId> = relations.iter().collect();
+        self.ultimate.iter().filter(|fact| relations.contains(&fact.fact.relation)).cloned().collect()
+    }
+
+    /// Returns whether some step of the run has a fault.
+    pub fn has_faults(&self) -> bool {
+        self.records.iter().any(|record| !record.faults.is_empty())
+    }
+
+    /// Returns the nodes that crash in the run.
+    pub fn crashed(&self) -> BTreeSet<NodeId> {
+        let crashes = self.records.iter().filter(|record| record.faults.contains(&Fault::Crash));
+        crashes.map(|record| record.node).collect()
+    }
+}

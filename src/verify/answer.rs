@@ -1,0 +1,335 @@
+//! The answer that follows from what is known: the verdict, its scope and its basis, and the replayed runs.
+//!
+//! [`judge`] is the only function that turns knowledge into a verdict. Every run of an answer was replayed on the
+//! original program with the reference evaluator, together with the whole claim about it.
+
+use crate::knowledge::{Cut, Divergence, Knowledge, Reason, Status};
+use crate::problem::{Goal, Goals, Inputs, Problem};
+use analysis::Theorem;
+use analysis::faultless::is_faultless;
+use dedalus::program::{LocatedFact, Program, Property};
+use dedalus::schedule::Schedule;
+use search::system::Stop;
+use semantics::budget::{Bound, Budget};
+use semantics::divergence::{check_divergence, check_faults};
+use semantics::replay::{ClaimError, LassoRun, check_claim};
+use semantics::violation::{Violation, check_violation};
+use witness::shrink::{Claim, shrink_loop};
+
+/// The answer to the questions that a program asks (semantics §3).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Verdict {
+    /// All fair runs have the same ultimate model, and every property holds.
+    Confluent,
+    /// Every property holds. The program does not ask whether its outcome depends on when messages arrive.
+    Holds,
+    /// Two fair runs have different ultimate models.
+    Diffluent,
+    /// Some run violates a property.
+    Violated,
+    /// A limit was reached first.
+    Inconclusive,
+}
+
+impl Verdict {
+    /// The name in reports.
+    pub fn name(self) -> &'static str {
+        match self {
+            Verdict::Confluent => "confluent",
+            Verdict::Holds => "holds",
+            Verdict::Diffluent => "diffluent",
+            Verdict::Violated => "violated",
+            Verdict::Inconclusive => "inconclusive",
+        }
+    }
+
+    /// The exit code of the command.
+    pub fn exit_code(self) -> u8 {
+        match self {
+            Verdict::Confluent | Verdict::Holds => 0,
+            Verdict::Diffluent | Verdict::Violated => 1,
+            Verdict::Inconclusive => 3,
+        }
+    }
+}
+
+/// The instances to which a verdict applies.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Scope {
+    /// Every network and every content of the EDB relations (the program's inputs).
+    AllInstances,
+    /// The given network and facts.
+    ThisInstance,
+    /// The part that was searched.
+    Bounded,
+}
+
+impl Scope {
+    /// The name in reports.
+    pub fn name(self) -> &'static str {
+        match self {
+            Scope::AllInstances => "all-instances",
+            Scope::ThisInstance => "this-instance",
+            Scope::Bounded => "bounded",
+        }
+    }
+}
+
+/// The reason for a verdict.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Basis {
+    /// A theorem applies, by the form of the rules or by a proof.
+    Theorem(Theorem),
+    /// The search was complete.
+    Explored,
+    /// Replayed runs prove the verdict. The search was not complete, so there may be more to find.
+    Runs,
+    /// A limit was reached before the question was answered.
+    Bound(Bound),
+}
+
+impl std::fmt::Display for Basis {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Basis::Theorem(theorem) => f.write_str(&theorem.basis()),
+            Basis::Explored => f.write_str("explored"),
+            Basis::Runs => f.write_str("runs"),
+            Basis::Bound(bound) => write!(f, "bound:{bound}"),
+        }
+    }
+}
+
+/// Two replayed runs.
+#[derive(Debug, Clone)]
+pub struct Witness {
+    /// The fact that becomes permanently true in the first run, but not in the second.
+    pub fact: LocatedFact,
+    /// The shortened schedules of the runs.
+    pub schedules: [Schedule; 2],
+    /// The runs, as the reference evaluator replayed them.
+    pub runs: [LassoRun; 2],
+}
+
+/// A replayed run that violates a property.
+#[derive(Debug, Clone)]
+pub struct ReplayedViolation {
+    /// The violated property.
+    pub property: Property,
+    /// The schedule of the run.
+    pub schedule: Schedule,
+    /// The violation in the replayed run.
+    pub violation: Violation,
+}
+
+/// A runtime error: a rule fails in a reachable step. The program is wrong (exit code 2).
+#[derive(Debug, Clone)]
+pub struct RuntimeFailure {
+    /// The rule and the error.
+    pub error: Stop,
+    /// A shortest run to the error that the search found. Its last step is the one that fails.
+    pub schedule: Schedule,
+}
+
+/// A verdict with everything that supports it.
+#[derive(Debug, Clone)]
+pub struct Answer {
+    /// The verdict on all goals together.
+    pub verdict: Verdict,
+    /// The instances to which the verdict applies.
+    pub scope: Scope,
+    /// The reason for the verdict.
+    pub basis: Basis,
+    /// The questions that were asked.
+    pub goals: Goals,
+    /// What is known. If a theorem answered, this contains the single ultimate model, if it could be computed.
+    pub known: Knowledge,
+    /// Two runs with different outcomes.
+    pub witness: Option<Witness>,
+    /// The violations found, in the order in which the properties are declared.
+    pub violations: Vec<ReplayedViolation>,
+    /// The goals that fail only in another case of a family than the one with these runs, each with the text of the case.
+    pub elsewhere: Vec<(Goal, String)>,
+}
+
+/// The answer to one question.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Ruling<'a> {
+    /// The question was not asked.
+    NotAsked,
+    /// The question was not decided.
+    Open,
+    /// The goal holds.
+    Holds(Reason),
+    /// The runs of the answer refute the goal.
+    Fails,
+    /// The goal fails for this other instance or valuation.
+    FailsFor(&'a str),
+}
+
+impl Ruling<'_> {
+    /// Returns whether the goal holds, or `None` if that is not known.
+    pub fn holds(self) -> Option<bool> {
+        match self {
+            Ruling::NotAsked | Ruling::Open => None,
+            Ruling::Holds(_) => Some(true),
+            Ruling::Fails | Ruling::FailsFor(_) => Some(false),
+        }
+    }
+}
+
+impl Answer {
+    /// Creates the answer, and replays the runs that differ. `violations` has the replayed violations of `known`.
+    pub(crate) fn new(
+        problem: &Problem<'_>,
+        mut known: Knowledge,
+        mut violations: Vec<ReplayedViolation>,
+        budget: &Budget,
+    ) -> Answer {
+        let program = &*problem.program;
+        let divergence = known.outcome.counterexample().filter(|_| problem.goals.outcome);
+        let mut witness = None;
+        match divergence.map(|divergence| replay_divergence(program, divergence, budget)) {
+            Some(Ok(replayed)) => witness = Some(replayed),
+            Some(Err(bound)) => (known.outcome, known.cut) = (Status::Open, Some(Cut::Bound(bound))),
+            None => {}
+        }
+        if program.broken_law().is_some() {
+            // The program has no meaning.
+            known = Knowledge { cut: Some(Cut::Bound(Bound::Law)), figures: known.figures, ..Knowledge::open(program) };
+            (witness, violations) = (None, Vec::new());
+        }
+        violations.sort_by_key(|found| program.properties.iter().position(|property| *property == found.property));
+        let (verdict, scope, basis) = judge(problem, &known, budget);
+        Answer {
+            verdict,
+            scope,
+            basis,
+            goals: problem.goals.clone(),
+            known,
+            witness,
+            violations,
+            elsewhere: Vec::new(),
+        }
+    }
+
+    /// Returns the answer to one question.
+    pub fn ruling(&self, goal: Goal) -> Ruling<'_> {
+        if !self.goals.iter().any(|asked| asked == goal) {
+            return Ruling::NotAsked;
+        }
+        match (self.known.status(goal), self.elsewhere.iter().find(|(other, _)| *other == goal)) {
+            (Status::Fails(()), _) => Ruling::Fails,
+            (_, Some((_, case))) => Ruling::FailsFor(case),
+            (Status::Holds(reason), None) => Ruling::Holds(reason),
+            (Status::Open, None) => Ruling::Open,
+        }
+    }
+
+    /// Returns whether a search ended at a limit that the user can raise, or at an interrupt.
+    pub fn needs_greater_limits(&self) -> bool {
+        use Bound::{Interrupt, Memory, States, Time, Transitions};
+        let is_proved = matches!(self.basis, Basis::Theorem(_));
+        !is_proved && matches!(self.known.bound(), Some(States | Transitions | Time | Memory | Interrupt))
+    }
+
+    /// Adds two fair runs of the program that were found later. They count only if the outcome is an open goal, and if
+    /// they refute it.
+    ///
+    /// # Panics
+    /// Panics if the runs contradict the answer. That is an internal error.
+    pub fn add_witness(&mut self, problem: &Problem<'_>, witness: &Witness, budget: &Budget) {
+        let Witness { fact, schedules: [holds, lacks], runs } = witness.clone();
+        let refutes = check_divergence(&problem.program, &fact, runs.each_ref()).is_ok();
+        if refutes && self.ruling(Goal::Outcome) == Ruling::Open {
+            let [one, other] = runs.each_ref().map(|run| run.ultimate_model(&problem.program));
+            let contested = one.symmetric_difference(&other).cloned().collect();
+            let outcome = Status::Fails(Divergence { fact, holds, lacks });
+            self.known.merge(Knowledge { outcome, contested, ..Knowledge::default() });
+            self.witness = Some(witness.clone());
+            (self.verdict, self.scope, self.basis) = judge(problem, &self.known, budget);
+        }
+    }
+}
+
+/// Returns the verdict on all goals together.
+pub(crate) fn judge(problem: &Problem<'_>, known: &Knowledge, budget: &Budget) -> (Verdict, Scope, Basis) {
+    let goals = &problem.goals;
+    let statuses = || goals.iter().map(|goal| known.status(goal));
+    if statuses().any(|status| status.fails()) {
+        let is_complete = known.cut.is_none() && (!goals.outcome || known.certain.is_some());
+        let verdict = if known.has_violation() { Verdict::Violated } else { Verdict::Diffluent };
+        return (verdict, Scope::ThisInstance, if is_complete { Basis::Explored } else { Basis::Runs });
+    }
+    let verdict = if goals.outcome { Verdict::Confluent } else { Verdict::Holds };
+    let inconclusive = |bound| (Verdict::Inconclusive, Scope::Bounded, Basis::Bound(bound));
+    let is_proved = statuses().all(|status| matches!(status, Status::Holds(Reason::Theorem(_))));
+    let is_open = statuses().any(|status| status.is_open());
+    match (known.bound(), &known.outcome) {
+        // These limits cut steps short, and no argument covers that.
+        (Some(bound @ (Bound::Facts | Bound::Integer | Bound::Value | Bound::Law)), _) => inconclusive(bound),
+        (_, Status::Holds(Reason::Theorem(theorem))) if is_proved => {
+            (verdict, Scope::AllInstances, Basis::Theorem(*theorem))
+        }
+        // A rule may fail in the part that was not searched, and then the program has no answer.
+        (Some(bound), _) if is_open || !is_faultless(&problem.program) => inconclusive(bound),
+        // A fact is contested, but time ran out before two runs were found for it.
+        _ if is_open
+            && (known.cut.is_some() || goals.outcome && known.outcome.is_open() && !known.contested.is_empty()) =>
+        {
+            inconclusive(budget.check().err().unwrap_or(Bound::Time))
+        }
+        _ if problem.inputs == Inputs::Any => inconclusive(Bound::Proof),
+        _ if is_open => inconclusive(Bound::Copies),
+        _ => (verdict, Scope::ThisInstance, Basis::Explored),
+    }
+}
+
+/// Shortens and replays a run that violates the property with this index.
+///
+/// # Errors
+/// Returns the limit that ended the replay.
+pub(crate) fn replay_violation(
+    program: &Program,
+    index: usize,
+    schedule: &Schedule,
+    budget: &Budget,
+) -> Result<ReplayedViolation, Bound> {
+    let property = program.properties[index];
+    let schedule = shrink_loop(program, schedule, &Claim::Violation(property), &budget.half());
+    let replay = |()| check_violation(program, &schedule, &property, &budget.with_grace_period());
+    let violation = check_faults(program, &schedule).and_then(replay).map_err(|error| limit_of(program, &error))?;
+    Ok(ReplayedViolation { property, schedule, violation })
+}
+
+fn replay_divergence(program: &Program, divergence: &Divergence, budget: &Budget) -> Result<Witness, Bound> {
+    let Divergence { fact, holds, lacks } = divergence;
+    let replay = |schedule: &Schedule, holds| {
+        check_faults(program, schedule)?;
+        check_claim(program, schedule, fact, holds, &budget.with_grace_period())
+    };
+    let shorten = |schedule: &Schedule, holds| {
+        let claim = if program.choices.is_empty() {
+            Claim::Lasso { fact: fact.clone(), holds }
+        } else {
+            // A shorter run with the same fact may make another choice.
+            let relations = [&program.outputs[..], &program.choices].concat();
+            Claim::Model { facts: replay(schedule, holds)?.ultimate_of(&relations), relations }
+        };
+        let schedule = shrink_loop(program, schedule, &claim, &budget.half());
+        replay(&schedule, holds).map(|run| (schedule, run))
+    };
+    let checked = || {
+        let ((holds, holding), (lacks, lacking)) = (shorten(holds, true)?, shorten(lacks, false)?);
+        check_divergence(program, fact, [&holding, &lacking])?;
+        Ok(Witness { fact: fact.clone(), schedules: [holds, lacks], runs: [holding, lacking] })
+    };
+    checked().map_err(|error| limit_of(program, &error))
+}
+
+/// Returns the limit that ended a replay. A search of a part of the program may not have reached it.
+///
+/// # Panics
+/// Panics if no limit did. Then a method has found a run that does not exist, or that refutes nothing.
+fn limit_of(program: &Program, error: &ClaimError) -> Bound {
+    error.bound().unwrap_or_else(|| panic!("internal error: evidence does not replay: {}", error.describe(program)))
+}

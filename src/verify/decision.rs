@@ -1,0 +1,241 @@
+//! The loop that decides a problem.
+//!
+//! The exhaustive search is the clock. The methods have a turn before it, whenever it has doubled, and after it. A search
+//! is for the goals that are open when it starts. If one of them is decided meanwhile, the search is dismissed, and a
+//! search for the remaining goals follows, which is often much smaller. Work is counted and not timed, so the same
+//! problem always gets the same answer.
+
+use crate::answer::{Answer, ReplayedViolation, RuntimeFailure, replay_violation};
+use crate::instance::searcher::{Alone, Searcher};
+use crate::knowledge::{Cut, Knowledge, Status};
+use crate::methods::{LARGE, Method, Request, Turn};
+use crate::plan::{Plan, Until};
+use crate::problem::{Goals, Inputs, Problem};
+use crate::simplify::Solver;
+use search::explore::Progress;
+use semantics::budget::{Bound, Budget};
+use std::ops::ControlFlow;
+
+/// The number of transitions at which the methods have their first turn beside a search.
+const FIRST_TURN: usize = LARGE / 2;
+
+/// After a violation that ends the plan, a search goes on up to this many states. It may settle the other goals.
+const SHORT: usize = 1 << 9;
+
+/// After a divergence, a search goes on up to this many transitions, to list more contested facts.
+const LISTING: usize = 1 << 20;
+
+/// Where searches run, and who sees their progress.
+pub struct Context<'c> {
+    /// The limits.
+    pub budget: &'c Budget,
+    /// Runs the searches.
+    pub searcher: &'c mut dyn Searcher,
+    /// Sees the progress. Here, [`Progress::alarm`] means that a violation was found and replayed.
+    pub watch: &'c mut dyn FnMut(Progress),
+    /// Gets the answer so far whenever a violation is found, so that the violation survives the end of the process.
+    pub on_violation: &'c mut dyn FnMut(&Answer),
+}
+
+/// Decides the goals of a problem in this process.
+///
+/// # Errors
+/// Returns an error if a rule fails with a runtime error in a reachable step.
+///
+/// # Panics
+/// Panics if a run does not replay, or if two methods contradict each other. That is an internal error, and better than a
+/// wrong verdict.
+pub fn decide(
+    problem: &Problem<'_>,
+    plan: Plan,
+    budget: &Budget,
+    watch: &mut dyn FnMut(Progress),
+) -> Result<Answer, Box<RuntimeFailure>> {
+    decide_in(problem, plan, Context { budget, searcher: &mut Alone::default(), watch, on_violation: &mut |_| () })
+}
+
+/// Like [`decide`], in a given context.
+///
+/// # Errors
+/// Returns the same errors as [`decide`].
+///
+/// # Panics
+/// Panics like [`decide`].
+pub fn decide_in(problem: &Problem<'_>, plan: Plan, context: Context<'_>) -> Result<Answer, Box<RuntimeFailure>> {
+    let Context { budget, searcher, watch, on_violation } = context;
+    let mut decision = Decision::new(problem, plan, budget, on_violation);
+    decision.run(searcher, watch);
+    match decision.known.cut {
+        Some(Cut::RuntimeError { error, schedule }) => Err(Box::new(RuntimeFailure { error, schedule })),
+        _ => Ok(decision.into_answer()),
+    }
+}
+
+/// Gives the methods of a plan one turn, without a search. Returns the answer if all goals hold for all instances.
+pub fn decide_by_rules(problem: &Problem<'_>, plan: Plan, turn: Turn, budget: &Budget) -> Option<Answer> {
+    let methods = plan.methods.iter().filter(|method| method.covers_all_instances);
+    let mut ignore = |_: &Answer| ();
+    let mut decision = Decision::new(problem, plan, budget, &mut ignore);
+    decision.methods = methods.filter_map(|method| method.start(problem)).collect();
+    decision.take_turn(turn);
+    problem.goals.iter().all(|goal| decision.known.status(goal).holds()).then(|| decision.into_answer())
+}
+
+struct Decision<'d> {
+    problem: &'d Problem<'d>,
+    plan: Plan,
+    budget: &'d Budget,
+    on_violation: &'d mut dyn FnMut(&Answer),
+    methods: Vec<Box<dyn Method>>,
+    known: Knowledge,
+    /// The replayed runs of the violations in `known`.
+    violations: Vec<ReplayedViolation>,
+    /// The number of transitions at which the methods have their next turn.
+    next_turn: usize,
+    /// An alarm is ignored in searches with fewer transitions, because an earlier one was false.
+    patience: usize,
+}
+
+impl<'d> Decision<'d> {
+    fn new(problem: &'d Problem<'d>, plan: Plan, budget: &'d Budget, on_violation: &'d mut dyn FnMut(&Answer)) -> Self {
+        Decision {
+            problem,
+            plan,
+            budget,
+            on_violation,
+            methods: plan.methods.iter().filter_map(|method| method.start(problem)).collect(),
+            known: Knowledge::open(&problem.program),
+            violations: Vec::new(),
+            next_turn: FIRST_TURN,
+            patience: 0,
+        }
+    }
+
+    /// The main loop.
+    fn run(&mut self, searcher: &mut dyn Searcher, watch: &mut dyn FnMut(Progress)) {
+        self.take_turn(Turn::First);
+        while !self.is_over() {
+            let goals = self.agenda();
+            let (found, dismissed_at) = self.search(&goals, searcher, watch);
+            self.learn(found);
+            match dismissed_at {
+                Some(_) if self.budget.check().is_err() => break,
+                Some(transitions) if self.agenda() == goals => self.patience = 8 * transitions.max(1),
+                Some(_) => {}
+                None => break,
+            }
+        }
+        self.take_turn(Turn::Last(self.known.figures.transitions));
+    }
+
+    /// Lets each method that is due do its share of work.
+    fn take_turn(&mut self, turn: Turn) {
+        for index in 0..self.methods.len() {
+            let request =
+                Request { problem: self.problem, plan: self.plan, known: &self.known, turn, budget: self.budget };
+            if !self.must_stop() && self.methods[index].is_due(&request) {
+                let found = self.methods[index].advance(&request);
+                self.learn(found);
+            }
+        }
+    }
+
+    /// Searches the runs for `goals`. Also returns the size of the search if it was dismissed.
+    fn search(
+        &mut self,
+        goals: &Goals,
+        searcher: &mut dyn Searcher,
+        watch: &mut dyn FnMut(Progress),
+    ) -> (Knowledge, Option<usize>) {
+        let (program, before, options) = (&*self.problem.program, self.known.figures, self.plan.search);
+        let budget = self.budget.after(before.states, before.transitions);
+        let mut dismissed_at = None;
+        self.known.cut = None;
+        let mut supervisor = |own: Progress| {
+            let progress = if before.searches > 0 { own.after(before.states, before.transitions) } else { own };
+            // Turns are due at fixed sizes, so a search that resumes from a checkpoint has those of an unbroken one.
+            while progress.transitions >= self.next_turn {
+                self.take_turn(Turn::Beside(self.next_turn));
+                self.next_turn *= 2;
+            }
+            watch(Progress { alarm: self.known.has_violation(), ..progress });
+            dismissed_at = self.dismisses(goals, own).then_some(own.transitions);
+            if dismissed_at.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        };
+        let found = Solver::new(&budget, options, searcher, &mut supervisor).solve(&goals.program(program));
+        (goals.widen(program, found), dismissed_at)
+    }
+
+    /// Returns whether a search for `goals` should end.
+    fn dismisses(&self, goals: &Goals, progress: Progress) -> bool {
+        let agenda = self.agenda();
+        if self.must_stop() || agenda != *goals {
+            let only_lists = !self.must_stop() && agenda.count() == 0 && goals.properties.is_empty();
+            return !(only_lists && self.known.outcome.fails() && progress.transitions < LISTING);
+        }
+        let is_worth_ending = match self.plan.until {
+            Until::Refuted | Until::Violated | Until::AllDecided if goals.count() == 1 => true,
+            Until::Refuted | Until::Violated => progress.states >= SHORT,
+            Until::AllDecided | Until::AllContested => progress.transitions >= LARGE,
+        };
+        progress.alarm && is_worth_ending && progress.transitions >= self.patience
+    }
+
+    /// Returns what a search would be for: the open goals, and the outcome if its facts or models are to be listed.
+    fn agenda(&self) -> Goals {
+        let (goals, outcome) = (&self.problem.goals, &self.known.outcome);
+        let lists = self.plan.search.every_model || goals.outcome && self.plan.until == Until::AllContested;
+        let properties = goals.properties.iter().copied().filter(|&index| self.known.properties[index].is_open());
+        Goals {
+            outcome: goals.outcome && outcome.is_open() || lists && !outcome.holds(),
+            properties: properties.collect(),
+        }
+    }
+
+    fn is_over(&self) -> bool {
+        let has_no_instance = self.problem.inputs == Inputs::Any && self.problem.program.nodes.is_empty();
+        self.must_stop() || self.agenda().count() == 0 || has_no_instance
+    }
+
+    /// Returns whether no more work is wanted or possible, although goals may be open.
+    fn must_stop(&self) -> bool {
+        let is_refuted = match self.plan.until {
+            Until::Refuted => self.known.has_violation() || self.known.outcome.fails(),
+            Until::Violated => self.known.has_violation(),
+            Until::AllDecided | Until::AllContested => false,
+        };
+        is_refuted || matches!(self.known.cut, Some(Cut::RuntimeError { .. } | Cut::Bound(Bound::Facts)))
+    }
+
+    /// Adds what a method or a search has found. A violation counts only after its replay.
+    fn learn(&mut self, mut found: Knowledge) {
+        let (program, replayed) = (&*self.problem.program, self.violations.len());
+        for (index, status) in found.properties.iter_mut().enumerate() {
+            let Status::Fails(schedule) = status else { continue };
+            if self.known.properties[index].fails() {
+                *status = Status::Open;
+                continue;
+            }
+            match replay_violation(program, index, schedule, self.budget) {
+                Ok(violation) => {
+                    schedule.clone_from(&violation.schedule);
+                    self.violations.push(violation);
+                }
+                Err(bound) => {
+                    (*status, found.cut) = (Status::Open, Cut::worse(found.cut.take(), Some(Cut::Bound(bound))))
+                }
+            }
+        }
+        self.known.merge(found);
+        if self.violations.len() > replayed {
+            let so_far = Knowledge { properties: self.known.properties.clone(), ..Knowledge::default() };
+            let so_far = Knowledge { cut: Some(Cut::Dismissed), figures: self.known.figures, ..so_far };
+            (self.on_violation)(&Answer::new(self.problem, so_far, self.violations.clone(), self.budget));
+        }
+    }
+
+    fn into_answer(mut self) -> Answer {
+        self.known.limit_models(self.plan.search.max_models);
+        Answer::new(self.problem, self.known, self.violations, self.budget)
+    }
+}

@@ -1,0 +1,173 @@
+//! Decides a problem for many instances of its program: for all small ones, or for all cases of unknown inputs.
+//!
+//! A goal holds for the family only if it holds in every case, and it fails if it fails in one. An answer can show the
+//! runs of one case only. This is the first case with a violation, or else the first one with a divergence.
+
+use crate::answer::{Answer, Basis, Ruling, RuntimeFailure, Verdict};
+use crate::decision::decide;
+use crate::instance::figures::Figures;
+use crate::knowledge::{Cut, Knowledge, Status};
+use crate::methods::sampling;
+use crate::plan::{Plan, Until};
+use crate::problem::{Goal, Problem};
+use crate::read::Read;
+use analysis::Analysis;
+use dedalus::program::Program;
+use search::explore::Progress;
+use semantics::budget::{Bound, Budget};
+
+/// Reading and analyzing a case takes about as long as this many transitions.
+const READING: usize = 1 << 9;
+
+/// The case whose runs an answer shows.
+#[derive(Debug)]
+pub struct Found {
+    /// The number of cases that were decided before it.
+    pub index: usize,
+    /// The text of its instance or of its valuation.
+    pub text: String,
+    /// The program of the case.
+    pub read: Read,
+}
+
+/// What is known about the cases so far.
+pub(crate) struct Family<'f> {
+    problem: &'f Problem<'f>,
+    plan: Plan,
+    budget: &'f Budget,
+    /// The goals that hold in all cases so far.
+    holding: Vec<Goal>,
+    /// The goals that fail in some case, each with the text of the first one.
+    failing: Vec<(Goal, String)>,
+    found: Option<(Answer, Found)>,
+    /// The first limit that left a goal open in some case.
+    bound: Option<Bound>,
+    figures: Figures,
+    cases: usize,
+    open_cases: usize,
+    /// Whether the remaining cases are left out, because the plan does not need them.
+    is_over: bool,
+}
+
+impl<'f> Family<'f> {
+    pub fn new(problem: &'f Problem<'f>, plan: Plan, budget: &'f Budget) -> Self {
+        Family {
+            problem,
+            plan: Plan { generalizes: false, ..plan },
+            budget,
+            holding: problem.goals.iter().collect(),
+            failing: Vec::new(),
+            found: None,
+            bound: None,
+            figures: Figures::default(),
+            cases: 0,
+            open_cases: 0,
+            is_over: false,
+        }
+    }
+
+    /// Decides one case, and returns its verdict. With `unsettled`, the program stands only for a part of the case,
+    /// because this limit was reached. Then only its counterexamples count.
+    ///
+    /// # Errors
+    /// Returns the program of the case if a rule fails with a runtime error.
+    pub fn decide(
+        &mut self,
+        text: &str,
+        read: Read,
+        unsettled: Option<Bound>,
+        watch: &mut dyn FnMut(Progress),
+    ) -> Result<Verdict, (Box<RuntimeFailure>, Box<Read>)> {
+        let (program, analysis) = readable(&read, text);
+        let answer = match decide(&self.problem.instance(program, analysis), self.plan, self.budget, watch) {
+            Ok(answer) => answer,
+            Err(error) => return Err((error, Box::new(read))),
+        };
+        self.figures.add(&answer.known.figures);
+        self.cases += 1;
+        self.open_cases += usize::from(answer.verdict == Verdict::Inconclusive);
+        let limit = if let Basis::Bound(bound) = answer.basis { Some(bound) } else { unsettled };
+        self.bound = self.bound.or(limit);
+        // If all goals hold and the answer is still inconclusive, a rule may fail in a run that was not searched.
+        let is_open = |goal| answer.ruling(goal) == Ruling::Open;
+        let counts = unsettled.is_none() && (limit.is_none() || answer.goals.iter().any(is_open));
+        self.holding.retain(|&goal| counts && matches!(answer.ruling(goal), Ruling::Holds(_)));
+        for goal in answer.goals.iter().filter(|&goal| answer.ruling(goal) == Ruling::Fails) {
+            if self.failing.iter().all(|(known, _)| *known != goal) {
+                self.failing.push((goal, text.to_string()));
+            }
+        }
+        let (verdict, shown) = (answer.verdict, self.found.as_ref().map(|(answer, _)| answer.verdict));
+        self.is_over = !self.plan.search.every_model
+            && match self.plan.until {
+                Until::Refuted => !self.failing.is_empty(),
+                Until::Violated if verdict == Verdict::Violated => true,
+                Until::Violated | Until::AllDecided | Until::AllContested => self.failing.len() == answer.goals.count(),
+            };
+        match (verdict, shown) {
+            (Verdict::Diffluent | Verdict::Violated, None) | (Verdict::Violated, Some(Verdict::Diffluent)) => {
+                self.found = Some((answer, Found { index: self.cases - 1, text: text.to_string(), read }));
+            }
+            (Verdict::Confluent | Verdict::Holds, _) if unsettled.is_some() => return Ok(Verdict::Inconclusive),
+            _ => {}
+        }
+        Ok(verdict)
+    }
+
+    /// Returns whether no further case is needed.
+    pub fn is_over(&self) -> bool {
+        self.is_over
+    }
+
+    /// Returns the work so far, in transitions. Reading a case, and the runs after a search that gave up, count too.
+    pub fn work(&self) -> usize {
+        self.figures.transitions + self.cases * READING + self.open_cases * sampling::WORK
+    }
+
+    /// Returns the first limit that left a goal open in some case.
+    pub fn bound(&self) -> Option<Bound> {
+        self.bound
+    }
+
+    /// Returns the answer, and the case whose runs it shows. `cut` is the limit because of which cases are missing.
+    pub fn finish(self, cut: Option<Bound>) -> (Answer, Option<Found>) {
+        let holds = |goal| cut.is_none() && !self.is_over && self.holding.contains(&goal);
+        let Some((mut answer, found)) = self.found else {
+            let mut known = Knowledge::open(&self.problem.program);
+            (known.figures, known.cut) = (self.figures, self.bound.or(cut).map(Cut::Bound));
+            for goal in self.problem.goals.iter().filter(|&goal| holds(goal)) {
+                match goal {
+                    Goal::Outcome => known.outcome = Status::EXPLORED,
+                    Goal::Property(index) => known.properties[index] = Status::EXPLORED,
+                }
+            }
+            return (Answer::new(self.problem, known, Vec::new(), self.budget), None);
+        };
+        for goal in self.problem.goals.iter().filter(|&goal| !holds(goal)) {
+            match goal {
+                Goal::Outcome => reopen(&mut answer.known.outcome),
+                Goal::Property(index) => reopen(&mut answer.known.properties[index]),
+            }
+        }
+        (answer.known.figures, answer.elsewhere) = (self.figures, self.failing);
+        (answer, Some(found))
+    }
+}
+
+/// Forgets that a goal holds in one case.
+fn reopen<C>(status: &mut Status<C>) {
+    if status.holds() {
+        *status = Status::Open;
+    }
+}
+
+/// Returns the program that was read with an instance or a valuation.
+///
+/// # Panics
+/// Panics if it has errors. That is an internal error.
+pub fn readable<'a>(read: &'a Read, text: &str) -> &'a (Program, Analysis) {
+    read.program.as_ref().unwrap_or_else(|| {
+        let why: Vec<&str> = read.diagnostics.iter().map(|finding| finding.message.as_str()).collect();
+        panic!("internal error: a case that cannot be read: {text}: {}", why.join("; "))
+    })
+}

@@ -1,0 +1,351 @@
+//! What is known about the goals of a problem.
+//!
+//! Knowledge grows in two ways only. [`Knowledge::merge`] combines two results about the same problem.
+//! [`Knowledge::add_case`] combines the results about the cases into which a problem was split.
+
+use crate::instance::figures::Figures;
+use crate::problem::Goal;
+use analysis::Theorem;
+use dedalus::program::{LocatedFact, NodeId, Program};
+use dedalus::schedule::Schedule;
+use logic::semantic::Semantic;
+use search::system::Stop;
+use semantics::budget::Bound;
+use std::collections::BTreeSet;
+
+/// An ultimate model: the output facts that become permanently true in a run.
+pub type Model = BTreeSet<LocatedFact>;
+
+/// Why a goal holds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reason {
+    /// A search covered all runs of the instance.
+    Explored,
+    /// A theorem covers all instances, by the form of the rules or by a proof.
+    Theorem(Theorem),
+}
+
+/// What is known about one goal. `C` is its kind of counterexample.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum Status<C> {
+    /// Nothing is known.
+    #[default]
+    Open,
+    /// The goal holds in every run.
+    Holds(Reason),
+    /// These runs refute the goal.
+    Fails(C),
+}
+
+/// Runs that refute a goal.
+pub trait Counterexample {
+    /// Returns the number of steps of all its runs.
+    fn length(&self) -> usize;
+}
+
+impl Counterexample for Schedule {
+    fn length(&self) -> usize {
+        self.stem.len() + self.cycle.len()
+    }
+}
+
+/// Two runs with different outcomes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Divergence {
+    /// The fact that becomes permanently true in the first run, but not in the second.
+    pub fact: LocatedFact,
+    /// A fair run in which the fact becomes permanently true.
+    pub holds: Schedule,
+    /// A fair run in which it does not.
+    pub lacks: Schedule,
+}
+
+impl Counterexample for Divergence {
+    fn length(&self) -> usize {
+        self.holds.length() + self.lacks.length()
+    }
+}
+
+impl<C> Status<C> {
+    /// The status of a goal that a complete search did not refute.
+    pub const EXPLORED: Self = Status::Holds(Reason::Explored);
+
+    /// Returns whether nothing is known.
+    pub fn is_open(&self) -> bool {
+        matches!(self, Status::Open)
+    }
+
+    /// Returns whether the goal is known to hold.
+    pub fn holds(&self) -> bool {
+        matches!(self, Status::Holds(_))
+    }
+
+    /// Returns whether the goal is known to fail.
+    pub fn fails(&self) -> bool {
+        matches!(self, Status::Fails(_))
+    }
+
+    /// Returns the runs that refute the goal, if there are any.
+    pub fn counterexample(&self) -> Option<&C> {
+        if let Status::Fails(runs) = self { Some(runs) } else { None }
+    }
+
+    /// Returns the status without its runs.
+    pub fn summary(&self) -> Status<()> {
+        match self {
+            Status::Open => Status::Open,
+            Status::Holds(reason) => Status::Holds(*reason),
+            Status::Fails(_) => Status::Fails(()),
+        }
+    }
+}
+
+impl<C: Counterexample> Status<C> {
+    /// Adds another result about the same goal. Keeps the reason that covers more, and the shorter counterexample.
+    fn merge(&mut self, other: Self) {
+        *self = match (std::mem::take(self), other) {
+            (Status::Open, known) | (known, Status::Open) => known,
+            (Status::Holds(Reason::Explored), wider @ Status::Holds(_))
+            | (wider @ Status::Holds(_), Status::Holds(_)) => wider,
+            (Status::Fails(one), Status::Fails(other)) => Status::Fails(shorter(one, other)),
+            (Status::Holds(reason), Status::Fails(_)) | (Status::Fails(_), Status::Holds(reason)) => {
+                let reason = if let Reason::Theorem(theorem) = reason { theorem.name } else { "a search" };
+                panic!("internal error: a run contradicts {reason}")
+            }
+        }
+    }
+
+    /// Adds the result for another case. A goal holds only if it holds in all cases, and fails if it fails in one.
+    pub fn add_case(&mut self, other: Self) {
+        *self = match (std::mem::take(self), other) {
+            (Status::Fails(one), Status::Fails(other)) => Status::Fails(shorter(one, other)),
+            (fails @ Status::Fails(_), _) | (_, fails @ Status::Fails(_)) => fails,
+            (Status::Open, _) | (_, Status::Open) => Status::Open,
+            (Status::Holds(_), Status::Holds(_)) => Status::EXPLORED,
+        }
+    }
+}
+
+fn shorter<C: Counterexample>(one: C, other: C) -> C {
+    if other.length() < one.length() { other } else { one }
+}
+
+/// Why a search is not complete.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Cut {
+    /// The rest of the search was not needed.
+    Dismissed,
+    /// A limit was reached.
+    Bound(Bound),
+    /// A rule fails with a runtime error at the end of this run.
+    RuntimeError {
+        /// The rule and the error.
+        error: Stop,
+        /// The run. Its last step is the one that fails.
+        schedule: Schedule,
+    },
+}
+
+impl Cut {
+    /// Returns the cut that matters more for an answer. Of two limits, that is the first one.
+    pub fn worse(one: Option<Cut>, other: Option<Cut>) -> Option<Cut> {
+        let rank = |cut: &Option<Cut>| match cut {
+            None => 0,
+            Some(Cut::Dismissed) => 1,
+            Some(Cut::Bound(_)) => 2,
+            Some(Cut::RuntimeError { .. }) => 3,
+        };
+        if rank(&other) > rank(&one) { other } else { one }
+    }
+}
+
+/// Everything that is known about an instance. Its runs have not been replayed, unless it is part of an answer.
+#[derive(Debug, Clone, Default)]
+pub struct Knowledge {
+    /// Whether the instance is confluent.
+    pub outcome: Status<Divergence>,
+    /// The status of each property, in the order of [`Program::properties`].
+    pub properties: Vec<Status<Schedule>>,
+    /// The facts that become permanently true in every fair run, sorted. `None` if not all runs are known.
+    pub certain: Option<Vec<LocatedFact>>,
+    /// The facts that become permanently true in some fair runs but not in others, sorted. Runs with exact message
+    /// counts show this for each of them. If not all runs are known, there may be more.
+    pub contested: Vec<LocatedFact>,
+    /// The facts that differ between runs only because a race decides a `choice` relation, sorted.
+    pub chosen: Vec<LocatedFact>,
+    /// The facts that only runs with approximated message counts show to be contested, sorted.
+    pub undecided: Vec<LocatedFact>,
+    /// The first distinct ultimate models found, sorted.
+    pub models: Vec<Model>,
+    /// The number of distinct ultimate models found.
+    pub models_found: usize,
+    /// Whether `models` contains all ultimate models of the instance.
+    pub models_complete: bool,
+    /// If nodes can crash: each of `models` with each set of nodes that crash in one of its runs.
+    pub crashes: BTreeSet<(BTreeSet<NodeId>, Model)>,
+    /// A run with the requested ultimate model ([`crate::instance::run_with_model`]).
+    pub run: Option<Schedule>,
+    /// The latest attempt at a proof, whether or not it succeeded.
+    pub attempt: Option<Box<Semantic>>,
+    /// Why the latest search or replay is not complete. `None` if it is.
+    pub cut: Option<Cut>,
+    /// The search statistics.
+    pub figures: Figures,
+}
+
+impl Knowledge {
+    /// Creates the knowledge in which all goals of a program are open.
+    pub fn open(program: &Program) -> Self {
+        Knowledge { properties: vec![Status::Open; program.properties.len()], ..Knowledge::default() }
+    }
+
+    /// Returns the status of a goal.
+    pub fn status(&self, goal: Goal) -> Status<()> {
+        match goal {
+            Goal::Outcome => self.outcome.summary(),
+            Goal::Property(index) => self.properties[index].summary(),
+        }
+    }
+
+    /// Returns whether some property is violated.
+    pub fn has_violation(&self) -> bool {
+        self.properties.iter().any(Status::fails)
+    }
+
+    /// Returns whether some property is open.
+    pub fn has_open_property(&self) -> bool {
+        self.properties.iter().any(Status::is_open)
+    }
+
+    /// Returns the limit that ended the latest search or replay.
+    pub fn bound(&self) -> Option<Bound> {
+        if let Some(Cut::Bound(bound)) = self.cut { Some(bound) } else { None }
+    }
+
+    /// Sets the status of the outcome from what a search has found.
+    #[must_use]
+    pub fn with_divergence(self, divergence: Option<Divergence>) -> Self {
+        let is_single = self.cut.is_none() && self.contested.is_empty() && self.undecided.is_empty();
+        let otherwise = if is_single { Status::EXPLORED } else { Status::Open };
+        Knowledge { outcome: divergence.map_or(otherwise, Status::Fails), ..self }
+    }
+
+    /// Forgets everything about outcomes.
+    #[must_use]
+    pub fn without_outcome(self) -> Self {
+        Knowledge { properties: self.properties, cut: self.cut, figures: self.figures, ..Knowledge::default() }
+    }
+
+    /// Adds another result about the same problem.
+    ///
+    /// # Panics
+    /// Panics if the results contradict each other. That is an internal error, and better than a wrong verdict.
+    pub fn merge(&mut self, mut other: Knowledge) {
+        // Only a result about all runs has certain and undecided facts. One that is decided has more certain facts.
+        if other.certain.is_some() && (self.certain.is_none() || other.outcome.holds() && !self.outcome.holds()) {
+            (self.certain, self.undecided) = (other.certain.take(), std::mem::take(&mut other.undecided));
+        }
+        if !self.models_complete && other.models_complete {
+            (self.models, self.models_found, self.models_complete) = (Vec::new(), 0, true);
+        } else if self.models_complete {
+            (other.models, other.models_found) = (Vec::new(), 0);
+        }
+        self.outcome.merge(std::mem::take(&mut other.outcome));
+        self.properties.iter_mut().zip(other.properties.drain(..)).for_each(|(mine, other)| mine.merge(other));
+        self.figures = self.figures.followed_by(other.figures);
+        self.add_runs(other);
+        if self.outcome.holds() {
+            self.undecided.clear();
+        }
+        let is_certain = |fact| self.certain.as_ref().is_some_and(|certain| certain.binary_search(fact).is_ok());
+        let is_contradicted =
+            self.outcome.holds() && !self.contested.is_empty() || self.contested.iter().any(is_certain);
+        assert!(!is_contradicted, "internal error: a fact is both certain and contested");
+    }
+
+    /// Adds the result for another case of a problem. Each run of the problem must be a run of some case, and some run
+    /// must belong to all cases. So if each case has a single outcome, they all have the same one.
+    pub fn add_case(&mut self, mut other: Knowledge) {
+        self.certain = self.certain.take().zip(other.certain.take()).map(|(mut mine, other)| {
+            mine.retain(|fact| other.binary_search(fact).is_ok());
+            mine
+        });
+        unite(&mut self.undecided, std::mem::take(&mut other.undecided));
+        self.models_complete &= other.models_complete;
+        self.outcome.add_case(std::mem::take(&mut other.outcome));
+        self.properties.iter_mut().zip(other.properties.drain(..)).for_each(|(mine, other)| mine.add_case(other));
+        self.figures.add(&other.figures);
+        self.add_runs(other);
+    }
+
+    /// Adds what some runs show, whichever other runs there are.
+    fn add_runs(&mut self, mut other: Knowledge) {
+        unite(&mut self.contested, other.contested);
+        unite(&mut self.chosen, other.chosen);
+        for facts in [&mut self.undecided, &mut self.chosen] {
+            facts.retain(|fact| self.contested.binary_search(fact).is_err());
+        }
+        unite(&mut self.models, other.models);
+        self.models_found = self.models_found.max(other.models_found).max(self.models.len());
+        self.crashes.append(&mut other.crashes);
+        self.run = self.run.take().or(other.run);
+        self.attempt = other.attempt.or(self.attempt.take());
+        self.cut = Cut::worse(self.cut.take(), other.cut);
+    }
+
+    /// Lists at most `max` models.
+    pub fn limit_models(&mut self, max: usize) {
+        self.models.truncate(max);
+        self.models_complete &= self.models_found <= max;
+    }
+}
+
+/// Adds the elements of a sorted list to another one.
+fn unite<T: Ord>(sorted: &mut Vec<T>, more: Vec<T>) {
+    if sorted.is_empty() {
+        *sorted = more;
+    } else if !more.is_empty() {
+        sorted.extend(more);
+        sorted.sort();
+        sorted.dedup();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use analysis::theorem::DEDALUS_PLUS;
+    use dedalus::schedule::ScheduledStep;
+
+    fn fails(steps: usize) -> Status<Schedule> {
+        Status::Fails(Schedule { stem: vec![ScheduledStep::of(NodeId(0), []); steps], cycle: Vec::new() })
+    }
+
+    fn combined(
+        how: fn(&mut Status<Schedule>, Status<Schedule>),
+        [one, other]: [Status<Schedule>; 2],
+    ) -> Status<Schedule> {
+        let (mut forward, mut backward) = (one.clone(), other.clone());
+        how(&mut forward, other);
+        how(&mut backward, one);
+        assert_eq!(forward, backward);
+        forward
+    }
+
+    #[test]
+    fn results_about_one_goal_add_up_but_cases_must_all_hold() {
+        let proved = || Status::Holds(Reason::Theorem(DEDALUS_PLUS));
+        assert_eq!(combined(Status::merge, [Status::Open, Status::EXPLORED]), Status::EXPLORED);
+        assert_eq!(combined(Status::merge, [Status::EXPLORED, proved()]), proved());
+        assert_eq!(combined(Status::merge, [fails(3), fails(2)]), fails(2));
+        assert_eq!(combined(Status::add_case, [Status::Open, Status::EXPLORED]), Status::Open);
+        assert_eq!(combined(Status::add_case, [Status::EXPLORED, fails(1)]), fails(1));
+        assert_eq!(combined(Status::add_case, [Status::Open, fails(1)]), fails(1));
+    }
+
+    #[test]
+    #[should_panic(expected = "internal error: a run contradicts a search")]
+    fn a_contradiction_is_an_internal_error() {
+        fails(1).merge(Status::EXPLORED);
+    }
+}

@@ -1,0 +1,105 @@
+//! The ways to gain knowledge beside the exhaustive search, with a file for each.
+//!
+//! To add a method, write its file, and name it in the plans that use it ([`crate::plan`]) and in [`ALL`].
+
+pub mod directed;
+pub mod proof;
+pub mod sampling;
+pub mod short_search;
+pub mod theorem;
+
+use crate::knowledge::Knowledge;
+use crate::plan::Plan;
+use crate::problem::{Goals, Problem};
+use dedalus::program::feature::Supports;
+use semantics::budget::Budget;
+
+/// All methods.
+pub const ALL: [Technique; 5] =
+    [theorem::METHOD, proof::METHOD, sampling::METHOD, directed::METHOD, short_search::METHOD];
+
+/// A search with this many transitions is large enough that other methods may be faster.
+pub const LARGE: usize = 1 << 18;
+
+/// A time at which methods can work. The number is that of the transitions of all searches so far.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Turn {
+    /// Before the search.
+    First,
+    /// Between two rounds of the search, whenever it has doubled.
+    Beside(usize),
+    /// After the search.
+    Last(usize),
+}
+
+impl Turn {
+    /// Returns how many batches of work a method that tries single runs should have done by the end of this turn: one
+    /// for each doubling of a [`LARGE`] search, and one after the search.
+    fn batches(self) -> usize {
+        let doublings = |transitions: usize| (transitions / LARGE).checked_ilog2().map_or(0, |log| log as usize + 1);
+        match self {
+            Turn::First => 0,
+            Turn::Beside(transitions) => doublings(transitions),
+            Turn::Last(transitions) => doublings(transitions) + 1,
+        }
+    }
+}
+
+/// What a method sees in its turn.
+#[derive(Debug, Clone, Copy)]
+pub struct Request<'r> {
+    /// What is asked.
+    pub problem: &'r Problem<'r>,
+    /// How it is decided.
+    pub plan: Plan,
+    /// What is known so far.
+    pub known: &'r Knowledge,
+    /// The turn.
+    pub turn: Turn,
+    /// The limits.
+    pub budget: &'r Budget,
+}
+
+impl Request<'_> {
+    /// Returns the goals that are still open.
+    fn open_goals(&self) -> Goals {
+        let Goals { outcome, properties } = &self.problem.goals;
+        let properties = properties.iter().copied().filter(|&index| self.known.properties[index].is_open());
+        Goals { outcome: *outcome && self.known.outcome.is_open(), properties: properties.collect() }
+    }
+}
+
+/// One way to decide goals. Its work is counted and not timed, so answers are reproducible.
+pub trait Method {
+    /// Returns whether the method wants to work in this turn.
+    fn is_due(&self, request: &Request<'_>) -> bool;
+
+    /// Does the work of this turn, and returns what it has found. If it gives up, it returns no knowledge.
+    fn advance(&mut self, request: &Request<'_>) -> Knowledge;
+}
+
+/// A method as a plan names it.
+#[derive(Clone, Copy)]
+pub struct Technique {
+    /// The name in the documentation.
+    pub name: &'static str,
+    /// The features that it supports. It is off for a program with any other.
+    pub supports: Supports,
+    /// Whether it reasons about the rules alone, so that its results hold for all instances.
+    pub covers_all_instances: bool,
+    create: fn() -> Box<dyn Method>,
+}
+
+impl Technique {
+    /// Creates the method, unless the problem has a feature that it does not support, or no network to run.
+    pub(crate) fn start(&self, problem: &Problem<'_>) -> Option<Box<dyn Method>> {
+        let can_work = self.covers_all_instances || !problem.program.nodes.is_empty();
+        (can_work && problem.program.is_within(self.supports)).then(self.create)
+    }
+}
+
+impl std::fmt::Debug for Technique {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.name)
+    }
+}

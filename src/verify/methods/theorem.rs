@@ -1,0 +1,80 @@
+//! Decides the outcome by a theorem about the form of the rules ([`analysis::theorem`]).
+
+use super::{Method, Request, Technique, Turn};
+use crate::datalog_model;
+use crate::knowledge::{Knowledge, Reason, Status};
+use crate::problem::Inputs;
+use analysis::Theorem;
+use analysis::faultless::is_faultless;
+use dedalus::program::Program;
+use semantics::budget::{Bound, Budget};
+use semantics::eval::EvalError;
+use witness::run::{End, Policy, run};
+
+/// The method.
+pub const METHOD: Technique = Technique {
+    name: "theorem",
+    supports: analysis::theorem::supports,
+    covers_all_instances: true,
+    create: || Box::new(ByForm { is_tried: false }),
+};
+
+struct ByForm {
+    is_tried: bool,
+}
+
+impl Method for ByForm {
+    fn is_due(&self, request: &Request<'_>) -> bool {
+        let (problem, open) = (request.problem, request.open_goals());
+        // Properties need a search anyway. A small one also finds the outcome, so the theorem waits until it is needed.
+        let waits = request.turn == Turn::First && !open.properties.is_empty() && problem.inputs == Inputs::Given;
+        problem.analysis.theorem.is_some() && open.outcome && !waits && !self.is_tried
+    }
+
+    fn advance(&mut self, request: &Request<'_>) -> Knowledge {
+        self.is_tried = true;
+        request.problem.analysis.theorem.and_then(|theorem| consequences(theorem, request)).unwrap_or_default()
+    }
+}
+
+/// Returns what follows from a theorem that makes all instances confluent. Returns `None` if a rule may fail. Then a
+/// search finds the run in which it does.
+pub(super) fn consequences(theorem: Theorem, request: &Request<'_>) -> Option<Knowledge> {
+    let (program, budget) = (&*request.problem.program, request.budget);
+    let holds = Knowledge { outcome: Status::Holds(Reason::Theorem(theorem)), ..Knowledge::default() };
+    match request.problem.inputs {
+        Inputs::Any => return Some(holds),
+        Inputs::Unknown => return is_faultless(program).then_some(holds),
+        Inputs::Given if request.known.outcome.holds() => return Some(holds),
+        Inputs::Given => {}
+    }
+    // The verdict does not depend on the model. The answer contains the model if it can be computed within the budget.
+    let model = match datalog_model::ultimate_model(program, budget) {
+        Some(Err(EvalError::RuntimeError { .. })) => return None,
+        Some(model) => model.ok(),
+        // Outside Dedalus⁺, a rule may fail under some schedules only. The theorem does not cover that.
+        None if !is_faultless(program) => return None,
+        None => match one_run(program, budget) {
+            // A value exceeds the limit on integers, and the search reports that.
+            Some(End::Stopped(Bound::Integer | Bound::Value)) => return None,
+            Some(End::Closed(lasso)) => Some(lasso.ultimate_model(program)),
+            _ => None,
+        },
+    };
+    let Some(model) = model else { return Some(holds) };
+    let certain = Some(model.iter().cloned().collect());
+    Some(Knowledge { certain, models: vec![model], models_found: 1, models_complete: true, ..holds })
+}
+
+/// Simulates one fair run, and returns how it ends. If the program is confluent, all runs have the ultimate model of
+/// this one. Returns `None` for large programs.
+fn one_run(program: &Program, budget: &Budget) -> Option<End> {
+    const MAX_ROUNDS: usize = 200;
+    const MAX_FACTS: usize = 2_000;
+    if program.facts.len() > MAX_FACTS || program.rules.len() > MAX_FACTS {
+        return None;
+    }
+    let max_transitions = budget.max_transitions.min(MAX_ROUNDS * program.nodes.len().max(1));
+    let short = Budget { max_transitions, max_facts: budget.max_facts.min(MAX_FACTS), ..budget.clone() };
+    Some(run(program, Policy::Fifo, &short).end)
+}
