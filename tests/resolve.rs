@@ -7,5 +7,7 @@ mod locations;
 mod mistakes;
 mod programs;
 mod reading;
+mod renaming;
 mod rewording;
 mod rules;
+mod surprises;

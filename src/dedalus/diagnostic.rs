@@ -8,6 +8,7 @@ pub mod render;
 
 use crate::source::Span;
 pub use codes::Code;
+use serde::{Deserialize, Serialize};
 
 /// How serious a diagnostic is. Errors lead to exit code 2. Warnings and notes do not change the exit code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -32,7 +33,7 @@ impl Severity {
 }
 
 /// A position in the source, with a short text about it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Label {
     /// The position.
     pub span: Span,
@@ -41,7 +42,7 @@ pub struct Label {
 }
 
 /// A message to the user about the input.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Diagnostic {
     /// The code, which has an entry in the table of codes.
     pub code: Code,

@@ -49,6 +49,8 @@ pub struct Program {
     pub spelling: Spelling,
     /// All symbols of the program, in byte order.
     pub symbols: Symbols,
+    /// The names that `const` declares, sorted. They stand for other values, so a generated symbol must avoid them.
+    pub constant_names: Vec<String>,
     /// All relations in order of first appearance, indexed by [`RelationId`].
     pub relations: Vec<Relation>,
     /// The operational rules in source order, indexed by [`RuleId`]. Rules that normalization made superfluous are

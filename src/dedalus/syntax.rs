@@ -7,6 +7,6 @@ pub mod load;
 pub mod parser;
 pub mod print;
 pub mod schedule_tree;
-pub mod spanless;
 pub mod token;
 pub mod unknowns;
+pub mod visit;

@@ -31,6 +31,10 @@ fn each_shorthand_stands_for_rules() {
             "never p; key p(K, _); p(K, V) :- q(K, V);",
             "never p;\np_key(K) :- p(K, A), p(K, B), A != B;\nnever p_key;\np(K, V) :- q(K, V);\n",
         ),
+        (
+            "never p; key p(K, _), q(K, _); p(K, V) :- q(K, V);",
+            "never p;\nkey q(K, _);\np_key(K) :- p(K, A), p(K, B), A != B;\nnever p_key;\np(K, V) :- q(K, V);\n",
+        ),
     ] {
         assert_eq!(plain(short), long, "{short}");
         assert_eq!(plain(long), long, "{short}: a plain program stays as it is");

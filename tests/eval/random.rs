@@ -96,6 +96,7 @@ pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
         delivery: Default::default(),
         durable: Default::default(),
         helpers: Vec::new(),
+        constant_names: Vec::new(),
         faults: Default::default(),
         facts: Vec::new(),
         outputs: Vec::new(),

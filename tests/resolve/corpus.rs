@@ -17,13 +17,18 @@ fn programs(directory: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
-#[test]
-fn the_corpus_is_in_order() {
+/// Returns all programs of the corpus, sorted.
+pub fn files() -> Vec<PathBuf> {
     let mut files = Vec::new();
     programs(&Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs"), &mut files);
     files.sort();
     assert!(files.len() >= 40, "{} programs", files.len());
-    for file in files {
+    files
+}
+
+#[test]
+fn the_corpus_is_in_order() {
+    for file in files() {
         if file.components().any(|part| part.as_os_str() == "unknown") {
             let read = read(&[Input::Path(file.clone())], &Options::default());
             let errors: Vec<&Diagnostic> = read.diagnostics.iter().filter(|finding| finding.is_error()).collect();

@@ -215,6 +215,6 @@ pub fn ast() -> impl Strategy<Value = Ast> {
                 }
             }
         }
-        Ast { items, closing_comments, helpers: Vec::new() }
+        Ast { items, closing_comments, ..Ast::default() }
     })
 }

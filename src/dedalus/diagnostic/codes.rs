@@ -9,10 +9,17 @@
 //! - `19` logs, `20` the page in the browser
 
 use super::Severity;
+use serde::{Deserialize, Deserializer, Serialize};
 
 /// A code of the table, such as `E0203`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub struct Code(pub &'static str);
+
+impl<'de> Deserialize<'de> for Code {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        lookup(&String::deserialize(deserializer)?).ok_or_else(|| serde::de::Error::custom("no such code"))
+    }
+}
 
 impl Code {
     /// Returns the severity, which follows from the first letter of the code.
@@ -38,7 +45,10 @@ impl Code {
             QUOTED_INTEGER,
             COUNTS_ITSELF,
             OBSERVED_OUTPUT,
+            NO_ZERO,
             NOTHING_LEAVES,
+            NO_RECEIVER,
+            STATIC_STATE,
             RULE_OUTSIDE,
             NODE_UNKNOWN,
             SURPRISING_NODE,

@@ -19,6 +19,7 @@ mod body;
 mod constants;
 mod declarations;
 mod deliveries;
+mod derivable;
 mod facts;
 mod head;
 mod integers;
@@ -33,8 +34,10 @@ mod own;
 mod persistence;
 mod projection;
 mod promises;
+mod receivers;
 mod relations;
 mod safety;
+mod sizes;
 mod strata;
 mod suggest;
 mod surprises;
@@ -44,6 +47,7 @@ use crate::diagnostic::{Diagnostic, any_error, codes};
 use crate::lattice::Lattice;
 use crate::source::SourceMap;
 use crate::syntax::ast::{Ast, TermKind};
+use crate::syntax::expand::Definitions;
 use constants::Constants;
 use integers::IntegerColumns;
 pub use lattices::unsupported;
@@ -106,7 +110,8 @@ pub fn resolve(sources: &SourceMap, trees: &[Ast], options: &Options) -> (Option
 
 /// Resolves the program as far as possible, even if there are errors.
 fn checked(sources: &SourceMap, trees: &[Ast], options: &Options, diagnostics: &mut Vec<Diagnostic>) -> Program {
-    let given: Option<Vec<TermKind>> = options.nodes.as_ref().and_then(|names| network::read_names(names, diagnostics));
+    let definitions = Definitions::of(trees);
+    let given = options.nodes.as_ref().and_then(|names| network::read_names(names, &definitions, diagnostics));
     let more = options.symbols.iter().map(String::as_str);
     let promises = Promises::read(trees, diagnostics);
     let with_checks = promises.with_checks(trees);
@@ -131,14 +136,7 @@ fn checked(sources: &SourceMap, trees: &[Ast], options: &Options, diagnostics: &
     let integers = IntegerColumns::infer(&relations, &rules);
     let Rules { mut operational, mut observers, mut synchronous } = rules;
     for (rules, skip) in [(&mut operational, 0), (&mut observers, 1), (&mut synchronous, 1)] {
-        for rule in rules {
-            lattices::check(rule, &relations, diagnostics);
-            integers.mark(rule, skip);
-            // A value can have another type than the column into which it is merged.
-            let merged = &relations[rule.head.relation.0 as usize].lattice;
-            rule.can_err |= merged.as_ref().is_some_and(|lattice| *lattice != Lattice::Max && *lattice != Lattice::Min);
-            projection::warn(rule, diagnostics);
-        }
+        rules.iter_mut().for_each(|rule| check_values(rule, skip, &relations, &integers, diagnostics));
     }
     let strata = strata::strata(&drafts.relations, operational.iter().chain(&synchronous), diagnostics);
     let observer_strata = strata::strata(&drafts.relations, &observers, diagnostics);
@@ -147,13 +145,8 @@ fn checked(sources: &SourceMap, trees: &[Ast], options: &Options, diagnostics: &
     let replaced = options.nodes.is_some();
     let network::Network { nodes, inferred } =
         network::network(&drafts, given.as_deref(), replaced, senders, &constants, diagnostics);
-    let instance = facts::Instance {
-        nodes: &nodes,
-        relations: &relations,
-        integers: &integers,
-        spelling: drafts.spelling,
-        synchronous: options.synchronous,
-    };
+    let (spelling, in_rounds) = (drafts.spelling, options.synchronous);
+    let instance = facts::Instance { nodes: &nodes, relations: &relations, integers: &integers, spelling, in_rounds };
     let facts = facts::facts(&drafts, &instance, &constants, diagnostics);
     underived(&drafts, &normalised, &mut suggestions, diagnostics);
     let mut declared =
@@ -162,16 +155,15 @@ fn checked(sources: &SourceMap, trees: &[Ast], options: &Options, diagnostics: &
     let (promised, keys) = promises.properties(&drafts, &relations, &operational, diagnostics);
     declared.properties.extend(promised);
     let restricted = deliveries::read(&drafts, &nodes, &constants, options, &mut suggestions, diagnostics);
+    let faults = deliveries::limits(&options.faults, &nodes, &constants, &definitions, diagnostics);
 
-    let helpers = (0u32..)
-        .zip(&relations)
-        .filter(|(_, one)| helpers.contains(one.name.as_str()))
-        .map(|(id, _)| super::RelationId(id));
-    let helpers = helpers.collect();
+    let helpers = (0..).zip(&relations).filter(|(_, one)| helpers.contains(one.name.as_str()));
+    let helpers = helpers.map(|(id, _)| super::RelationId(id)).collect();
     let program = Program {
         files: sources.files().map(|(_, file)| file.name.clone()).collect(),
-        spelling: drafts.spelling,
+        spelling,
         symbols: constants.symbols,
+        constant_names: definitions.names().map(str::to_string).collect(),
         relations,
         rules: operational,
         observers,
@@ -182,7 +174,7 @@ fn checked(sources: &SourceMap, trees: &[Ast], options: &Options, diagnostics: &
         delivery: restricted.delivery,
         durable: restricted.durable,
         helpers,
-        faults: restricted.faults,
+        faults,
         facts,
         outputs: declared.outputs,
         outputs_declared: declared.outputs_declared,
@@ -193,19 +185,45 @@ fn checked(sources: &SourceMap, trees: &[Ast], options: &Options, diagnostics: &
         observer_strata,
         integers: integers.columns(),
     };
+    check_whole(&program, &drafts, options, diagnostics);
+    program
+}
+
+/// Checks how a rule computes with its values. `skip` is 1 if the first term of each atom is its location.
+fn check_values(
+    rule: &mut Rule,
+    skip: usize,
+    relations: &[Relation],
+    integers: &IntegerColumns,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
+    lattices::check(rule, relations, diagnostics);
+    integers.mark(rule, skip);
+    // A value can have another type than the column into which it is merged.
+    let merged = &relations[rule.head.relation.0 as usize].lattice;
+    rule.can_err |= merged.as_ref().is_some_and(|lattice| *lattice != Lattice::Max && *lattice != Lattice::Min);
+    projection::warn(rule, diagnostics);
+}
+
+/// Runs the checks that need the whole program.
+fn check_whole(program: &Program, drafts: &Drafts<'_>, options: &Options, diagnostics: &mut Vec<Diagnostic>) {
     if !options.synchronous {
-        diagnostics.extend(observers::unknown_to_searches(&program, observers::crash(&drafts)));
+        diagnostics.extend(observers::unknown_to_searches(program, observers::crash(drafts)));
     }
-    diagnostics.extend(lattices::without_sets(&program));
+    // The facts of such an input come from elsewhere, and can have sets.
+    let mut relations = drafts.relations.iter().zip(&program.relations);
+    if !relations.any(|(entry, relation)| entry.declared_input.is_some() || relation.normalised && entry.fact.is_none())
+    {
+        diagnostics.extend(lattices::without_sets(program));
+    }
     if options.plain {
-        diagnostics.extend(lattices::unsupported(&program));
+        diagnostics.extend(lattices::unsupported(program));
     }
     if any_error(diagnostics) {
         diagnostics.retain(|finding| finding.code != codes::SMALL_VALUES_ONLY);
     } else {
-        surprises::warnings(&program, diagnostics);
+        surprises::warnings(program, diagnostics);
     }
-    program
 }
 
 struct Rules {

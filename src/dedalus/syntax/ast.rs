@@ -3,6 +3,7 @@
 //! Semantics §1 defines the grammar. A comment belongs to the item or literal that follows it, or to the item on whose
 //! last line it stands. So the printer can write all comments back.
 
+use super::expand::Definitions;
 use crate::aggregate::AggregateFunction;
 use crate::source::Span;
 use crate::value::Constant;
@@ -44,8 +45,10 @@ pub struct Ast {
     pub items: Vec<Item>,
     /// Comments after the last item.
     pub closing_comments: Vec<Comment>,
-    /// Relations that only shorthands use. They are outputs only if the program declares them as such.
+    /// The relations that shorthands added to the program. Only its first tree has them.
     pub helpers: Vec<String>,
+    /// The `const` declarations of the program, after they were written out. Only its first tree has them.
+    pub definitions: Definitions,
 }
 
 /// An item of a program, with its comments.
@@ -347,6 +350,8 @@ pub enum Time {
     Async,
     /// `@k`: the fact holds at local step `k`.
     At(u64),
+    /// `@first`: the step has a name. `const` replaces it by the number, and the resolver rejects other names.
+    Named(String),
     /// `@N` with a variable (entanglement). The resolver rejects it with a code of its own.
     Variable(String),
 }

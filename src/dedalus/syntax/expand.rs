@@ -2,19 +2,21 @@
 //!
 //! The loader does this before anything else reads a program. So the rest of the tool knows only plain rules, and its
 //! theorems, proofs and searches apply to them. Generated rules have the position of the shorthand.
+//!
+//! All names are collected first ([`Relations`], [`Variables`]). A generated name is one that the program does not
+//! write anywhere, so nothing in the program can capture it or refer to it.
 
+mod constants;
+mod once;
 pub mod promises;
 mod table;
 
-use super::ast::{
-    Argument, Ast, Atom, Comparator, Declaration, Expr, ExprKind, Item, ItemKind, LiteralKind, Name, Rule, Shorthand,
-    TermKind,
-};
+use super::ast::{Argument, Ast, Declaration, ExprKind, Item, ItemKind, LiteralKind, Name, Rule, Shorthand, TermKind};
 use super::parser;
-use super::unknowns::terms;
+use super::visit::read::{Part, parts};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::{SourceMap, Span};
-use crate::value::Constant;
+pub use constants::Definitions;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use table::Tables;
@@ -29,10 +31,10 @@ pub fn expand(trees: &mut [Ast], ranks: &[Rank]) -> Vec<Diagnostic> {
     if !trees.iter().flat_map(|tree| &tree.items).any(is_shorthand) {
         return diagnostics;
     }
-    replace_constants(trees, ranks, &mut diagnostics);
+    let definitions = Definitions::declared(trees, ranks, &mut diagnostics);
+    trees.iter_mut().for_each(|tree| definitions.apply(tree));
     let mut relations = Relations::of(trees);
     let mut tables = Tables::declared(trees, &mut relations, &mut diagnostics);
-    let first_column = !trees.iter().any(Ast::marks_locations);
     // Rules are read before tables are written, because a table's rules depend on how it is changed.
     for tree in trees.iter_mut() {
         let items = std::mem::take(&mut tree.items);
@@ -43,10 +45,10 @@ pub fn expand(trees: &mut [Ast], ranks: &[Rank]) -> Vec<Diagnostic> {
                     tables.rules(rule, &mut diagnostics)
                 }
                 ItemKind::Rule(rule) if rule.shorthand == Some(Shorthand::Once) => {
-                    once(rule, item.span, first_column, &mut relations)
+                    reported(once::rules(rule, item.span, &mut relations), &mut diagnostics)
                 }
                 ItemKind::Declaration(Declaration::Keep(names)) => {
-                    names.iter().flat_map(|name| keep(name, &relations, &mut diagnostics)).collect()
+                    names.iter().flat_map(|name| reported(keep(name, &relations, &tables), &mut diagnostics)).collect()
                 }
                 ItemKind::Declaration(Declaration::Const(_)) => Vec::new(),
                 _ => {
@@ -72,9 +74,13 @@ pub fn expand(trees: &mut [Ast], ranks: &[Rank]) -> Vec<Diagnostic> {
         }
     }
     if let Some(first) = trees.first_mut() {
-        first.helpers = relations.added;
+        (first.helpers, first.definitions) = (relations.added, definitions);
     }
     diagnostics
+}
+
+fn reported(items: Result<Vec<Item>, Box<Diagnostic>>, diagnostics: &mut Vec<Diagnostic>) -> Vec<Item> {
+    items.map_err(|finding| diagnostics.push(*finding)).unwrap_or_default()
 }
 
 fn is_shorthand(item: &Item) -> bool {
@@ -120,12 +126,17 @@ fn plain_at(text: &str, span: Span) -> Vec<Item> {
     tree.with_span(span).items
 }
 
-/// The names of all relations, with the number of arguments of each. A location that is written with `#` does not
-/// count.
+/// What shorthands need to know about the relations of a program.
+#[derive(Default)]
 pub struct Relations {
+    /// The number of arguments of each relation. A location that is written with `#` does not count.
     arguments: BTreeMap<String, usize>,
     /// The relations whose last column merges.
     merging: BTreeSet<String>,
+    /// Whether the first column of each relation is its location.
+    first_column: bool,
+    /// All names of relations that the program writes, also in declarations, and those that were added.
+    taken: BTreeSet<String>,
     /// The names that [`Relations::fresh`] returned.
     added: Vec<String>,
 }
@@ -133,7 +144,11 @@ pub struct Relations {
 impl Relations {
     /// Collects the relations of a program.
     pub fn of(trees: &[Ast]) -> Self {
-        let mut relations = Relations { arguments: BTreeMap::new(), merging: BTreeSet::new(), added: Vec::new() };
+        let mut relations = Relations { first_column: !trees.iter().any(Ast::marks_locations), ..Self::default() };
+        parts(trees.iter().flat_map(|tree| &tree.items), |part| match part {
+            Part::Relation(name) if !relations.taken.contains(name) => drop(relations.taken.insert(name.clone())),
+            _ => {}
+        });
         for item in trees.iter().flat_map(|tree| &tree.items) {
             match &item.kind {
                 ItemKind::Fact(fact) => relations.see(&fact.atom.name, fact.atom.arguments.len()),
@@ -174,20 +189,44 @@ impl Relations {
         self.arguments.get(name).copied()
     }
 
+    /// Returns whether the last column of a relation merges.
+    pub fn merges(&self, name: &str) -> bool {
+        self.merging.contains(name)
+    }
+
     /// Returns the text before a positive atom of a relation that reads its facts at the end of the step.
     pub fn final_value(&self, name: &str) -> &'static str {
-        if self.merging.contains(name) { "exact " } else { "" }
+        if self.merges(name) { "exact " } else { "" }
     }
 
     /// Returns a name for a new relation: `wanted`, or `wanted` with a number if it is taken.
     pub fn fresh(&mut self, wanted: &str) -> String {
-        let numbered = (2..).map(|number| format!("{wanted}{number}"));
-        let mut names = std::iter::once(wanted.to_string()).chain(numbered);
-        let name = names.find(|name| !self.arguments.contains_key(name)).expect("there are infinitely many names");
-        self.arguments.insert(name.clone(), 0);
+        let name = fresh(wanted, "", &mut self.taken);
         self.added.push(name.clone());
         name
     }
+}
+
+/// The names of the variables of an item.
+#[derive(Default)]
+struct Variables(BTreeSet<String>);
+
+impl Variables {
+    fn see(&mut self, part: &Part<'_>) {
+        self.0.extend(part.variable().map(str::to_string));
+    }
+
+    /// Returns a name for a new variable.
+    fn fresh(&mut self, wanted: &str) -> String {
+        fresh(wanted, "_", &mut self.0)
+    }
+}
+
+/// Takes the first name that is free: `wanted`, or `wanted` with `separator` and a number.
+fn fresh(wanted: &str, separator: &str, taken: &mut BTreeSet<String>) -> String {
+    let numbered = (2..).map(|number| format!("{wanted}{separator}{number}"));
+    let mut names = std::iter::once(wanted.to_string()).chain(numbered);
+    names.find(|name| taken.insert(name.clone())).expect("there are infinitely many names")
 }
 
 /// The error for a relation that the program does not have.
@@ -196,71 +235,16 @@ pub fn not_declared(word: &str, name: &Name) -> Diagnostic {
     Diagnostic::at(codes::NOT_DECLARED, name.span, message, "unknown").help("check the spelling of the name")
 }
 
-/// Replaces the names of constants by their values.
-fn replace_constants(trees: &mut [Ast], ranks: &[Rank], diagnostics: &mut Vec<Diagnostic>) {
-    let mut values: BTreeMap<String, (Rank, Span, TermKind)> = BTreeMap::new();
-    for (tree, &rank) in trees.iter().zip(ranks) {
-        for item in &tree.items {
-            let ItemKind::Declaration(Declaration::Const(list)) = &item.kind else { continue };
-            for (name, value) in list {
-                let new = (rank, name.span, value.kind.clone());
-                match values.get(&name.text) {
-                    Some((known, before, _)) if *known == rank => {
-                        let message = format!("`{}` has two values", name.text);
-                        let finding = Diagnostic::at(codes::TWO_VALUES, name.span, message, "the second value");
-                        let help = "remove one of the two, or give the value in a file that you name after this one";
-                        diagnostics.push(finding.with(*before, "the first value").help(help));
-                    }
-                    Some((known, ..)) if *known > rank => {}
-                    _ => {
-                        values.insert(name.text.clone(), new);
-                    }
-                }
-            }
-        }
-    }
-    if values.is_empty() {
-        return;
-    }
-    // A constant may stand for another one. A chain of names is no longer than the list.
-    let value = |kind: &TermKind| {
-        let mut found = kind;
-        for _ in 0..=values.len() {
-            match found {
-                TermKind::Constant(Constant::Symbol(name)) => match values.get(name) {
-                    Some((.., next)) => found = next,
-                    None => break,
-                },
-                _ => break,
-            }
-        }
-        found.clone()
-    };
-    for tree in trees {
-        tree.each_term(&mut |term| *term = value(term));
-        for item in &mut tree.items {
-            match &mut item.kind {
-                ItemKind::Declaration(Declaration::Assume(assumptions)) => {
-                    for assumption in assumptions {
-                        terms(&mut assumption.left, &mut |term| *term = value(term));
-                        terms(&mut assumption.right, &mut |term| *term = value(term));
-                    }
-                }
-                ItemKind::Declaration(Declaration::Drift(steps)) => steps.kind = value(&steps.kind),
-                _ => {}
-            }
-        }
-    }
-}
-
 /// `keep r;` stands for `r(X̄)@next :- r(X̄);`.
-fn keep(name: &Name, relations: &Relations, diagnostics: &mut Vec<Diagnostic>) -> Vec<Item> {
-    let Some(count) = relations.arguments(&name.text) else {
-        diagnostics.push(not_declared("keep", name));
-        return Vec::new();
-    };
+fn keep(name: &Name, relations: &Relations, tables: &Tables) -> Result<Vec<Item>, Box<Diagnostic>> {
+    if tables.has(&name.text) {
+        let message = format!("`keep` names the table `{}`, whose rows persist until a rule changes them", name.text);
+        let finding = Diagnostic::at(codes::MISPLACED_SHORTHAND, name.span, message, "expected a plain relation");
+        return Err(Box::new(finding.help(format!("remove `{}` from `keep`", name.text))));
+    }
+    let count = relations.arguments(&name.text).ok_or_else(|| not_declared("keep", name))?;
     let columns = numbered("X", count).join(", ");
-    plain_at(&format!("{0}({columns})@next :- {0}({columns});", name.text), name.span)
+    Ok(plain_at(&format!("{0}({columns})@next :- {0}({columns});", name.text), name.span))
 }
 
 /// Returns `X1, X2, …`, or `X` if there is only one.
@@ -268,91 +252,17 @@ pub fn numbered(letter: &str, count: usize) -> Vec<String> {
     if count == 1 { vec![letter.to_string()] } else { (1..=count).map(|i| format!("{letter}{i}")).collect() }
 }
 
-/// `once m(X)@async :- B;` remembers for one step what it derived:
-///
-/// ```text
-/// m_due(X) :- B;
-/// m_sent(X)@next :- m_due(X);
-/// m(X)@async :- m_due(X), notin m_sent(X);
-/// ```
-///
-/// The destination is a column of `m_due`, unless the body does not bind it: then the message goes to every node.
-fn once(rule: &Rule, span: Span, first_column: bool, relations: &mut Relations) -> Vec<Item> {
-    let due = relations.fresh(&format!("{}_due", rule.head.name.text));
-    let sent = relations.fresh(&format!("{}_sent", rule.head.name.text));
-    let location = rule.head.location.as_ref();
-    let to_everyone = location.filter(|term| match &term.kind {
-        TermKind::Variable(name) => !binds(rule, name),
-        _ => false,
-    });
-    // In the first-column spelling, the first column of `m_due` is the sender.
-    let sender = if first_column { sender(rule) } else { None };
-    let mut used: BTreeSet<String> = sender.iter().map(Argument::to_string).collect();
-    let destination = location.filter(|_| to_everyone.is_none());
-    let destination =
-        destination.map(|term| Argument::Expr(Expr { kind: ExprKind::Term(term.kind.clone()), span: term.span }));
-    let values: Vec<Argument> = destination.iter().chain(&rule.head.arguments).cloned().collect();
-    let columns: Vec<String> = (1..)
-        .zip(&values)
-        .map(|(number, argument)| match variable(argument) {
-            Some(name) if used.insert(name.to_string()) => name.to_string(),
-            _ => format!("C{number}"),
-        })
-        .collect();
-    let message = match (destination.is_some(), to_everyone) {
-        (true, _) => format!("#{}", columns.join(", ")),
-        (false, Some(everyone)) => {
-            std::iter::once(format!("#{everyone}")).chain(columns.iter().cloned()).collect::<Vec<_>>().join(", ")
-        }
-        (false, None) => columns.join(", "),
-    };
-    let remembered = sender.iter().map(Argument::to_string).chain(columns).collect::<Vec<_>>().join(", ");
-    let text = format!(
-        "{sent}({remembered})@next :- {due}({remembered}); \
-         {0}({message})@async :- {due}({remembered}), notin {sent}({remembered});",
-        rule.head.name.text
-    );
-    let name = Name { text: due, span: rule.head.name.span };
-    let arguments = sender.into_iter().chain(values).collect();
-    let head = Atom { exact: false, name, location: None, arguments, time: None, span: rule.head.span };
-    let due = Rule { shorthand: None, head, ..rule.clone() };
-    std::iter::once(item(ItemKind::Rule(Box::new(due)), span)).chain(plain_at(&text, span)).collect()
-}
-
 fn item(kind: ItemKind, span: Span) -> Item {
     Item { kind, span, leading: Vec::new(), trailing: Vec::new(), spaced: false }
 }
 
-fn variable(argument: &Argument) -> Option<&str> {
+/// Returns the term if an argument is nothing else.
+fn term(argument: &Argument) -> Option<&TermKind> {
     match argument {
         Argument::Expr(expr) => match &expr.kind {
-            ExprKind::Term(TermKind::Variable(name)) => Some(name),
+            ExprKind::Term(kind) => Some(kind),
             _ => None,
         },
         Argument::Aggregate(_) => None,
     }
-}
-
-/// Returns whether a positive atom of the body names the variable.
-fn binds(rule: &Rule, name: &str) -> bool {
-    rule.body.iter().any(|literal| match &literal.kind {
-        LiteralKind::Positive(atom) => {
-            let is_location = |term: &TermKind| matches!(term, TermKind::Variable(own) if own == name);
-            atom.location.as_ref().is_some_and(|term| is_location(&term.kind))
-                || atom.arguments.iter().any(|argument| variable(argument) == Some(name))
-        }
-        LiteralKind::Comparison(left, Comparator::Eq, right) => [left, right]
-            .into_iter()
-            .any(|side| matches!(&side.kind, ExprKind::Term(TermKind::Variable(own)) if own == name)),
-        LiteralKind::Member(pattern, _) => pattern.to_string() == name,
-        LiteralKind::Comparison(..) | LiteralKind::Negative(_) => false,
-    })
-}
-
-/// Returns the location that the body of a rule names, in the first-column spelling.
-fn sender(rule: &Rule) -> Option<Argument> {
-    rule.body.iter().find_map(|literal| match &literal.kind {
-        LiteralKind::Positive(atom) => atom.arguments.first().cloned(),
-        _ => None,
-    })
 }

@@ -4,8 +4,8 @@
 //! once. An include is looked up in the directory of the file that names it, then in the directory of the first file
 //! (semantics §1, §5).
 //!
-//! An included file must be a regular file below the directory of the first file or below an [`Input::Includes`]. So a
-//! program from someone else cannot read other files of the user.
+//! An included file must be a regular file below the directory of the first file or below an [`Input::Includes`], or
+//! a `.ded` file below the current directory. So a program from someone else cannot read other files of the user.
 
 use super::ast::{Ast, ItemKind, StringLiteral};
 use super::expand::{self, Rank};
@@ -80,6 +80,13 @@ pub struct Loaded {
 }
 
 impl Loaded {
+    /// Returns whether a file of the program could not be read. Then what that file declares seems to be missing.
+    pub fn lacks_file(&self) -> bool {
+        use codes::{CANNOT_READ, FILE_TOO_LARGE, INCLUDE_NOT_FOUND, INCLUDE_REFUSED, IS_DIRECTORY, NOT_UTF8};
+        let unread = [INCLUDE_NOT_FOUND, INCLUDE_REFUSED, CANNOT_READ, IS_DIRECTORY, NOT_UTF8, FILE_TOO_LARGE];
+        self.diagnostics.iter().any(|finding| unread.contains(&finding.code))
+    }
+
     /// Returns the formatted text of the first file, or `None` if there are errors.
     ///
     /// # Panics
@@ -143,7 +150,10 @@ pub fn load(inputs: &[Input]) -> Loaded {
         }
     }
     let Loader { mut loaded, ranks, .. } = loader;
-    loaded.diagnostics.extend(expand::expand(&mut loaded.trees, &ranks));
+    let of_shorthands = expand::expand(&mut loaded.trees, &ranks);
+    if !loaded.lacks_file() {
+        loaded.diagnostics.extend(of_shorthands);
+    }
     loaded
 }
 
@@ -190,8 +200,8 @@ struct Loader<'a> {
     readable: Readable,
 }
 
-/// The directories whose files a program may name. Only regular files are allowed, because opening a pipe could block
-/// forever.
+/// The directories whose files a program may name. It may also name `.ded` files below the current directory. Only
+/// regular files are allowed, because opening a pipe could block forever.
 #[derive(Debug, Clone, Default)]
 pub struct Readable(Vec<PathBuf>);
 
@@ -212,6 +222,9 @@ impl Readable {
             for directory in &self.0 {
                 let unreadable = |error| Problem::Unreadable(format!("`{}`: {error}", directory.display()));
                 is_allowed |= real.starts_with(files::canonicalize(directory).map_err(unreadable)?);
+            }
+            if !is_allowed && real.extension().is_some_and(|extension| extension == "ded") {
+                is_allowed = real.starts_with(files::canonicalize(Path::new("."))?);
             }
             if !is_allowed {
                 return Err(Problem::Outside);
@@ -414,7 +427,7 @@ impl Problem {
             ),
             Problem::Outside => (
                 codes::INCLUDE_REFUSED,
-                "it is outside the directory of the program".to_string(),
+                "it is neither below the directory of the program nor a `.ded` file below the current one".to_string(),
                 "to allow the program to read it, use `--include DIR`".to_string(),
             ),
         };

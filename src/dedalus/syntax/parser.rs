@@ -335,7 +335,7 @@ impl<'a> Parser<'a> {
         start_line(&mut closing_comments);
         // A program may have millions of facts, and the tree stays in memory during resolution.
         items.shrink_to_fit();
-        Ast { items, closing_comments, helpers: Vec::new() }
+        Ast { items, closing_comments, ..Ast::default() }
     }
 
     /// Parses an item and attaches the comments around it.

@@ -327,7 +327,7 @@ impl Display for Time {
             Time::Next => f.write_str("@next"),
             Time::Async => f.write_str("@async"),
             Time::At(step) => write!(f, "@{step}"),
-            Time::Variable(name) => write!(f, "@{name}"),
+            Time::Named(name) | Time::Variable(name) => write!(f, "@{name}"),
         }
     }
 }

@@ -5,9 +5,10 @@
 //! facts are present.
 
 use super::ast::{
-    Argument, Assumption, Ast, Atom, BinaryOperator, Comparator, Declaration, Expr, ExprKind, Item, ItemKind,
-    LiteralKind, Shorthand, TermKind, Time,
+    Argument, Assumption, Ast, Atom, BinaryOperator, Comparator, Declaration, Expr, ExprKind, ItemKind, LiteralKind,
+    TermKind, Time,
 };
+use super::visit::{change, read};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::value::Constant;
@@ -47,19 +48,13 @@ impl Unknowns {
         for item in trees.iter().flat_map(|tree| &tree.items) {
             match &item.kind {
                 ItemKind::Fact(fact) => collector.fact(&fact.atom, fact.maybe),
-                ItemKind::Rule(rule) => {
-                    collector.nowhere(&rule.head);
-                    for literal in &rule.body {
-                        match &literal.kind {
-                            LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => collector.nowhere(atom),
-                            LiteralKind::Comparison(left, _, right) | LiteralKind::Member(left, right) => {
-                                collector.in_rule(left);
-                                collector.in_rule(right);
-                            }
-                        }
+                ItemKind::Declaration(Declaration::Assume(_)) => {}
+                kind => read::parts([item], |part| {
+                    if let read::Part::Term(TermKind::Unknown(_), span) = part {
+                        let place = if matches!(kind, ItemKind::Rule(_)) { "a rule" } else { "a declaration" };
+                        collector.misplaced(span, &format!("an unknown constant in {place}"), "not a constant");
                     }
-                }
-                ItemKind::Include(_) | ItemKind::Declaration(_) => {}
+                }),
             }
         }
         for item in trees.iter().flat_map(|tree| &tree.items) {
@@ -126,18 +121,16 @@ impl Unknowns {
     /// `trees`.
     pub fn stand_ins(&self, trees: &[Ast]) -> Valuation {
         let mut taken = BTreeSet::new();
-        for tree in trees {
-            tree.clone().each_term(&mut |kind| {
-                if let Some(constant) = kind.constant() {
-                    constant.each_symbol(&mut |symbol| {
-                        taken.insert(symbol.to_string());
-                    });
-                }
-            });
-        }
+        read::parts(trees.iter().flat_map(|tree| &tree.items), |part| {
+            if let read::Part::Term(TermKind::Constant(constant), _) = part {
+                constant.each_symbol(&mut |symbol| {
+                    taken.insert(symbol);
+                });
+            }
+        });
         let stand_in = |name: &String| {
             let mut symbol = format!("?{name}");
-            while taken.contains(&symbol) {
+            while taken.contains(symbol.as_str()) {
                 symbol.insert(0, '?');
             }
             symbol.into()
@@ -270,8 +263,10 @@ impl Valuation {
                 ItemKind::Fact(fact) => !std::mem::take(&mut fact.maybe) || *given.next().unwrap_or(&true),
                 _ => true,
             });
-            tree.each_term(&mut |kind| {
-                if let TermKind::Unknown(name) = kind
+            let is_assumption = |kind: &ItemKind| matches!(kind, ItemKind::Declaration(Declaration::Assume(_)));
+            change::parts(tree.items.iter_mut().filter(|item| !is_assumption(&item.kind)), |part| {
+                if let change::Part::Term(kind, _) = part
+                    && let TermKind::Unknown(name) = kind
                     && let Some(value) = self.constants.get(name)
                 {
                     *kind = value.clone();
@@ -296,57 +291,6 @@ impl Ast {
             }
             ItemKind::Include(_) | ItemKind::Declaration(_) => false,
         })
-    }
-
-    /// Calls `visit` for every term of facts and rules, and for every node of declarations.
-    pub(super) fn each_term(&mut self, visit: &mut dyn FnMut(&mut TermKind)) {
-        for Item { kind, .. } in &mut self.items {
-            match kind {
-                ItemKind::Declaration(Declaration::Nodes(nodes) | Declaration::Serial(nodes)) => {
-                    nodes.iter_mut().for_each(|node| visit(&mut node.kind))
-                }
-                ItemKind::Include(_) | ItemKind::Declaration(_) => {}
-                ItemKind::Fact(fact) => terms_of_atom(&mut fact.atom, visit),
-                ItemKind::Rule(rule) => {
-                    terms_of_atom(&mut rule.head, visit);
-                    if let Some(Shorthand::Change(changes)) = &mut rule.shorthand {
-                        changes.iter_mut().for_each(|(_, argument)| terms_of_argument(argument, visit));
-                    }
-                    for literal in &mut rule.body {
-                        match &mut literal.kind {
-                            LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => terms_of_atom(atom, visit),
-                            LiteralKind::Comparison(left, _, right) | LiteralKind::Member(left, right) => {
-                                terms(left, visit);
-                                terms(right, visit);
-                            }
-                        }
-                    }
-                }
-            }
-        }
-    }
-}
-
-fn terms_of_atom(atom: &mut Atom, visit: &mut dyn FnMut(&mut TermKind)) {
-    atom.location.iter_mut().for_each(|term| visit(&mut term.kind));
-    atom.arguments.iter_mut().for_each(|argument| terms_of_argument(argument, visit));
-}
-
-fn terms_of_argument(argument: &mut Argument, visit: &mut dyn FnMut(&mut TermKind)) {
-    if let Argument::Expr(expr) = argument {
-        terms(expr, visit);
-    }
-}
-
-pub(super) fn terms(expr: &mut Expr, visit: &mut dyn FnMut(&mut TermKind)) {
-    match &mut expr.kind {
-        ExprKind::Term(kind) => visit(kind),
-        ExprKind::Negate(inner) => terms(inner, visit),
-        ExprKind::Apply(_, parts) => parts.iter_mut().for_each(|part| terms(part, visit)),
-        ExprKind::Binary(_, left, right) => {
-            terms(left, visit);
-            terms(right, visit);
-        }
     }
 }
 
@@ -400,36 +344,14 @@ impl Collector {
                 ExprKind::Term(TermKind::Unknown(_)) if (self.first_column && column == 0) || names_network => {
                     self.misplaced(expr.span, "the location of a fact is unknown", "not a node");
                 }
-                ExprKind::Term(TermKind::Unknown(name)) => {
-                    if self.names.insert(name.clone()) {
-                        self.unknowns.constants.push((name.clone(), expr.span));
-                    }
+                ExprKind::Term(TermKind::Unknown(name)) if self.names.insert(name.clone()) => {
+                    self.unknowns.constants.push((name.clone(), expr.span));
                 }
                 ExprKind::Term(_) => {}
-                _ => self.within(expr, "a fact computes with an unknown constant"),
-            }
-        }
-    }
-
-    fn within(&mut self, expr: &Expr, message: &str) {
-        if has_unknown(expr) {
-            self.misplaced(expr.span, message, "not a constant");
-        }
-    }
-
-    fn in_rule(&mut self, expr: &Expr) {
-        self.within(expr, "an unknown constant in a rule");
-    }
-
-    fn nowhere(&mut self, atom: &Atom) {
-        if let Some(location) = &atom.location
-            && matches!(location.kind, TermKind::Unknown(_))
-        {
-            self.misplaced(location.span, "an unknown constant in a rule", "not a constant");
-        }
-        for argument in &atom.arguments {
-            if let Argument::Expr(expr) = argument {
-                self.in_rule(expr);
+                _ if has_unknown(expr) => {
+                    self.misplaced(expr.span, "a fact computes with an unknown constant", "not a constant");
+                }
+                _ => {}
             }
         }
     }

@@ -23,7 +23,7 @@ pub fn values(program: &Program, line: &Line, places: &[i128]) -> Vec<TermKind> 
             here.push(next);
         }
         let below = symbols.range(..first).next_back().map(|(_, symbol)| *symbol);
-        let names = between(below, above.map(|(_, symbol)| *symbol), here.len());
+        let names = between(below, above.map(|(_, symbol)| *symbol), here.len(), &program.constant_names);
         made_up.extend(here.into_iter().zip(names));
     }
     let value = |place: &i128| match i64::try_from(*place) {
@@ -38,10 +38,12 @@ pub fn values(program: &Program, line: &Line, places: &[i128]) -> Vec<TermKind> 
 }
 
 /// Returns `count` symbols between two others, in ascending order. They consist of letters if there are enough such
-/// names. Otherwise they are the next ones in byte order.
-fn between(below: Option<&str>, above: Option<&str>, count: usize) -> Vec<String> {
+/// names outside `taken`. Otherwise they are the next ones in byte order.
+fn between(below: Option<&str>, above: Option<&str>, count: usize, taken: &[String]) -> Vec<String> {
     let fits = |name: &String| {
-        below.is_none_or(|below| name.as_str() > below) && above.is_none_or(|above| name.as_str() < above)
+        !taken.contains(name)
+            && below.is_none_or(|below| name.as_str() > below)
+            && above.is_none_or(|above| name.as_str() < above)
     };
     let letters = || LETTERS.chars();
     let short = letters().map(String::from);
@@ -66,10 +68,11 @@ mod tests {
 
     #[test]
     fn symbols_lie_between() {
-        assert_eq!(between(None, None, 2), ["a", "b"]);
-        assert_eq!(between(Some("a"), Some("c"), 1), ["b"]);
-        assert_eq!(between(Some("x"), Some("y"), 3), ["xa", "xb", "xc"]);
-        assert_eq!(between(Some("x"), Some("xa"), 2), ["x\0", "x\0\0"]);
-        assert_eq!(between(None, Some("\0\0"), 2), ["", "\0"]);
+        assert_eq!(between(None, None, 2, &[]), ["a", "b"]);
+        assert_eq!(between(None, None, 2, &["a".to_string()]), ["b", "c"]);
+        assert_eq!(between(Some("a"), Some("c"), 1, &[]), ["b"]);
+        assert_eq!(between(Some("x"), Some("y"), 3, &[]), ["xa", "xb", "xc"]);
+        assert_eq!(between(Some("x"), Some("xa"), 2, &[]), ["x\0", "x\0\0"]);
+        assert_eq!(between(None, Some("\0\0"), 2, &[]), ["", "\0"]);
     }
 }

@@ -165,7 +165,8 @@ pub fn shared_outputs(programs: [&Program; 2]) -> Result<Vec<String>, NotCompara
     };
     let mut outputs = Vec::new();
     for name in wanted {
-        let [one, other] = programs.map(|program| program.relation_named(&name));
+        let [one, other] =
+            programs.map(|program| program.relation_named(&name).filter(|id| !program.helpers.contains(id)));
         let (Some(one), Some(other)) = (one, other) else {
             if lenient {
                 continue;

@@ -98,7 +98,10 @@ pub fn universes(subjects: &[Subject<'_>], bounds: Bounds) -> Result<Vec<Univers
         return Err(NotSearched::Compound(relation.name.to_string()));
     }
     let mark = if programs.iter().any(|program| program.spelling == Spelling::Hash) { "#" } else { "" };
-    (named.len().max(1)..=bounds.nodes).map(|nodes| universe(&columns, &given, &named, bounds, nodes, mark)).collect()
+    let reserved: Vec<String> = programs.iter().flat_map(|program| program.constant_names.clone()).collect();
+    (named.len().max(1)..=bounds.nodes)
+        .map(|nodes| universe(&columns, &given, &named, &reserved, bounds, nodes, mark))
+        .collect()
 }
 
 /// Whether a rule or a property of a program reads a relation.
@@ -114,11 +117,13 @@ fn universe(
     columns: &Columns,
     given: &[Given<'_>],
     named: &BTreeSet<String>,
+    reserved: &[String],
     bounds: Bounds,
     nodes: usize,
     mark: &str,
 ) -> Result<Universe, NotSearched> {
-    let known: BTreeSet<String> = columns.constants().map(Constant::to_string).chain(named.iter().cloned()).collect();
+    let known: BTreeSet<String> =
+        columns.constants().map(Constant::to_string).chain(named.iter().chain(reserved).cloned()).collect();
     let fresh = |letter: char, count: usize| -> Vec<String> {
         (1..).map(|i| format!("{letter}{i}")).filter(|name| !known.contains(name)).take(count).collect()
     };

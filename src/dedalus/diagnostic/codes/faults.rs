@@ -5,7 +5,7 @@ use super::{Code, Entry};
 table! {
     FAULT_PARAMETERS = "E0901", "invalid fault parameters",
         "Rounds are numbered from 1 to EOT (`--eot`). Messages that are sent in rounds before EFF (`--eff`) may be\n\
-         lost, so EFF is at most EOT. If EFF is 0 or 1, no message is lost.\n\n\
+         lost, so EFF is at most EOT. If EFF is 0 or 1, no message is lost. `--faulty` names at least one node.\n\n\
          wrong:  watershed faults --eot 4 --eff 6 program.ded\n\
          right:  watershed faults --eot 6 --eff 4 program.ded";
     NOTHING_PROMISED = "E0902", "a program without `pre` or `post`",

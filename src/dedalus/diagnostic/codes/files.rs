@@ -4,10 +4,11 @@ use super::{Code, Entry};
 
 table! {
     INCLUDE_REFUSED = "E0612", "an include that is not allowed",
-        "A program may include only regular files below the directory of its first file, so that a program from\n\
-         someone else cannot read your other files. `--include DIR` also allows the files below another directory.\n\n\
-         wrong: watershed check tests/one.ded                    with include \"../lib/rules.ded\"; in it\n\
-         right: watershed check tests/one.ded --include lib";
+        "A program may include regular files below the directory of its first file, and `.ded` files below the\n\
+         current directory. So a program from someone else cannot read your other files. For a symbolic link, its\n\
+         target counts. `--include DIR` also allows the files below another directory.\n\n\
+         wrong: watershed check one.ded                    with include \"../lib/rules.ded\"; in it\n\
+         right: watershed check one.ded --include ../lib";
     OUTPUT_IN_USE = "E0613", "an output that would replace a file in use",
         "A command writes only to the files that its options name. Such a file must not be one that the command\n\
          reads, or one that another option writes.\n\n\
@@ -18,4 +19,9 @@ table! {
          written it failed.\n\n\
          wrong: watershed replay marriage.ded --schedule ''\n\
          right: watershed replay marriage.ded --schedule 'n1 ; n1'";
+    EDITOR_LIMIT = "E0614", "a program that the language server cannot analyze within its limits",
+        "`watershed lsp` reads and analyzes each program in a process of its own, with limits on time and memory. If\n\
+         the process ends without a result, the editor shows no other errors until the text changes.\n\n\
+         wrong: watershed lsp --timeout 0.1\n\
+         right: watershed lsp --timeout 60 --max-memory 4GiB";
 }

@@ -69,4 +69,9 @@ table! {
         "The least value of a lattice means \"nothing yet\". There is no fact for it, so this fact or rule has no effect.\n\n\
          wrong: lattice votes(Who: set);   votes({});      some() :- votes(_);\n\
          right: lattice votes(Who: set);   votes({ann});   some() :- votes(_);";
+    TOO_LARGE = "E1710", "a type or a function that is too large",
+        "A declaration counts with everything that it uses, as often as it uses it. A type can have 256 parts. A join\n\
+         or a function can have 10,000 operations, and a chain of 64 calls.\n\n\
+         wrong: function f1(X) = f0(X) + f0(X);       and so on, up to f20\n\
+         right: function f1(X) = Y + Y :- Y == f0(X);";
 }

@@ -11,8 +11,8 @@ table! {
     WRONG_COLUMNS = "E1802", "columns that do not fit",
         "`key r(K, _)` names the columns that identify a fact of r, each with a variable of its own, and writes `_`\n\
          for all others. At least one column must be `_`. The variables on the right side of a `seal` occur on its\n\
-         left side. A rule for a table gives all columns of the key in order, and then either all other columns in\n\
-         order or some of them by name.\n\n\
+         left side, and both sides are at one node. A rule for a table gives all columns of the key in order, and\n\
+         then either all other columns in order or some of them by name.\n\n\
          wrong: key r(K, K); r(a, b);\n\
          right: key r(K, _); r(a, b);";
     TABLE_NOW = "E1803", "a change to a table that is not for the next step",
@@ -32,4 +32,13 @@ table! {
          wrong: event join; seal member(E, _) :- closed(E); member(E, N) :- join(E, N); closed(E) :- done(E);\n\
          right: event join; seal member(E, _) :- closed(E); member(E, N) :- join(E, N); keep member;\n\
                 closed(E) :- done(E);";
+    MISPLACED_SHORTHAND = "E1806", "a shorthand that has no meaning here",
+        "`once` stands before an `@async` rule. In a program without `#`, an atom of its body names the sender.\n\
+         `once` and `keep` are not for a table, whose rows persist until a rule changes or deletes them.\n\n\
+         wrong: table lock(name -> owner); keep lock; lock(#a, l, x)@1;\n\
+         right: table lock(name -> owner); lock(#a, l, x)@1;";
+    NO_VALUE = "E1807", "a constant that stands for itself",
+        "The value of a `const` can be the name of another one. Such a chain must end with a value.\n\n\
+         wrong: const low = high, high = low;\n\
+         right: const low = high, high = 3;";
 }

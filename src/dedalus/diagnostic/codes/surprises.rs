@@ -53,7 +53,8 @@ table! {
          right: watershed check p.ded --instance 'nodes a; deposit(#a, 3);'";
     NOT_AN_INSTANCE = "E0509", "an instance with more than a network and facts",
         "`--instance` replaces the network and the input facts of a program. It must not have rules, other\n\
-         declarations, or facts of relations that rules derive. Facts of unknown relations have no effect (W0509).\n\n\
+         declarations, or facts of relations that rules derive. Facts of unknown relations have no effect (W0509).\n\
+         It must not give events (`@k`) to an input that is static in the program: declare it with `event`.\n\n\
          wrong: watershed check p.ded --instance 'nodes a; total(#a, 3) :- true();'\n\
          right: watershed check p.ded --instance 'nodes a; deposit(#a, 3);'";
     EMPTY_OUTCOME = "W0706", "an answer about an empty outcome",
@@ -71,4 +72,19 @@ table! {
          messages. So the answer says little. Usually, a number or a name in the rule is wrong.\n\n\
          unsure: nodes a, b;   all(#a) :- seen(#a, N), N > 2;   seen(#a, count<M>) :- hello(#a, M);\n\
          sure:   nodes a, b;   all(#a) :- seen(#a, N), N > 1;   seen(#a, count<M>) :- hello(#a, M);";
+    NO_ZERO = "W0210", "a count of no rows, which gives no fact",
+        "An empty group has no row, so `count` and `sum` derive nothing for it. A rule that waits for the result 0\n\
+         never fires. Write a rule for the empty case, with `notin`.\n\n\
+         wrong:  want(#a, 1);   have(count<P>) :- pod(P);   pod(H + 1)@next :- want(W), have(H), H < W;\n\
+         right:  want(#a, 1);   have(count<P>) :- pod(P);   pod(H + 1)@next :- want(W), have(H), H < W;\n\
+                 have(0) :- want(_), notin pod(_);";
+    NO_RECEIVER = "W0305", "a message that no rule can read where it arrives",
+        "Rules read this relation, but only at other nodes: they name another location, or need facts that the\n\
+         receiver never has. Usually, the address is wrong.\n\n\
+         wrong:  nodes a, b;   go(#a)@1;   vote(#b, yes)@async :- go(#a);   won() :- vote(#a, yes);\n\
+         right:  nodes a, b;   go(#a)@1;   vote(#b, yes)@async :- go(#a);   won() :- vote(#b, yes);";
+    STATIC_STATE = "W0510", "a static fact that a rule tries to remove or replace",
+        "A fact without `@` is true in every step, whatever the rules derive. The first value of a state has `@1`.\n\n\
+         wrong:  door(#a, open);     close(#a)@2;   door(S)@next :- door(S), notin close();\n\
+         right:  door(#a, open)@1;   close(#a)@2;   door(S)@next :- door(S), notin close();";
 }

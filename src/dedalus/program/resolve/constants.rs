@@ -4,8 +4,8 @@
 
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{SymbolId, Symbols, Value};
-use crate::syntax::ast::{Argument, Ast, Atom, BinaryOperator, Declaration, Expr, ExprKind, ItemKind, LiteralKind};
-use crate::syntax::ast::{Term, TermKind};
+use crate::syntax::ast::{Ast, BinaryOperator, Expr, ExprKind, TermKind};
+use crate::syntax::visit::read::{Part, parts};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
 
@@ -23,36 +23,11 @@ impl<'a> Constants<'a> {
         for name in others {
             found.symbol(name);
         }
-        for item in trees.iter().flat_map(|tree| &tree.items) {
-            match &item.kind {
-                ItemKind::Include(_) => {}
-                ItemKind::Declaration(Declaration::Nodes(nodes) | Declaration::Serial(nodes)) => {
-                    nodes.iter().for_each(|node| found.term(node));
-                }
-                ItemKind::Declaration(Declaration::Assume(assumptions)) => {
-                    for assumption in assumptions {
-                        found.expr(&assumption.left);
-                        found.expr(&assumption.right);
-                    }
-                }
-                ItemKind::Declaration(Declaration::Lattice(lattice)) if lattice.merge.to_string().contains("bool") => {
-                    found.symbol("true");
-                }
-                ItemKind::Declaration(Declaration::Order(_, chains)) => {
-                    chains.iter().flatten().for_each(|element| found.term(element));
-                }
-                ItemKind::Declaration(Declaration::Clause(clause)) => {
-                    clause.parameters.iter().chain(&clause.value).for_each(|argument| found.argument(argument));
-                    clause.conditions.iter().for_each(|condition| found.literal(&condition.kind));
-                }
-                ItemKind::Declaration(_) => {}
-                ItemKind::Fact(fact) => found.atom(&fact.atom),
-                ItemKind::Rule(rule) => {
-                    found.atom(&rule.head);
-                    rule.body.iter().for_each(|literal| found.literal(&literal.kind));
-                }
-            }
-        }
+        parts(trees.iter().flat_map(|tree| &tree.items), |part| match part {
+            Part::Term(TermKind::Constant(constant), _) => constant.each_symbol(&mut |name| found.symbol(name)),
+            Part::Type(name) if name == "bool" => found.symbol("true"),
+            _ => {}
+        });
         let symbols = Symbols::new(found.names.iter().map(|name| (*name).to_string()));
         let mut ids = found.numbers;
         for name in found.names {
@@ -168,51 +143,6 @@ impl<'a> Found<'a> {
     fn symbol(&mut self, name: &'a str) {
         if self.numbers.insert(name, SymbolId(0)).is_none() {
             self.names.push(name);
-        }
-    }
-
-    fn kind(&mut self, kind: &'a TermKind) {
-        if let Some(constant) = kind.constant() {
-            constant.each_symbol(&mut |name| self.symbol(name));
-        }
-    }
-
-    fn term(&mut self, term: &'a Term) {
-        self.kind(&term.kind);
-    }
-
-    fn atom(&mut self, atom: &'a Atom) {
-        if let Some(location) = &atom.location {
-            self.term(location);
-        }
-        atom.arguments.iter().for_each(|argument| self.argument(argument));
-    }
-
-    fn argument(&mut self, argument: &'a Argument) {
-        if let Argument::Expr(expr) = argument {
-            self.expr(expr);
-        }
-    }
-
-    fn literal(&mut self, literal: &'a LiteralKind) {
-        match literal {
-            LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => self.atom(atom),
-            LiteralKind::Comparison(left, _, right) | LiteralKind::Member(left, right) => {
-                self.expr(left);
-                self.expr(right);
-            }
-        }
-    }
-
-    fn expr(&mut self, expr: &'a Expr) {
-        match &expr.kind {
-            ExprKind::Term(kind) => self.kind(kind),
-            ExprKind::Negate(operand) => self.expr(operand),
-            ExprKind::Apply(_, parts) => parts.iter().for_each(|part| self.expr(part)),
-            ExprKind::Binary(_, left, right) => {
-                self.expr(left);
-                self.expr(right);
-            }
         }
     }
 }

@@ -1,9 +1,9 @@
 //! Checks the declarations `output`, `choice`, `event`, `input`, `never` and `finally`.
 
-use super::relations::{Draft, Drafts, Entry, Literal};
+use super::relations::Drafts;
 use super::suggest::Suggestions;
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Kind, Property, PropertyKind, Relation, RelationId, Spelling};
+use crate::program::{Kind, Property, Relation, RelationId, Spelling};
 use crate::source::Span;
 use crate::syntax::ast::{Declaration, Name};
 use rustc_hash::FxHashSet;
@@ -31,7 +31,7 @@ pub struct Declared {
 }
 
 /// Checks the declarations against the relations. `given` has the names from `--output`, which replace the declared
-/// outputs. `helpers` are no outputs unless they are named.
+/// outputs. `helpers` are the relations of shorthands, which cannot be outputs.
 pub fn read(
     drafts: &Drafts<'_>,
     relations: &[Relation],
@@ -39,29 +39,9 @@ pub fn read(
     suggestions: &mut Suggestions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Declared {
-    let mut outputs = Vec::new();
+    let mut outputs = given_outputs(drafts, given, helpers, suggestions, diagnostics);
     let mut outputs_declared = given.is_some();
     let (mut choices, mut properties) = (Vec::new(), Vec::new());
-    if given.is_some_and(<[String]>::is_empty) {
-        diagnostics.push(
-            Diagnostic::new(codes::UNKNOWN_RELATION, "`--output` names no relation").help(
-                "name at least one, such as `--output p,q`; without the option all derived relations are outputs",
-            ),
-        );
-    }
-    for name in given.into_iter().flatten() {
-        match drafts.named(name.trim()) {
-            Some(id) => outputs.push((id, None)),
-            None => diagnostics.push(suggestions.unknown(
-                drafts,
-                name.trim(),
-                Diagnostic::new(
-                    codes::UNKNOWN_RELATION,
-                    format!("`--output` names `{name}`, but the program has no such relation"),
-                ),
-            )),
-        }
-    }
     for declaration in &drafts.declarations {
         match declaration {
             Declaration::Output(names) => {
@@ -131,78 +111,40 @@ pub fn read(
     choices.retain(|id| seen.insert(*id));
     let mut known = FxHashSet::default();
     properties.retain(|property: &Property| known.insert((property.kind, property.relation)));
-    let derivable = derivable(drafts);
-    for (id, span) in declared_outputs {
-        if !derivable[id.0 as usize] && span.is_some_and(|_| outputs.contains(&id)) {
-            let name = drafts.entry(id).name;
-            let message = format!(
-                "nothing can derive the output `{name}`: each of its rules needs a fact that needs `{name}` first"
-            );
-            let diagnostic = Diagnostic::new(codes::OUTPUT_UNDERIVABLE, message);
-            let diagnostic =
-                span.into_iter().fold(diagnostic, |diagnostic, span| diagnostic.about(span, "always empty"));
-            diagnostics.push(diagnostic.help("add a fact with which the rules can start"));
-        }
-    }
-    for property in &properties {
-        let (entry, span) = (drafts.entry(property.relation), property.span);
-        if (entry.derived.is_some() || entry.fact.is_some()) && derivable[property.relation.0 as usize] {
-            continue;
-        }
-        let message = format!("nothing can derive `{}`, so it is always empty", entry.name);
-        let (label, help) = match property.kind {
-            PropertyKind::Never | PropertyKind::FinallyNever => {
-                ("always satisfied", "write a rule that derives it when something happens that must not happen")
-            }
-            PropertyKind::Finally => ("never satisfied", "write a rule that derives it when the program is done"),
-        };
-        diagnostics.push(Diagnostic::at(codes::NEVER_UNDERIVABLE, span, message, label).help(help));
-    }
+    super::derivable::warnings(drafts, &declared_outputs, &properties, diagnostics);
     Declared { outputs, outputs_declared, choices, properties }
 }
 
-/// Computes for each relation whether a chain of rules can derive it.
-///
-/// Relations without rules and facts count as derivable, because they have a diagnostic of their own. The time is
-/// linear in the size of the program.
-fn derivable(drafts: &Drafts<'_>) -> Vec<bool> {
-    let positive = |rule: &Draft<'_>| -> Vec<usize> {
-        let atoms = rule.body.iter().filter_map(|literal| match literal {
-            Literal::Positive(atom) => Some(atom.relation.0 as usize),
-            Literal::Negative(_) | Literal::Comparison(..) | Literal::Member(..) => None,
-        });
-        atoms.collect()
-    };
-    let mut missing: Vec<usize> = Vec::with_capacity(drafts.rules.len());
-    let mut readers: Vec<Vec<usize>> = vec![Vec::new(); drafts.relations.len()];
-    let mut open: Vec<usize> = Vec::new();
-    for (number, rule) in drafts.rules.iter().enumerate() {
-        let atoms = positive(rule);
-        missing.push(atoms.len());
-        if atoms.is_empty() {
-            open.push(rule.head.relation.0 as usize);
-        }
-        atoms.into_iter().for_each(|relation| readers[relation].push(number));
+/// Finds the relations that `--output` names. They have no position.
+fn given_outputs(
+    drafts: &Drafts<'_>,
+    given: Option<&[String]>,
+    helpers: &FxHashSet<&str>,
+    suggestions: &mut Suggestions,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> Vec<(RelationId, Option<Span>)> {
+    let mut outputs = Vec::new();
+    if given.is_some_and(<[String]>::is_empty) {
+        diagnostics.push(
+            Diagnostic::new(codes::UNKNOWN_RELATION, "`--output` names no relation").help(
+                "name at least one, such as `--output p,q`; without the option all derived relations are outputs",
+            ),
+        );
     }
-    let given = |entry: &Entry<'_>| {
-        entry.builtin
-            || entry.derived.is_none()
-            || entry.fact.or(entry.declared_input).or(entry.declared_event).is_some()
-    };
-    open.extend((0..).zip(&drafts.relations).filter(|(_, entry)| given(entry)).map(|(relation, _)| relation));
-    let mut derivable = vec![false; drafts.relations.len()];
-    while let Some(relation) = open.pop() {
-        if std::mem::replace(&mut derivable[relation], true) {
-            continue;
-        }
-        for &rule in &readers[relation] {
-            missing[rule] -= 1;
-            if missing[rule] == 0 {
-                open.push(drafts.rules[rule].head.relation.0 as usize);
-            }
+    for name in given.into_iter().flatten() {
+        match drafts.named(name.trim()).filter(|_| !helpers.contains(name.trim())) {
+            Some(id) => outputs.push((id, None)),
+            None => diagnostics.push(suggestions.unknown(
+                drafts,
+                name.trim(),
+                Diagnostic::new(
+                    codes::UNKNOWN_RELATION,
+                    format!("`--output` names `{name}`, but the program has no such relation"),
+                ),
+            )),
         }
     }
-    derivable
+    outputs
 }
 
 /// Finds the relation that a declaration names, and reports an error if there is none.

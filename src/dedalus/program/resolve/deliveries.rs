@@ -2,12 +2,14 @@
 
 use super::constants::Constants;
 use super::declarations::known;
+use super::network::read_name;
 use super::relations::Drafts;
 use super::suggest::Suggestions;
 use super::{Faults, Options, nearest};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Constant, Delivery, FaultLimits, NodeId, Order, RelationId, Value};
 use crate::syntax::ast::{Declaration, Name, Term, TermKind};
+use crate::syntax::expand::Definitions;
 
 /// The maximum number after `drift`.
 const MOST_DRIFT: i64 = u16::MAX as i64;
@@ -17,7 +19,6 @@ pub struct Declared {
     pub order: Order,
     pub delivery: Delivery,
     pub durable: Vec<RelationId>,
-    pub faults: FaultLimits,
 }
 
 /// Checks the declarations against the network and the relations. Options replace what the program declares.
@@ -29,8 +30,7 @@ pub fn read(
     suggestions: &mut Suggestions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Declared {
-    let faults = limits(nodes, constants, options, diagnostics);
-    let mut declared = Declared { order: Order::Any, delivery: Delivery::default(), durable: Vec::new(), faults };
+    let mut declared = Declared { order: Order::Any, delivery: Delivery::default(), durable: Vec::new() };
     let mut all_in_order = false;
     let mut relations = |names: &[Name], word: &str, diagnostics: &mut Vec<Diagnostic>| -> Vec<RelationId> {
         names.iter().filter_map(|name| known(drafts, name, word, suggestions, diagnostics)).collect()
@@ -98,16 +98,21 @@ pub fn read(
 }
 
 /// Reads the limits on faults. Reports names after `--faulty` that are not nodes of the network.
-fn limits(
+pub fn limits(
+    Faults { omissions, crashes, restarts, duplications, nodes: named }: &Faults,
     nodes: &[Value],
     constants: &Constants<'_>,
-    options: &Options,
+    definitions: &Definitions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> FaultLimits {
-    let Faults { omissions, crashes, restarts, duplications, nodes: named } = &options.faults;
+    if named.as_ref().is_some_and(Vec::is_empty) {
+        let finding = Diagnostic::new(codes::FAULT_PARAMETERS, "`--faulty` names no node, so no run can have a fault");
+        diagnostics.push(finding.help("name at least one, such as `--faulty a,b`; without the option all can fail"));
+    }
     let shown: Vec<String> = nodes.iter().map(|&node| constants.symbols.show(node)).collect();
     let mut node = |name: &String| {
-        let found = shown.iter().position(|other| other == name);
+        let value = read_name(name, definitions).and_then(|term| constants.symbols.value(term.constant()?));
+        let found = value.and_then(|value| nodes.binary_search(&value).ok());
         if found.is_none() {
             let message = format!("`--faulty` names `{name}`, which is not a node of the network");
             diagnostics.push(suggest(Diagnostic::new(codes::UNKNOWN_NODE, message), name, &shown));

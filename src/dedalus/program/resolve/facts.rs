@@ -3,7 +3,7 @@
 use super::body::misplaced;
 use super::constants::Constants;
 use super::integers::{IntegerColumns, symbol_in_fact};
-use super::relations::{Drafts, FactDraft, Place, entangled, step_zero};
+use super::relations::{Drafts, FactDraft, Place, entangled, step_zero, unknown_step};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Fact, InitialFact, NodeId, Relation, Spelling, Value, When};
 use crate::syntax::ast::{Argument, Time};
@@ -17,7 +17,7 @@ pub struct Instance<'p> {
     /// How locations are written.
     pub spelling: Spelling,
     /// Whether a fact outside the network is a warning instead of an error.
-    pub synchronous: bool,
+    pub in_rounds: bool,
 }
 
 /// Returns all facts, sorted and without duplicates. A fact without location holds at every node.
@@ -108,6 +108,7 @@ fn when(
                 "a fact without suffix is true in every step, and a fact with `@1` only in the first step of its node",
             ))
         }
+        Time::Named(name) => diagnostics.push(unknown_step(name, at)),
         Time::Variable(name) => diagnostics.push(entangled(name, at)),
     }
     None
@@ -171,7 +172,7 @@ fn value(argument: &Argument, constants: &Constants<'_>, diagnostics: &mut Vec<D
 fn outside(draft: &FactDraft<'_>, value: Value, instance: &Instance<'_>, constants: &Constants<'_>) -> Diagnostic {
     let name = super::location::show(Place::Constant(value), &constants.symbols);
     let message = format!("a fact is at {name}, which is not in the network");
-    if instance.synchronous {
+    if instance.in_rounds {
         return Diagnostic::at(codes::FACT_OUTSIDE_IGNORED, draft.atom.place_span, message, "ignored");
     }
     let diagnostic = Diagnostic::at(codes::FACT_OUTSIDE, draft.atom.place_span, message, "no such node");

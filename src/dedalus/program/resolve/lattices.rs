@@ -482,12 +482,14 @@ fn constant(found: Type) -> Result<Type, NotMonotone> {
 /// Returns the error for a rule that reads elements although the program has no set and no map. Then an aggregate was
 /// probably meant.
 pub fn without_sets(program: &Program) -> Option<Diagnostic> {
-    let is_set = |value: &Value| value.compound().is_some_and(|value| value.shape() != Shape::Tuple);
+    fn is_set(value: &Value) -> bool {
+        value.compound().is_some_and(|value| value.shape() != Shape::Tuple || value.parts().iter().any(is_set))
+    }
     let has_sets = |relation: &Relation| relation.lattice.as_ref().is_some_and(|lattice| !lattice.is_total());
     let rules = || program.rules.iter().chain(&program.observers).chain(&program.synchronous);
     let makes = |expr: &Expr| match expr {
         Expr::Constant(value) => is_set(value),
-        Expr::Apply(function, _) => matches!(function, Function::Set | Function::Map),
+        Expr::Apply(function, _) => matches!(function, Function::Set | Function::Map | Function::Own(_)),
         _ => false,
     };
     if program.relations.iter().any(has_sets)

@@ -12,6 +12,7 @@ use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Constant, Rule, Spelling, Term, Value};
 use crate::source::{FileId, Span};
 use crate::syntax::ast::{Argument, Declaration, Expr, ExprKind, TermKind};
+use crate::syntax::expand::Definitions;
 use crate::syntax::lexer::{lex, unescape};
 use rustc_hash::FxHashSet;
 
@@ -22,7 +23,11 @@ const MOST_COMPARED: usize = 64;
 /// symbol.
 ///
 /// Returns `None` if a name is malformed. Then the program is checked with its own network.
-pub fn read_names(names: &[String], diagnostics: &mut Vec<Diagnostic>) -> Option<Vec<TermKind>> {
+pub fn read_names(
+    names: &[String],
+    definitions: &Definitions,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> Option<Vec<TermKind>> {
     let mut read = Vec::with_capacity(names.len());
     if names.is_empty() {
         diagnostics.push(
@@ -32,7 +37,7 @@ pub fn read_names(names: &[String], diagnostics: &mut Vec<Diagnostic>) -> Option
         );
     }
     for name in names {
-        match read_name(name.trim()) {
+        match read_name(name.trim(), definitions) {
             Some(name) => read.push(name),
             None => diagnostics.push(
                 Diagnostic::new(
@@ -47,7 +52,7 @@ pub fn read_names(names: &[String], diagnostics: &mut Vec<Diagnostic>) -> Option
 }
 
 /// Reads a name as in a program. Quotes are optional.
-fn read_name(text: &str) -> Option<TermKind> {
+pub fn read_name(text: &str, definitions: &Definitions) -> Option<TermKind> {
     let constant = match text.parse() {
         Ok(integer) => Constant::Int(integer),
         Err(_) if text.starts_with('"') => {
@@ -57,7 +62,9 @@ fn read_name(text: &str) -> Option<TermKind> {
         }
         Err(_) => (!text.is_empty() && !text.contains('"')).then(|| Constant::Symbol(text.to_string()))?,
     };
-    Some(TermKind::Constant(constant))
+    let mut name = TermKind::Constant(constant);
+    definitions.replace_term(&mut name);
+    Some(name)
 }
 
 /// All rules, by role.

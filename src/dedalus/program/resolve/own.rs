@@ -11,11 +11,12 @@ use super::location::BodyLocation;
 use super::names;
 use super::observers::Role;
 use super::relations::{Draft, Literal, Located, Place};
+use super::sizes::{self, MOST_TYPE_PARTS};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::{Call, Declared, Function, OwnFunction, Role as Promise};
 use crate::lattice::{Lattice, NoOrder, Order, OwnLattice};
 use crate::program::clauses::Clauses;
-use crate::program::{Expr, RelationId, Rule, RuleKind, Value};
+use crate::program::{RelationId, RuleKind, Value};
 use crate::source::{FileId, Span};
 use crate::syntax::ast::{Ast, Clause, ClauseKind, Declaration, ItemKind, LiteralKind, MergeType, Name, Term};
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,6 +27,10 @@ use std::sync::{Arc, Mutex, OnceLock};
 pub struct Own<'a> {
     declared: BTreeMap<&'a str, &'a Declaration>,
     types: BTreeMap<&'a str, Option<Lattice>>,
+    /// The types whose declaration has an error, or uses such a type.
+    failed: BTreeSet<&'a str>,
+    /// The number of types whose fields are being read.
+    depth: usize,
     /// The functions by name.
     pub functions: BTreeMap<String, Function>,
     /// The clauses of each join and function.
@@ -90,7 +95,7 @@ impl<'a> Own<'a> {
 
     /// Returns whether a type depends on a declaration with an error, which is already reported.
     pub fn is_reported(&self, merge: &MergeType) -> bool {
-        self.types.get(merge.name.text.as_str()).is_some_and(Option::is_none)
+        self.failed.contains(merge.name.text.as_str())
             || merge.arguments.iter().any(|argument| self.is_reported(argument))
     }
 
@@ -106,7 +111,9 @@ impl<'a> Own<'a> {
         }
         // While its fields are read, the type has no meaning yet.
         self.types.insert(name, None);
-        let made = match *self.declared.get(name)? {
+        let declaration = *self.declared.get(name)?;
+        self.depth += 1;
+        let made = match declaration {
             Declaration::Order(written, chains) => {
                 let of = |chain: &Vec<Term>| chain.iter().filter_map(|term| constants.value(&term.kind)).collect();
                 let chains: Vec<Vec<Value>> = chains.iter().map(of).collect();
@@ -116,10 +123,21 @@ impl<'a> Own<'a> {
                     .map(|order| Lattice::Order(declared(name, order)))
                     .map_err(|wrong| no_order(written, &wrong, constants))
             }
-            Declaration::Record(written, fields) => self.record(written, fields, constants, diagnostics),
-            _ => return None,
+            Declaration::Record(written, _) if self.depth > MOST_TYPE_PARTS => Err(sizes::large_type(written).into()),
+            Declaration::Record(written, fields) => match self.record(written, fields, constants, diagnostics) {
+                Ok(made) if sizes::type_parts(&made) > MOST_TYPE_PARTS => Err(sizes::large_type(written).into()),
+                made => made,
+            },
+            _ => unreachable!("internal error: a type that is neither an order nor a record"),
         };
-        let made = made.map_err(|diagnostic| diagnostics.push(*diagnostic)).ok();
+        self.depth -= 1;
+        let made = made.map_err(|diagnostic| {
+            let follows = matches!(declaration, Declaration::Record(_, fields)
+                if fields.iter().flat_map(|(_, merge)| merge).any(|merge| self.is_reported(merge)));
+            diagnostics.extend((!follows).then_some(*diagnostic));
+            self.failed.insert(name);
+        });
+        let made = made.ok();
         self.types.insert(name, made.clone());
         made
     }
@@ -164,8 +182,8 @@ impl<'a> Own<'a> {
         diagnostics: &mut Vec<Diagnostic>,
     ) {
         let mut of = |merge: &Option<MergeType>| {
-            let lattice = merge.as_ref().map(|merge| self.lattice(merge, constants, diagnostics)).transpose();
-            lattice.map_err(|diagnostic| diagnostics.push(*diagnostic)).ok().flatten()
+            let merge = merge.as_ref().filter(|merge| !self.is_reported(merge))?;
+            self.lattice(merge, constants, diagnostics).map_err(|diagnostic| diagnostics.push(*diagnostic)).ok()
         };
         let meaning = OwnFunction {
             parameters: first.types.iter().map(&mut of).collect(),
@@ -182,41 +200,10 @@ impl<'a> Own<'a> {
         self.functions.insert(name.to_string(), Function::Own(declared(name, meaning)));
     }
 
-    /// Returns the error for a join or a function that is computed by itself.
-    fn recursive(&self) -> Option<Diagnostic> {
-        let calls = |(is_join, name): &(bool, String)| {
-            let mut found = Vec::new();
-            let rules = self.bodies.get(&(*is_join, name.as_str())).and_then(|body| body.0.get()).into_iter().flatten();
-            for part in rules.flat_map(Rule::exprs).flat_map(Expr::parts) {
-                match part {
-                    Expr::Apply(Function::Own(own), _) => found.push((false, own.name.to_string())),
-                    Expr::Apply(Function::Join(lattice) | Function::Above(lattice), _) => joins(lattice, &mut found),
-                    Expr::Apply(Function::Versions(Some(lattice)), _) => joins(lattice, &mut found),
-                    _ => {}
-                }
-            }
-            found
-        };
-        let (key, clauses) = self.clauses.iter().find(|((is_join, name), _)| {
-            let start = (*is_join, (*name).to_string());
-            let (mut open, mut seen) = (calls(&start), BTreeSet::new());
-            while let Some(next) = open.pop() {
-                if next == start {
-                    return true;
-                }
-                if seen.insert(next.clone()) {
-                    open.extend(calls(&next));
-                }
-            }
-            false
-        })?;
-        let message = format!("`{}` is computed by itself", key.1);
-        let finding = Diagnostic::at(codes::MALFORMED_LATTICE, clauses[0].name.span, message, "calls itself");
-        Some(finding.help(if key.0 {
-            "`|` joins two values of the whole type here: join their fields"
-        } else {
-            "a function cannot be recursive, but the rules of a relation can"
-        }))
+    /// Returns the joins and functions whose clauses are resolved.
+    fn callees(&self) -> sizes::Callees<'_> {
+        let bodies = self.bodies.iter();
+        bodies.filter_map(|(key, body)| Some((*key, (self.clauses[key][0].name.span, &body.0.get()?[..])))).collect()
     }
 
     /// Resolves all clauses, and checks that joins and functions keep their promises.
@@ -246,8 +233,8 @@ impl<'a> Own<'a> {
             }
             let _ = self.bodies[key].0.set(rules);
         }
-        diagnostics.extend(self.recursive());
-        if diagnostics.len() == before {
+        diagnostics.extend(sizes::check_calls(&self.callees()));
+        if diagnostics.len() == before && self.failed.is_empty() {
             let laws = Laws::new(context.constants);
             for (name, lattice) in &self.types {
                 if let (Some(Lattice::Own(own)), Some(clauses)) = (lattice, self.clauses.get(&(true, *name))) {
@@ -274,17 +261,6 @@ impl<'a> Own<'a> {
                 diagnostics.extend(finding.filter(|finding| finding.is_error() || !is_proved(own)));
             }
         }
-    }
-}
-
-/// Adds the joins that are computed to join two values of a type, as keys of [`Own::clauses`].
-fn joins(lattice: &Lattice, found: &mut Vec<(bool, String)>) {
-    match lattice {
-        Lattice::Own(own) => found.push((true, own.name.to_string())),
-        Lattice::Map(values) => joins(values, found),
-        Lattice::Dom(types) => [&types.0, &types.1].into_iter().for_each(|part| joins(part, found)),
-        Lattice::Record(fields) => fields.iter().for_each(|field| joins(field, found)),
-        _ => {}
     }
 }
 

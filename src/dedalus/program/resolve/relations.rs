@@ -260,6 +260,11 @@ impl<'a> Drafts<'a> {
                 );
                 RuleKind::Deductive
             }
+            Some((Time::Named(name), at)) => {
+                sound = false;
+                diagnostics.push(unknown_step(name, at));
+                RuleKind::Deductive
+            }
             Some((Time::Variable(name), at)) => {
                 sound = false;
                 diagnostics.push(entangled(name, at));
@@ -298,6 +303,10 @@ impl<'a> Drafts<'a> {
             }
             Some((Time::Variable(name), at)) => {
                 diagnostics.push(entangled(name, at));
+                false
+            }
+            Some((Time::Named(name), at)) => {
+                diagnostics.push(unknown_step(name, at));
                 false
             }
             Some((time @ (Time::Next | Time::Async), at)) => {
@@ -447,6 +456,13 @@ fn count(columns: usize) -> String {
 pub fn entangled(name: &str, at: Span) -> Diagnostic {
     Diagnostic::at(codes::ENTANGLEMENT, at, format!("time is bound to the variable `{name}`"), "entanglement")
         .help("no rule can name the step in which its facts hold; write `@next` or `@async` after the head, or nothing")
+}
+
+/// The error for `@name` if no `const` makes the name a step.
+pub fn unknown_step(name: &str, at: Span) -> Diagnostic {
+    let message = format!("expected the number of a step after `@`, found `{name}`");
+    Diagnostic::at(codes::BAD_SUFFIX, at, message, "no step")
+        .help(format!("write a number from 1, or give the name such a value: `const {name} = 1;`"))
 }
 
 /// The error for `@0`.

@@ -1,13 +1,16 @@
 //! Warns about rules that are valid, but probably do not mean what the author intended. Examples are misspelled
 //! constants, messages that never leave their node, and invariants that see only one node.
 
+use super::derivable::no_zero;
 use super::suggest::nearest;
+use crate::aggregate::AggregateFunction;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{
-    Condition, Destination, Expr, HeadTerm, InitialFact, NegatedTerm, Program, Rule, RuleKind, SymbolId, Term, Value,
+    Atom, Comparator, Condition, Destination, Expr, HeadTerm, InitialFact, NegatedTerm, Program, RelationId, Rule,
+    RuleKind, SymbolId, Term, Value, When,
 };
 use crate::source::Span;
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 /// Maximum number of warnings about constants.
 const MAX_FINDINGS: usize = 8;
@@ -20,7 +23,12 @@ pub fn warnings(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     constants(program, diagnostics);
     diagnostics.extend(quoted_integer(program));
     diagnostics.extend(program.rules.iter().filter(|_| program.nodes.len() > 1).filter_map(counts_itself));
-    diagnostics.extend(nothing_leaves(program));
+    match nothing_leaves(program) {
+        Some(finding) => diagnostics.push(finding),
+        None => super::receivers::warnings(program, diagnostics),
+    }
+    static_state(program, diagnostics);
+    count_is_zero(program, diagnostics);
     let declared = program.properties.iter().filter(|property| property.promise.is_none());
     diagnostics.extend(declared.filter_map(|property| sees_one_node(program, property.relation)));
 }
@@ -172,7 +180,7 @@ fn nothing_leaves(program: &Program) -> Option<Diagnostic> {
 }
 
 /// Warns about an invariant that joins a relation with itself, as if it could see the facts of all nodes.
-fn sees_one_node(program: &Program, never: crate::program::RelationId) -> Option<Diagnostic> {
+fn sees_one_node(program: &Program, never: RelationId) -> Option<Diagnostic> {
     let compares = |rule: &&Rule| {
         let repeats = |at: usize| rule.positive[..at].iter().any(|atom| atom.relation == rule.positive[at].relation);
         rule.head.relation == never && rule.location.is_none() && (0..rule.positive.len()).any(repeats)
@@ -185,4 +193,80 @@ fn sees_one_node(program: &Program, never: crate::program::RelationId) -> Option
             .help("to compare several nodes, write their locations: `leader(#N, X), leader(#M, Y), N != M`")
             .help("if you mean one node, write its location: `leader(#N, X), leader(#N, Y)`"),
     )
+}
+
+/// Warns about a static fact that an `@next` rule treats as state: the rule reads the fact, and keeps it only under a
+/// condition or replaces it. Each relation is reported once.
+fn static_state(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+    let mut changing: FxHashMap<RelationId, Vec<(&Rule, &Atom)>> = FxHashMap::default();
+    // A static fact can be meant as the start of a sequence, as in `c(N + 1)@next :- c(N), N < 7;`.
+    let is_sequence = |rule: &Rule| rule.positive.len() + rule.negative.len() == 1 && rule.repeated_atom().is_none();
+    for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive && !is_sequence(rule)) {
+        for atom in rule.positive.iter().filter(|atom| atom.relation == rule.head.relation) {
+            changing.entry(atom.relation).or_default().push((rule, atom));
+        }
+    }
+    // A relation that only grows loses no facts, so its static facts are like those of the first step.
+    changing.retain(|&relation, rules| {
+        program.relation(relation).lattice.is_none() && !rules.iter().any(|(rule, _)| rule.is_exact_persistence())
+    });
+    for given in program.facts.iter().filter(|given| given.when == When::Always) {
+        let Some(rules) = changing.get(&given.fact.relation) else { continue };
+        let fits = |term: &Term, value: Value| !matches!(*term, Term::Constant(other) if other != value);
+        let reads = |(rule, atom): &&(&Rule, &Atom)| {
+            rule.location.iter().all(|location| fits(location, program.node_value(given.node)))
+                && atom.terms.iter().zip(&given.fact.values).all(|(term, &value)| fits(term, value))
+        };
+        let Some((rule, _)) = rules.iter().find(reads) else { continue };
+        let fact = program.show_fact(given.node, &given.fact);
+        let message = format!("`{fact}` is true in every step, so no rule can remove or replace it");
+        diagnostics.push(
+            Diagnostic::at(codes::STATIC_STATE, given.span, message, "has no `@1`")
+                .with(rule.span, "this rule decides what the next step has")
+                .help("if the fact is the first state, write `@1` after it"),
+        );
+        changing.remove(&given.fact.relation);
+    }
+}
+
+/// Warns about a body that needs the result 0 from a relation that only one `count` derives.
+fn count_is_zero(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+    let rules = || program.rules.iter().chain(&program.observers);
+    let is_count =
+        |term: &HeadTerm| matches!(term, HeadTerm::Aggregate(one) if one.function == AggregateFunction::Count);
+    let mut counts: FxHashMap<RelationId, Option<(&Rule, usize)>> = FxHashMap::default();
+    for rule in rules() {
+        // Columns are counted from the end, because observer rules start with the location.
+        let count = rule.head.terms.iter().rev().position(is_count).map(|column| (rule, column));
+        counts.entry(rule.head.relation).and_modify(|only| *only = None).or_insert(count);
+    }
+    counts.retain(|_, count| count.is_some());
+    for given in &program.facts {
+        counts.remove(&given.fact.relation);
+    }
+    for (rule, atom) in rules().flat_map(|rule| rule.positive.iter().map(move |atom| (rule, atom))) {
+        let Some(&Some((count, column))) = counts.get(&atom.relation) else { continue };
+        if atom.terms.iter().rev().nth(column).is_some_and(|term| needs_zero(rule, *term)) {
+            let name = &program.relation(atom.relation).name;
+            let finding = no_zero(AggregateFunction::Count, name, count.head.span, "is at least 1");
+            diagnostics.push(finding.with(atom.span, "this rule needs the result 0"));
+            counts.remove(&atom.relation);
+        }
+    }
+}
+
+/// Returns whether a rule fires only if a term is less than 1.
+fn needs_zero(rule: &Rule, term: Term) -> bool {
+    use Comparator::{Eq, Ge, Gt, Le, Lt};
+    let Term::Variable(variable) = term else { return term == Term::Constant(Value::Int(0)) };
+    rule.conditions.iter().any(|condition| {
+        let Condition::Compare { comparator, left, right, .. } = condition else { return false };
+        match (left, comparator, right) {
+            (Expr::Variable(one), Eq | Le, Expr::Constant(Value::Int(0)))
+            | (Expr::Variable(one), Lt, Expr::Constant(Value::Int(1)))
+            | (Expr::Constant(Value::Int(0)), Eq | Ge, Expr::Variable(one))
+            | (Expr::Constant(Value::Int(1)), Gt, Expr::Variable(one)) => *one == variable,
+            _ => false,
+        }
+    })
 }

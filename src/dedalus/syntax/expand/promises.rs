@@ -3,9 +3,10 @@
 //! For each promise there is a relation that has a fact as soon as the promise is broken. So a promise is checked like
 //! `never`. The resolver adds these rules to a program, and `watershed expand` prints them.
 
-use super::{Relations, not_declared, numbered, plain_at, replace};
+use super::{Relations, Variables, not_declared, numbered, plain_at, replace, term};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::syntax::ast::{Argument, Ast, Atom, Declaration, ExprKind, Item, ItemKind, Name, TermKind};
+use crate::syntax::ast::{Argument, Ast, Atom, Declaration, Expr, ExprKind, Item, ItemKind, Name, Term, TermKind};
+use crate::syntax::visit::{change, read};
 use std::collections::BTreeSet;
 
 /// A `key` or `seal` declaration, with the relation that has a fact if the promise is broken.
@@ -42,7 +43,6 @@ pub fn promises(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> (Vec<Promis
         return (promises, Vec::new());
     }
     let mut relations = Relations::of(trees);
-    let first_column = !trees.iter().any(Ast::marks_locations);
     for declaration in declared() {
         match declaration {
             Declaration::Key(atoms) => {
@@ -50,7 +50,7 @@ pub fn promises(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> (Vec<Promis
                     if !is_known("key", atom, &relations, diagnostics) {
                         continue;
                     }
-                    let Some(columns) = key_columns(atom, first_column) else {
+                    let Some(columns) = key_columns(atom, relations.first_column) else {
                         let message = format!("this does not identify a fact of `{}`", atom.name.text);
                         let finding = Diagnostic::at(codes::WRONG_COLUMNS, atom.span, message, "not a key");
                         let is_whole = !atom.arguments.iter().any(|one| term(one) == Some(&TermKind::Anonymous));
@@ -73,16 +73,15 @@ pub fn promises(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> (Vec<Promis
                 if !known {
                     continue;
                 }
-                let bound = variables(left);
-                let free = variables(right).into_iter().find(|name| !bound.contains(name));
-                if free.is_some() || left.time.is_some() || right.time.is_some() {
-                    let message = "the right side of this seal does not say which facts are complete".to_string();
-                    let finding = Diagnostic::at(codes::WRONG_COLUMNS, right.span, message, "not bound on the left");
-                    diagnostics.push(finding.help("use only variables of the left side, without `@`"));
-                    continue;
-                }
+                let sides = match seal_sides(left, right, relations.first_column) {
+                    Ok(sides) => sides,
+                    Err(finding) => {
+                        diagnostics.push(*finding);
+                        continue;
+                    }
+                };
                 let broken = relations.fresh(&format!("{}_late", left.name.text));
-                let rules = plain_at(&seal_rules(left, right, &broken, &mut relations), left.span);
+                let rules = plain_at(&seal_rules(sides, &broken, &mut relations), left.span);
                 let kind = PromiseKind::Seal(right.name.clone());
                 promises.push(Promise { about: left.name.clone(), broken, kind, rules });
             }
@@ -98,19 +97,25 @@ pub fn written_out(trees: &[Ast], is_input: impl Fn(&str) -> bool) -> Vec<Item> 
     let (promises, _) = promises(trees, &mut Vec::new());
     let mut items = Vec::new();
     for item in trees.iter().flat_map(|tree| &tree.items) {
-        let is_assumption = match &item.kind {
-            ItemKind::Declaration(Declaration::Key(atoms)) => atoms.iter().all(|atom| is_input(&atom.name.text)),
-            ItemKind::Declaration(Declaration::Seal(..)) => false,
-            _ => true,
-        };
-        if is_assumption {
-            items.push(item.clone());
-            continue;
+        let mut generated = Vec::new();
+        match &item.kind {
+            ItemKind::Declaration(Declaration::Key(atoms)) => {
+                let assumed: Vec<Atom> = atoms.iter().filter(|atom| is_input(&atom.name.text)).cloned().collect();
+                if !assumed.is_empty() {
+                    generated.push(super::item(ItemKind::Declaration(Declaration::Key(assumed)), item.span));
+                }
+            }
+            ItemKind::Declaration(Declaration::Seal(..)) => {}
+            _ => {
+                items.push(item.clone());
+                continue;
+            }
         }
         let span = item.span;
         let inside = |name: &Name| name.span.file == span.file && (span.start..span.end).contains(&name.span.start);
-        let mut generated = Vec::new();
-        for promise in promises.iter().filter(|promise| inside(&promise.about)) {
+        let is_assumed =
+            |promise: &Promise| matches!(promise.kind, PromiseKind::Key(_)) && is_input(&promise.about.text);
+        for promise in promises.iter().filter(|promise| inside(&promise.about) && !is_assumed(promise)) {
             generated.extend(promise.rules.clone());
             generated.extend(plain_at(&format!("never {};", promise.broken), span));
         }
@@ -147,22 +152,15 @@ fn key_columns(atom: &Atom, first_column: bool) -> Option<Vec<usize>> {
     (atom.location.is_none() && atom.time.is_none() && columns.len() < atom.arguments.len()).then_some(columns)
 }
 
-fn term(argument: &Argument) -> Option<&TermKind> {
-    match argument {
-        Argument::Expr(expr) => match &expr.kind {
-            ExprKind::Term(kind) => Some(kind),
-            _ => None,
-        },
-        Argument::Aggregate(_) => None,
-    }
-}
-
-fn variables(atom: &Atom) -> Vec<&str> {
-    let names = atom.arguments.iter().filter_map(|argument| match term(argument) {
-        Some(TermKind::Variable(name)) => Some(name.as_str()),
-        _ => None,
-    });
-    names.collect()
+/// Returns the distinct variables of an atom, in source order.
+fn variables<'a>(atom: &'a Atom) -> Vec<&'a str> {
+    let mut names = Vec::new();
+    let see = |part: read::Part<'a>| match part.variable() {
+        Some(name) if !names.contains(&name) => names.push(name),
+        _ => {}
+    };
+    read::Visitor(see).atom(atom);
+    names
 }
 
 /// One rule for each column outside the key: `r_key(K) :- r(K, A), r(K, B), A != B;`.
@@ -190,33 +188,78 @@ fn key_rules(atom: &Atom, columns: &[usize], broken: &str, relations: &Relations
     others.map(rule).collect()
 }
 
+/// Returns both sides of a seal with the same location, and with a new variable for each `_` on the left.
+fn seal_sides(left: &Atom, right: &Atom, first_column: bool) -> Result<[Atom; 2], Box<Diagnostic>> {
+    let wrong = |message: &str, label: &str, help: &str| {
+        Err(Box::new(Diagnostic::at(codes::WRONG_COLUMNS, right.span, message, label).help(help)))
+    };
+    if first_column && (left.location.is_some() || right.location.is_some()) {
+        let help = "no rule or fact of this program has a `#`, so the first column is the location";
+        return wrong("this seal has a location with `#`", "expected no `#` in the seal", help);
+    }
+    let mut names = Variables::default();
+    [left, right].into_iter().for_each(|side| read::Visitor(|part| names.see(&part)).atom(side));
+    let place = |side: &Atom| {
+        let written = if first_column {
+            side.arguments.first().and_then(term)
+        } else {
+            side.location.as_ref().map(|at| &at.kind)
+        };
+        written.filter(|kind| **kind != TermKind::Anonymous).cloned()
+    };
+    let location = match (place(left), place(right)) {
+        (Some(one), Some(other)) if one != other => {
+            let help = "a seal is about one node: write the same location on both sides";
+            return wrong("the sides of this seal have different locations", &format!("expected `{one}`"), help);
+        }
+        (one, other) => one.or(other).or_else(|| first_column.then(|| TermKind::Variable(names.fresh("Node")))),
+    };
+    let [mut left, right] = [left, right].map(|side| {
+        let mut side = side.clone();
+        match (side.arguments.first_mut(), &location) {
+            (Some(Argument::Expr(Expr { kind: ExprKind::Term(first), .. })), Some(location)) if first_column => {
+                *first = location.clone();
+            }
+            _ if first_column => {}
+            _ => side.location = location.clone().map(|kind| Term { kind, span: side.span }),
+        }
+        side
+    });
+    let bound = variables(&left);
+    if variables(&right).iter().any(|name| !bound.contains(name)) || left.time.is_some() || right.time.is_some() {
+        let message = "the right side of this seal does not say which facts are complete";
+        return wrong(message, "not bound on the left", "use only variables of the left side, without `@`");
+    }
+    let mut number = usize::from(left.location.is_none());
+    let name = |part: change::Part<'_>| {
+        let change::Part::Term(kind, _) = part else { return };
+        if *kind == TermKind::Anonymous {
+            *kind = TermKind::Variable(names.fresh(&format!("L{number}")));
+        }
+        number += 1;
+    };
+    change::Visitor(name).atom(&mut left);
+    Ok([left, right])
+}
+
 /// Remembers both sides, even if the node restarts. A fact is late if the seal held in an earlier step and the fact did
 /// not.
-fn seal_rules(left: &Atom, right: &Atom, broken: &str, relations: &mut Relations) -> String {
+fn seal_rules([left, right]: [Atom; 2], broken: &str, relations: &mut Relations) -> String {
     let before = relations.fresh(&format!("{}_before", left.name.text));
     let sealed = relations.fresh(&format!("{}_sealed", left.name.text));
-    let names = variables(left);
-    let fresh = |number: usize| {
-        let mut name = format!("L{number}");
-        while names.contains(&name.as_str()) {
-            name.push('_');
-        }
-        name
-    };
-    let columns = left.arguments.iter().enumerate().map(|(number, argument)| match term(argument) {
-        Some(TermKind::Anonymous) => fresh(number + 1),
-        _ => argument.to_string(),
-    });
-    let columns = columns.collect::<Vec<_>>().join(", ");
-    let shared = variables(right).join(", ");
-    let left = format!("{}{}", relations.final_value(&left.name.text), left.name.text);
-    let right = format!("{}{right}", relations.final_value(&right.name.text));
+    let columns: Vec<String> = left.arguments.iter().map(Argument::to_string).collect();
+    let location = right.arguments.first().filter(|_| relations.first_column).map(Argument::to_string);
+    let others = variables(&right).into_iter().map(str::to_string).filter(|name| Some(name) != location.as_ref());
+    let shared: Vec<String> = location.iter().cloned().chain(others).collect();
+    let [any_columns, any_shared] = [&columns, &shared].map(|list| numbered("X", list.len()).join(", "));
+    let (columns, shared) = (columns.join(", "), shared.join(", "));
+    let [left, right] = [left, right].map(|side| format!("{}{side}", relations.final_value(&side.name.text)));
     format!(
         "durable {before}, {sealed};\n\
-         {before}({columns})@next :- {before}({columns});\n\
-         {before}({columns})@next :- {left}({columns});\n\
-         {sealed}({shared})@next :- {sealed}({shared});\n\
+         {before}({any_columns})@next :- {before}({any_columns});\n\
+         {before}({columns})@next :- {left};\n\
+         {sealed}({any_shared})@next :- {sealed}({any_shared});\n\
          {sealed}({shared})@next :- {right};\n\
-         {broken}({columns}) :- {left}({columns}), {sealed}({shared}), notin {before}({columns});\n"
+         {broken}({columns}) :- {left}, {sealed}({shared}), notin {before}({columns});\n"
     )
 }

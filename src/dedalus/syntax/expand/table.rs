@@ -54,6 +54,11 @@ impl Tables {
                 let message = format!("the table `{}` has two columns `{}`", table.name.text, column.text);
                 diagnostics.push(wrong(column, message, "the second column"));
             }
+            if relations.first_column && table.keys.is_empty() {
+                let message = format!("the key of the table `{}` lacks the location", table.name.text);
+                let help = "no atom of this program has a `#`, so write the location first: `table t(node -> value);`";
+                diagnostics.push(wrong(&table.name, message, "expected a column before `->`").help(help));
+            }
             if tables.insert(table.name.text.clone(), Changes::none(table, relations)).is_some() {
                 let message = format!("`{}` is declared as a table twice", table.name.text);
                 diagnostics.push(wrong(&table.name, message, "the second declaration"));
@@ -77,6 +82,12 @@ impl Tables {
             diagnostics.push(finding.help(help));
             return Vec::new();
         };
+        if rule.shorthand == Some(Shorthand::Once) {
+            let message = format!("`once` sends a message, but `{}` is a table", head.name.text);
+            let finding = Diagnostic::at(codes::MISPLACED_SHORTHAND, head.span, message, "expected a message");
+            diagnostics.push(finding.help("send another relation, and change the table when it arrives"));
+            return Vec::new();
+        }
         if !matches!(head.time, Some((Time::Next, _))) {
             let message = format!("`{}` is a table, but this rule does not change its next step", head.name.text);
             let finding = Diagnostic::at(codes::TABLE_NOW, head.span, message, "has no `@next`");

@@ -164,10 +164,12 @@ impl Parser<'_> {
 
     fn time(&mut self) -> Parsed<(Time, Span)> {
         let start = self.advance().span(self.file);
+        let is_head = matches!(self.kind_ahead(1), TokenKind::Arrow | TokenKind::LeftArrow);
         let time = match (self.kind(), self.word()) {
             (TokenKind::Identifier, "next") => Time::Next,
             (TokenKind::Identifier, "async") => Time::Async,
             (TokenKind::Identifier, word) if is_variable(word) && word != "_" => Time::Variable(word.to_string()),
+            (TokenKind::Identifier, word) if !is_variable(word) && !is_head => Time::Named(word.to_string()),
             (TokenKind::Integer, digits) => match digits.parse::<u64>() {
                 Ok(step) => Time::At(step),
                 Err(_) => return Err(self.too_large(self.span(), "a local step is at most 18446744073709551615")),

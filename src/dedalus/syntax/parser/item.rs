@@ -1,7 +1,7 @@
 //! Parses items (includes, declarations, facts and rules) and their end marks.
 
 use super::atom::is_variable;
-use super::{Parsed, Parser};
+use super::{MAX_NESTING, Parsed, Parser};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{
     Argument, Assumption, Atom, Clause, ClauseKind, Declaration, Fact, ItemKind, Lattice, MergeType, Name,
@@ -343,11 +343,20 @@ impl Parser<'_> {
     }
 
     fn merge_type(&mut self) -> Parsed<MergeType> {
+        self.nested_type(0)
+    }
+
+    fn nested_type(&mut self, depth: usize) -> Parsed<MergeType> {
         const HELP: &str = "the types are `max`, `min`, `bool`, `set`, `map<…>` and `dom<…>`, such as `map<max>`";
         let name = self.name("a type", HELP)?;
         let mut arguments = Vec::new();
         if self.accept(TokenKind::Less) {
-            arguments = self.list(Self::merge_type)?;
+            if depth == MAX_NESTING {
+                let message = format!("expected a type with at most {MAX_NESTING} levels, found more");
+                let finding = Diagnostic::at(codes::NESTING_TOO_DEEP, name.span, message, "nested too deeply");
+                return Err(self.report(finding.help("use tuples as the keys of one map")));
+            }
+            arguments = self.list(|parser| parser.nested_type(depth + 1))?;
             self.expect(TokenKind::Greater, "`,` or `>`", HELP)?;
         }
         Ok(MergeType { name, arguments })

@@ -1,0 +1,135 @@
+//! Warns about messages to nodes at which no rule can read them.
+//!
+//! For each relation, it computes the nodes at which the relation may have a fact. A set of nodes is a bit mask, so
+//! larger networks get no warning.
+
+use crate::diagnostic::{Diagnostic, codes};
+use crate::program::{Destination, Expr, Program, RelationId, Rule, RuleKind, Term, Value};
+
+/// A set of nodes, with one bit for each.
+type Nodes = u64;
+
+/// Reports each `@async` rule whose messages have readers, but none at a node that gets them.
+pub fn warnings(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+    let sends = |rule: &&Rule| rule.kind == RuleKind::Async;
+    if !(2..=Nodes::BITS as usize).contains(&program.nodes.len())
+        || !program.synchronous.is_empty()
+        || !program.rules.iter().any(|rule| sends(&rule))
+    {
+        return;
+    }
+    let places = Places::of(program);
+    // Properties, observers and declared outputs read their relations at every node.
+    let mut observed = vec![false; program.relations.len()];
+    let declared = program.outputs.iter().filter(|_| program.outputs_declared).chain(&program.choices).copied();
+    let properties = program.properties.iter().map(|property| property.relation);
+    for relation in declared.chain(properties).chain(program.observers.iter().flat_map(reads)) {
+        observed[index(relation)] = true;
+    }
+    let mut readers: Vec<Option<(&Rule, Nodes)>> = vec![None; program.relations.len()];
+    for rule in &program.rules {
+        let is_kept = |relation: &RelationId| rule.kind == RuleKind::Inductive && rule.head.relation == *relation;
+        for relation in reads(rule).filter(|relation| !is_kept(relation)) {
+            readers[index(relation)].get_or_insert((rule, 0)).1 |= places.fires(rule, Some(relation));
+        }
+    }
+    for rule in program.rules.iter().filter(sends).filter(|rule| !observed[index(rule.head.relation)]) {
+        let Some((reader, read_at)) = readers[index(rule.head.relation)] else { continue };
+        let receivers = places.derives(rule);
+        if receivers == 0 || read_at == 0 || receivers & read_at != 0 {
+            continue;
+        }
+        let (name, to) = (&program.relation(rule.head.relation).name, places.show(receivers));
+        let message = format!("`{name}` is sent to {to}, but no rule can read it there");
+        let finding = Diagnostic::at(codes::NO_RECEIVER, rule.head.span, message, "expected a reader at the receiver");
+        let help = format!("rules read `{name}` at {}: send it there, or read it at {to}", places.show(read_at));
+        diagnostics.push(finding.with(reader.span, "this rule reads it").help(help));
+    }
+}
+
+/// Where the relations of a program may have facts.
+struct Places<'p> {
+    program: &'p Program,
+    holds: Vec<Nodes>,
+    /// For each column of an input with facts, the nodes that are its values.
+    addresses: Vec<Vec<Nodes>>,
+}
+
+impl<'p> Places<'p> {
+    fn of(program: &'p Program) -> Self {
+        let count = program.relations.len();
+        let mut places = Places { program, holds: vec![0; count], addresses: vec![Vec::new(); count] };
+        for given in &program.facts {
+            let relation = given.fact.relation;
+            places.holds[index(relation)] |= 1 << given.node.0;
+            if program.relation(relation).is_edb() {
+                let columns = &mut places.addresses[index(relation)];
+                columns.resize(given.fact.values.len(), 0);
+                columns.iter_mut().zip(&given.fact.values).for_each(|(nodes, &value)| *nodes |= node(program, value));
+            }
+        }
+        for (holds, relation) in places.holds.iter_mut().zip(&program.relations) {
+            if relation.is_edb() && *holds == 0 {
+                *holds = Nodes::MAX;
+            }
+        }
+        let mut readers: Vec<Vec<&Rule>> = vec![Vec::new(); count];
+        for rule in &program.rules {
+            rule.positive.iter().for_each(|atom| readers[index(atom.relation)].push(rule));
+        }
+        let mut open: Vec<&Rule> = program.rules.iter().collect();
+        while let Some(rule) = open.pop() {
+            let (head, derived) = (index(rule.head.relation), places.derives(rule));
+            if derived & !places.holds[head] != 0 {
+                places.holds[head] |= derived;
+                open.extend(&readers[head]);
+            }
+        }
+        places
+    }
+
+    /// Returns the nodes at which a rule may fire, if the relation `given` has facts everywhere.
+    fn fires(&self, rule: &Rule, given: Option<RelationId>) -> Nodes {
+        let own = match rule.location {
+            Some(Term::Constant(value)) => node(self.program, value),
+            _ => Nodes::MAX,
+        };
+        let others = rule.positive.iter().filter(|atom| Some(atom.relation) != given);
+        others.fold(own, |nodes, atom| nodes & self.holds[index(atom.relation)])
+    }
+
+    /// Returns the nodes at which a rule may derive its head.
+    fn derives(&self, rule: &Rule) -> Nodes {
+        let fires = self.fires(rule, None);
+        match &rule.head.destination {
+            _ if fires == 0 => 0,
+            Destination::Here => fires,
+            Destination::At(Expr::Constant(value)) => node(self.program, *value),
+            Destination::At(Expr::Variable(variable)) => {
+                let columns =
+                    rule.positive.iter().flat_map(|atom| atom.terms.iter().zip(&self.addresses[index(atom.relation)]));
+                columns
+                    .filter(|(term, _)| **term == Term::Variable(*variable))
+                    .fold(Nodes::MAX, |all, (_, nodes)| all & nodes)
+            }
+            Destination::At(_) | Destination::Everywhere => Nodes::MAX,
+        }
+    }
+
+    fn show(&self, nodes: Nodes) -> String {
+        let members = self.program.node_ids().filter(|node| nodes >> node.0 & 1 == 1);
+        members.map(|node| format!("`{}`", self.program.show_node(node))).collect::<Vec<_>>().join(", ")
+    }
+}
+
+fn node(program: &Program, value: Value) -> Nodes {
+    program.node_of(value).map_or(0, |node| 1 << node.0)
+}
+
+fn reads(rule: &Rule) -> impl Iterator<Item = RelationId> {
+    rule.positive.iter().map(|atom| atom.relation).chain(rule.negative.iter().map(|atom| atom.relation))
+}
+
+fn index(relation: RelationId) -> usize {
+    relation.0 as usize
+}

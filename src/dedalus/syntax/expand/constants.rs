@@ -1,0 +1,90 @@
+//! Names for values: `const quorum = 2;`.
+
+use super::Rank;
+use crate::diagnostic::{Diagnostic, codes};
+use crate::source::Span;
+use crate::syntax::ast::{Ast, Declaration, ItemKind, TermKind, Time};
+use crate::syntax::visit::change::{Part, parts};
+use std::collections::BTreeMap;
+
+/// The value of each name that `const` declares. No value is such a name itself.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Definitions(BTreeMap<String, TermKind>);
+
+impl Definitions {
+    /// Reads the declarations of a program. `ranks` has the rank of each tree.
+    pub(super) fn declared(trees: &[Ast], ranks: &[Rank], diagnostics: &mut Vec<Diagnostic>) -> Self {
+        let mut written: BTreeMap<&str, (Rank, Span, &TermKind)> = BTreeMap::new();
+        for (tree, &rank) in trees.iter().zip(ranks) {
+            for item in &tree.items {
+                let ItemKind::Declaration(Declaration::Const(list)) = &item.kind else { continue };
+                for (name, value) in list {
+                    match written.get(name.text.as_str()) {
+                        Some((known, before, _)) if *known == rank => {
+                            let message = format!("`{}` has two values", name.text);
+                            let finding = Diagnostic::at(codes::TWO_VALUES, name.span, message, "the second value");
+                            let help =
+                                "remove one of the two, or give the value in a file that you name after this one";
+                            diagnostics.push(finding.with(*before, "the first value").help(help));
+                        }
+                        Some((known, ..)) if *known > rank => {}
+                        _ => drop(written.insert(&name.text, (rank, name.span, &value.kind))),
+                    }
+                }
+            }
+        }
+        let mut values = BTreeMap::new();
+        for (&name, &(_, span, first)) in &written {
+            // A constant may stand for another one. Only a cycle makes a chain longer than the list.
+            let next = |value: &&TermKind| written.get(value.symbol()?).map(|&(.., next)| next);
+            match std::iter::successors(Some(first), next).take(written.len()).find(|value| next(value).is_none()) {
+                Some(value) => drop(values.insert(name.to_string(), value.clone())),
+                None => {
+                    let message = format!("`{name}` has no value, because its definition leads to a cycle of names");
+                    let finding = Diagnostic::at(codes::NO_VALUE, span, message, "expected a value");
+                    diagnostics.push(finding.help("give one of these names an integer, or a symbol that is no name"));
+                }
+            }
+        }
+        Definitions(values)
+    }
+
+    /// Returns the definitions of a program whose shorthands are written out.
+    pub fn of(trees: &[Ast]) -> Self {
+        trees.first().map(|tree| tree.definitions.clone()).unwrap_or_default()
+    }
+
+    /// Iterates over the declared names.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str)
+    }
+
+    /// Replaces all declared names in a tree by their values.
+    pub fn apply(&self, tree: &mut Ast) {
+        if !self.0.is_empty() {
+            parts(&mut tree.items, |part| self.replace(part));
+        }
+    }
+
+    /// Replaces a part by its value if it is a declared name.
+    pub fn replace(&self, part: Part<'_>) {
+        match part {
+            Part::Term(term, _) => self.replace_term(term),
+            Part::Time(time) => {
+                let Time::Named(name) = &*time else { return };
+                let value = self.0.get(name).and_then(|value| value.constant()?.integer());
+                if let Some(step) = value.and_then(|step| u64::try_from(step).ok()) {
+                    *time = Time::At(step);
+                }
+            }
+            Part::Span(_) | Part::Aggregated(_) | Part::Relation(_) | Part::Type(_) => {}
+        }
+    }
+
+    /// Replaces a term by its value if it is a declared name.
+    pub fn replace_term(&self, term: &mut TermKind) {
+        if let Some(value) = term.symbol().and_then(|name| self.0.get(name)) {
+            *term = value.clone();
+        }
+    }
+}

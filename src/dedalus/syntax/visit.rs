@@ -1,0 +1,290 @@
+//! The one traversal of syntax trees.
+//!
+//! It names every variant and every field. So a new kind of item does not compile until the traversal handles it. Then
+//! `const` works in it, its symbols are numbered, and shorthands avoid its names.
+
+use super::ast::{
+    Aggregate, Argument, Assumption, Ast, Atom, Clause, Comment, Declaration, Expr, ExprKind, Fact, Function, Item,
+    ItemKind, Lattice, Literal, LiteralKind, MergeType, Name, Rule, Shorthand, StringLiteral, Table, Term, TermKind,
+    Time,
+};
+use crate::source::{FileId, Span};
+
+/// Defines a module with the traversal. With `mut`, the visitor can change the parts.
+macro_rules! traversal {
+    ($(#[$doc:meta])* $module:ident $($mutable:ident)?) => {
+        $(#[$doc])*
+        pub mod $module {
+            use super::*;
+
+            /// A part of an item.
+            pub enum Part<'a> {
+                /// The position of anything.
+                Span(&'a $($mutable)? Span),
+                /// A term, with its position.
+                Term(&'a $($mutable)? TermKind, Span),
+                /// A variable of an aggregate. All other variables are terms.
+                Aggregated(&'a $($mutable)? String),
+                /// The name of a relation.
+                Relation(&'a $($mutable)? String),
+                /// The name of a type where it is used.
+                Type(&'a $($mutable)? String),
+                /// The suffix of an atom.
+                Time(&'a $($mutable)? Time),
+            }
+
+            /// Calls its function for each part.
+            pub struct Visitor<F>(pub F);
+
+            impl<'a, F: FnMut(Part<'a>)> Visitor<F> {
+                /// Visits an item with its comments.
+                pub fn item(&mut self, Item { kind, span, leading, trailing, spaced: _ }: &'a $($mutable)? Item) {
+                    self.span(span);
+                    self.comments(leading);
+                    self.comments(trailing);
+                    match kind {
+                        ItemKind::Include(StringLiteral { value: _, span }) => self.span(span),
+                        ItemKind::Declaration(declaration) => self.declaration(declaration),
+                        ItemKind::Fact(Fact { maybe: _, atom }) => self.atom(atom),
+                        ItemKind::Rule(rule) => self.rule(rule),
+                    }
+                }
+
+                /// Visits a rule.
+                pub fn rule(&mut self, Rule { shorthand, head, body, closing_comments }: &'a $($mutable)? Rule) {
+                    self.atom(head);
+                    match shorthand {
+                        None | Some(Shorthand::Once | Shorthand::Delete) => {}
+                        Some(Shorthand::Change(changes)) => {
+                            for (column, value) in changes {
+                                self.name(column);
+                                self.argument(value);
+                            }
+                        }
+                    }
+                    self.literals(body);
+                    self.comments(closing_comments);
+                }
+
+                /// Visits the literals of a body.
+                pub fn literals(&mut self, literals: &'a $($mutable)? [Literal]) {
+                    for Literal { kind, span, leading } in literals {
+                        self.span(span);
+                        self.comments(leading);
+                        self.literal(kind);
+                    }
+                }
+
+                /// Visits a literal.
+                pub fn literal(&mut self, literal: &'a $($mutable)? LiteralKind) {
+                    match literal {
+                        LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => self.atom(atom),
+                        LiteralKind::Comparison(left, _, right) | LiteralKind::Member(left, right) => {
+                            self.expr(left);
+                            self.expr(right);
+                        }
+                    }
+                }
+
+                /// Visits an atom.
+                pub fn atom(&mut self, atom: &'a $($mutable)? Atom) {
+                    let Atom { exact: _, name, location, arguments, time, span } = atom;
+                    self.span(span);
+                    self.relation(name);
+                    if let Some(location) = location {
+                        self.term(location);
+                    }
+                    self.each(arguments, Self::argument);
+                    if let Some((time, span)) = time {
+                        (self.0)(Part::Time(time));
+                        self.span(span);
+                    }
+                }
+
+                fn declaration(&mut self, declaration: &'a $($mutable)? Declaration) {
+                    match declaration {
+                        Declaration::Nodes(nodes) | Declaration::Serial(nodes) => self.each(nodes, Self::term),
+                        Declaration::Drift(steps) => self.term(steps),
+                        Declaration::Assume(assumptions) => {
+                            for Assumption { left, comparator: _, right } in assumptions {
+                                self.expr(left);
+                                self.expr(right);
+                            }
+                        }
+                        Declaration::Output(relations)
+                        | Declaration::Choice(relations)
+                        | Declaration::Durable(relations)
+                        | Declaration::Fifo(relations)
+                        | Declaration::Event(relations)
+                        | Declaration::Keep(relations)
+                        | Declaration::Property(_, relations) => self.each(relations, Self::relation),
+                        Declaration::Input(relations) => {
+                            for (relation, columns) in relations {
+                                self.relation(relation);
+                                self.each(columns, Self::name);
+                            }
+                        }
+                        Declaration::Key(atoms) => self.each(atoms, Self::atom),
+                        Declaration::Seal(left, right) => {
+                            self.atom(left);
+                            self.atom(right);
+                        }
+                        Declaration::Const(constants) => {
+                            for (name, value) in constants {
+                                self.name(name);
+                                self.term(value);
+                            }
+                        }
+                        Declaration::Table(Table { name, keys, columns }) => {
+                            self.relation(name);
+                            self.each(keys, Self::name);
+                            self.each(columns, Self::name);
+                        }
+                        Declaration::Lattice(Lattice { name, keys, column, merge }) => {
+                            self.relation(name);
+                            self.each(keys, Self::name);
+                            self.name(column);
+                            self.merge(merge);
+                        }
+                        Declaration::Order(name, chains) => {
+                            self.name(name);
+                            for chain in chains {
+                                self.each(chain, Self::term);
+                            }
+                        }
+                        Declaration::Record(name, fields) => {
+                            self.name(name);
+                            for (field, merge) in fields {
+                                self.name(field);
+                                self.each(merge, Self::merge);
+                            }
+                        }
+                        Declaration::Clause(clause) => self.clause(clause),
+                    }
+                }
+
+                fn clause(&mut self, clause: &'a $($mutable)? Clause) {
+                    let Clause { kind: _, name, parameters, types, result, value, conditions } = clause;
+                    self.name(name);
+                    self.each(parameters, Self::argument);
+                    self.each(IntoIterator::into_iter(types).chain([result]).flatten(), Self::merge);
+                    self.each(value, Self::argument);
+                    self.literals(conditions);
+                }
+
+                fn merge(&mut self, MergeType { name: Name { text, span }, arguments }: &'a $($mutable)? MergeType) {
+                    (self.0)(Part::Type(text));
+                    self.span(span);
+                    self.each(arguments, Self::merge);
+                }
+
+                fn argument(&mut self, argument: &'a $($mutable)? Argument) {
+                    match argument {
+                        Argument::Expr(expr) => self.expr(expr),
+                        Argument::Aggregate(aggregate) => self.aggregate(aggregate),
+                    }
+                }
+
+                fn aggregate(&mut self, Aggregate { function: _, variable, keys, span }: &'a $($mutable)? Aggregate) {
+                    self.span(span);
+                    for Name { text, span } in std::iter::once(variable).chain(keys) {
+                        (self.0)(Part::Aggregated(text));
+                        self.span(span);
+                    }
+                }
+
+                fn expr(&mut self, Expr { kind, span }: &'a $($mutable)? Expr) {
+                    match kind {
+                        ExprKind::Term(term) => (self.0)(Part::Term(term, *span)),
+                        ExprKind::Negate(inner) => self.expr(inner),
+                        ExprKind::Binary(_, left, right) => {
+                            self.expr(left);
+                            self.expr(right);
+                        }
+                        ExprKind::Apply(function, parts) => {
+                            match function {
+                                Function::Named(name) => self.name(name),
+                                Function::Tuple | Function::Set | Function::Map | Function::Join => {}
+                            }
+                            self.each(parts, Self::expr);
+                        }
+                    }
+                    self.span(span);
+                }
+
+                fn term(&mut self, Term { kind, span }: &'a $($mutable)? Term) {
+                    (self.0)(Part::Term(kind, *span));
+                    self.span(span);
+                }
+
+                fn relation(&mut self, Name { text, span }: &'a $($mutable)? Name) {
+                    (self.0)(Part::Relation(text));
+                    self.span(span);
+                }
+
+                fn name(&mut self, Name { text: _, span }: &'a $($mutable)? Name) {
+                    self.span(span);
+                }
+
+                fn comments(&mut self, comments: &'a $($mutable)? [Comment]) {
+                    for Comment { text: _, place: _, span } in comments {
+                        self.span(span);
+                    }
+                }
+
+                fn span(&mut self, span: &'a $($mutable)? Span) {
+                    (self.0)(Part::Span(span));
+                }
+
+                fn each<T>(&mut self, list: impl IntoIterator<Item = T>, visit: impl Fn(&mut Self, T)) {
+                    list.into_iter().for_each(|element| visit(self, element));
+                }
+            }
+
+            /// Calls `visit` for each part of each item.
+            pub fn parts<'a>(items: impl IntoIterator<Item = &'a $($mutable)? Item>, visit: impl FnMut(Part<'a>)) {
+                Visitor(visit).each(items, Visitor::item);
+            }
+        }
+    };
+}
+
+traversal! {
+    /// Reads the parts of items.
+    read
+}
+
+traversal! {
+    /// Changes the parts of items.
+    change mut
+}
+
+impl<'a> read::Part<'a> {
+    /// Returns the name of the variable, if the part is one.
+    pub fn variable(&self) -> Option<&'a str> {
+        match *self {
+            read::Part::Term(TermKind::Variable(name), _) | read::Part::Aggregated(name) => Some(name),
+            _ => None,
+        }
+    }
+}
+
+impl Ast {
+    /// Returns the same tree with all spans set to the same value. So two programs can be compared by their content.
+    #[must_use]
+    pub fn without_spans(self) -> Ast {
+        self.with_span(Span { file: FileId(0), start: 0, end: 0 })
+    }
+
+    /// Returns the same tree with all spans set to `span`.
+    #[must_use]
+    pub fn with_span(mut self, span: Span) -> Ast {
+        change::parts(&mut self.items, |part| {
+            if let change::Part::Span(own) = part {
+                *own = span;
+            }
+        });
+        self.closing_comments.iter_mut().for_each(|comment| comment.span = span);
+        self
+    }
+}

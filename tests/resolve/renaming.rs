@@ -1,0 +1,78 @@
+//! Renaming variables and replacing constants by `const` changes no verdict of the corpus: the resolved programs are
+//! the same, apart from positions and the names of variables.
+
+use dedalus::program::resolve::{Options, resolve};
+use dedalus::syntax::ast::{TermKind, Time};
+use dedalus::syntax::load::{Input, load, load_alone};
+use dedalus::syntax::print::print;
+use dedalus::syntax::unknowns::Unknowns;
+use dedalus::syntax::visit::change::{Part, parts};
+use std::path::Path;
+
+/// The names that shorthands and the resolver would like to give to their own variables.
+const HOSTILE: [&str; 14] = ["C1", "C2", "C3", "C1_2", "L1", "L2", "L3", "X1", "X2", "X", "_1", "A", "Node", "Sender"];
+
+/// Returns the index of an element, and adds the element if it is new.
+fn number(known: &mut Vec<String>, new: String) -> usize {
+    known.iter().position(|one| *one == new).unwrap_or_else(|| {
+        known.push(new);
+        known.len() - 1
+    })
+}
+
+/// Returns the text of a file with a `const` for each constant. The variables of each item get hostile names, starting
+/// with the one at `shift`.
+fn reworded(file: &Path, shift: usize) -> String {
+    let mut tree = load_alone(&Input::Path(file.into())).trees.remove(0);
+    let mut constants = Vec::new();
+    let mut name = |value: String| format!("named_{}", number(&mut constants, value));
+    for item in &mut tree.items {
+        let mut variables = Vec::new();
+        parts([item], |part| match part {
+            Part::Term(TermKind::Variable(variable), _) | Part::Aggregated(variable) => {
+                let number = number(&mut variables, variable.clone());
+                let hostile = HOSTILE[(number + shift) % HOSTILE.len()];
+                *variable = if number < HOSTILE.len() { hostile.to_string() } else { format!("V{number}") };
+            }
+            Part::Term(term @ TermKind::Constant(_), _) => *term = name(term.to_string()).into(),
+            Part::Time(time) => {
+                if let Time::At(step) = time {
+                    *time = Time::Named(name(step.to_string()));
+                }
+            }
+            _ => {}
+        });
+    }
+    let declared = constants.iter().enumerate().map(|(number, value)| format!("const named_{number} = {value};\n"));
+    declared.chain([print(&tree)]).collect()
+}
+
+/// Returns everything that a verdict depends on, or `None` if the program has errors.
+fn meaning(file: &Path, text: String) -> Option<String> {
+    let loaded = load(&[Input::Text { name: file.display().to_string(), text }]);
+    let (unknowns, _) = Unknowns::collect(&loaded.trees);
+    let trees = unknowns.stand_ins(&loaded.trees).apply(&loaded.trees);
+    let program = resolve(&loaded.sources, &trees, &Options::default()).0.filter(|_| loaded.diagnostics.is_empty())?;
+    let assumed: Vec<String> = unknowns.assumptions.iter().map(ToString::to_string).collect();
+    let mut text = format!("{program:?} {unknowns} {assumed:?}");
+    for (start, end) in [("Span {", '}'), ("variables: [", ']'), ("constant_names: [", ']')] {
+        let mut pieces = text.split(start);
+        let first = pieces.next();
+        text = first.into_iter().chain(pieces.filter_map(|piece| Some(piece.split_once(end)?.1))).collect();
+    }
+    Some(text)
+}
+
+#[test]
+fn names_of_variables_and_constants_change_no_program_of_the_corpus() {
+    let mut valid = 0;
+    for file in super::corpus::files() {
+        let original = meaning(&file, std::fs::read_to_string(&file).expect("a text"));
+        valid += usize::from(original.is_some());
+        for shift in [0, 1, 4].into_iter().filter(|_| original.is_some()) {
+            let text = reworded(&file, shift);
+            assert!(meaning(&file, text.clone()) == original, "{}:\n{text}", file.display());
+        }
+    }
+    assert!(valid >= 300, "{valid} programs");
+}

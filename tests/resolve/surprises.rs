@@ -1,0 +1,69 @@
+//! Warnings about messages, static facts and counts, and the limits on types and functions.
+
+use super::reading::findings;
+
+fn codes(text: &str) -> Vec<&'static str> {
+    findings(text).into_iter().map(|(code, _)| code).collect()
+}
+
+#[test]
+fn a_message_needs_a_reader_where_it_arrives() {
+    for (rules, expected) in [
+        ("once m(#b)@async :- go(); keep m; p() :- m(#a);", &["W0305"][..]),
+        ("m(#N)@async :- go(), peer(N); p() :- m(#a);", &["W0305"]),
+        ("m(#b)@async :- go(); p() :- m(), peer(_);", &["W0305"]),
+        ("m(#b)@async :- go(); p() :- m(#a); q() :- go(#b), notin m();", &["W0305"]),
+        ("m(#b)@async :- go(); p() :- m(#a); q() :- m();", &[]),
+        ("m(#b)@async :- go(); p() :- m(#a); output m;", &[]),
+        ("m(#N)@async :- go(), node(N); p() :- m(#a);", &[]),
+        ("m(#b)@async :- go();", &[]),
+    ] {
+        assert_eq!(codes(&format!("nodes a, b; go(#a)@1; peer(#a, b); {rules}")), expected, "{rules}");
+    }
+}
+
+#[test]
+fn a_static_fact_is_no_state() {
+    for (rules, expected) in [
+        ("table t(k -> v); t(#a, 1, 2); delete t(K)@next :- go(K);", &["W0510"][..]),
+        ("c(#a, 0); c(N + 1)@next :- c(N), go(_);", &["W0510"]),
+        ("c(#a, 0); keep c; c(N + 1)@next :- c(N), go(_);", &[]),
+        ("c(#a, 0); c(N + 1)@next :- c(N), N < 7;", &[]),
+        ("c(#a, 0); c(N)@next :- go(N);", &[]),
+    ] {
+        assert_eq!(codes(&format!("nodes a; go(#a, 1)@1; {rules}")), expected, "{rules}");
+    }
+}
+
+#[test]
+fn no_count_is_zero() {
+    for (rules, expected) in [
+        ("n(count<X>) :- go(X); idle() :- n(0);", &["W0210"][..]),
+        ("n(count<X>) :- go(X); idle() :- n(N), N < 1;", &["W0210"]),
+        ("n(sum<X>) :- p(X); p(N + 1)@next :- n(N); finally p;", &["W0210"]),
+        ("n(count<X>) :- go(X); n(0) :- notin go(_); idle() :- n(0);", &[]),
+        ("n(count<X>) :- go(X); few() :- n(N), N < 2;", &[]),
+    ] {
+        assert_eq!(codes(&format!("nodes a; go(#a, 1)@1; {rules}")), expected, "{rules}");
+    }
+}
+
+#[test]
+fn sets_can_come_from_tuples_and_functions() {
+    assert_eq!(codes("p(#a, (1, (2, {3}))); q(size(S)) :- p((_, (_, S)));"), [""; 0]);
+    assert_eq!(codes("function one(X) = {X}; p(#a, 1); q(Y) :- p(X), Y in one(X);"), [""; 0]);
+    assert_eq!(codes("lattice t = (A: bool, B: max); lattice p(V: t); q(#a);"), [""; 0]);
+}
+
+#[test]
+fn large_declarations_are_one_error() {
+    let chain = |first: &str, length: usize, next: &str| {
+        let line = |at: usize| next.replace("THIS", &at.to_string()).replace("LAST", &(at - 1).to_string());
+        codes(&(1..length).map(line).fold(format!("p(#a); {first}"), |text, line| text + &line))
+    };
+    let (types, functions) = ("lattice t0 = (A: max, B: max);", "function f0(X) = X;");
+    assert_eq!(chain(types, 60, "lattice tTHIS = (A: dom<tLAST, tLAST>, B: max);"), ["E1710"]);
+    assert_eq!(chain(functions, 60, "function fTHIS(X) = fLAST(X) + fLAST(X);"), ["E1710"]);
+    assert_eq!(chain(functions, 2_000, "function fTHIS(X) = fLAST(X);"), ["E1710"]);
+    assert_eq!(chain(functions, 60, "function fTHIS(X) = Y + Y :- Y == fLAST(X);"), [""; 0]);
+}
