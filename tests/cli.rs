@@ -17,6 +17,7 @@ mod flow;
 pub mod invocation;
 mod lattices;
 mod limits;
+mod meanings;
 mod merging;
 mod mistakes;
 mod newcomers;

@@ -41,7 +41,7 @@ use std::time::Instant;
 use verify::instance::figures::Figures;
 use verify::read::bare::Bare;
 use verify::read::open::Open;
-use verify::read::{Read, read, read_bare, read_open};
+use verify::read::{Read, read, read_bare, read_given, read_open};
 
 /// The state of one invocation.
 #[derive(Debug)]
@@ -169,10 +169,7 @@ impl Session {
         let (inputs, resolving) = (options.inputs(), self.resolving(&options.reading));
         match &options.reading.instance {
             None => self.loaded(valued(read(&inputs, &resolving), options)),
-            Some(instance) => {
-                let (_, bare) = self.load_bare(options)?;
-                self.loaded(bare.with_given(instance))
-            }
+            Some(instance) => self.loaded(read_given(&inputs, &resolving, instance).0),
         }
     }
 

@@ -57,6 +57,18 @@ pub fn read_bare(inputs: &[Input], options: &resolve::Options) -> (Read, Option<
     (read, bare)
 }
 
+/// Like [`read_trees`], but replaces the network and the input facts by an instance that a user wrote.
+pub fn read_given(inputs: &[Input], options: &resolve::Options, instance: &str) -> (Read, Vec<Ast>) {
+    let loaded = load(inputs);
+    // The nodes that can fail are nodes of the instance.
+    let faults = resolve::Faults { nodes: None, ..options.faults.clone() };
+    let mut read = read_loaded(loaded.clone(), &resolve::Options { faults, ..options.clone() });
+    let Some((program, _)) = &read.program else { return (read, Vec::new()) };
+    let (given, trees) = Bare::new(&loaded, program, options).with_given(instance);
+    read.diagnostics.extend(given.diagnostics);
+    (Read { diagnostics: read.diagnostics, ..given }, trees)
+}
+
 /// Like [`read()`], but also returns the program with its unknown inputs. There may be none.
 pub fn read_open(inputs: &[Input], options: &resolve::Options) -> (Read, Option<Open>) {
     let loaded = load(inputs);
@@ -77,8 +89,9 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
     let stand_ins = unknowns.stand_ins(&loaded.trees);
     let trees = closed.unwrap_or_else(|| stand_ins.apply(&loaded.trees));
     let (program, mut resolving) = resolve::resolve(&loaded.sources, &trees, options);
+    let without_file = loaded.lacks_file();
     let mut diagnostics = std::mem::take(&mut loaded.diagnostics);
-    diagnostics.extend(misplaced);
+    diagnostics.extend(misplaced.into_iter().filter(|_| !without_file));
     diagnostics.extend(several_networks(&trees));
     let broken = any_error(&diagnostics);
     if broken {
@@ -87,7 +100,6 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
     // In two cases, errors about the meaning of the program would be misleading. If a file cannot be read, what it
     // declares seems to be missing. If all items with `#` have syntax errors, they are not in the trees, and locations
     // would be read in the other spelling.
-    let without_file = diagnostics.iter().any(|diagnostic| diagnostic.is_error() && diagnostic.primary.is_none());
     let marked = || loaded.sources.files().any(|(_, file)| file.text.contains('#'));
     let respelled = broken && !trees.iter().any(Ast::marks_locations) && marked();
     if !without_file && !respelled {

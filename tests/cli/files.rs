@@ -164,10 +164,34 @@ fn a_program_includes_only_regular_files_below_its_directory() {
     // The same is true for the program that a component graph names.
     file(at, "own/graph.yaml", "program: ../lib/counter.ded\ncomponents:\n  Counter: { rules: [total] }\n");
     file(at, "lib/counter.ded", "nodes s;\ntotal(X)@next :- seen(X);\nseen(#s, 1)@1;");
-    let refused = run_in(at, &["flow", "own/graph.yaml"]);
+    let refused = run_in(&at.join("own"), &["flow", "graph.yaml"]);
     assert!(refused.code == Some(2) && refused.stderr.contains("E0612"), "{refused:#?}");
     let allowed = run_in(at, &["flow", "own/graph.yaml", "--include", "lib"]);
     assert!(!allowed.stderr.contains("E0612"), "{allowed:#?}");
+}
+
+#[test]
+fn programs_may_include_programs_below_the_current_directory() {
+    let directory = directory();
+    let at = &directory.path().join("project");
+    for folder in ["own", "lib"] {
+        std::fs::create_dir_all(at.join(folder)).expect("a directory");
+    }
+    for name in ["lib/facts.ded", "lib/facts.txt", "../facts.ded"] {
+        file(at, name, "p(#a)@1;");
+    }
+    for (link, target) in [("lib/text.ded", "facts.txt"), ("lib/far.ded", "../../facts.ded"), ("up", "..")] {
+        std::os::unix::fs::symlink(target, at.join(link)).expect("a link");
+    }
+    let check = |included: &str| {
+        file(at, "own/main.ded", &format!("include \"../{included}\"; keep p; output q; q(#a) :- p(#a);"));
+        run_in(at, &["check", "own/main.ded"])
+    };
+    assert_eq!(check("lib/facts.ded").code, Some(0));
+    for included in ["lib/facts.txt", "../facts.ded", "lib/text.ded", "lib/far.ded", "up/facts.ded"] {
+        let errors = check(included).stderr;
+        assert!(errors.contains("E0612") && errors.matches("-->").count() == 1, "{included}: {errors}");
+    }
 }
 
 #[test]

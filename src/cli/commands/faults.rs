@@ -30,7 +30,7 @@ use semantics::eval::EvalError;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use verify::instance::figures::Figures;
-use verify::read::{read_bare, read_trees};
+use verify::read::{read_given, read_trees};
 
 /// The default of `--eot` for a sweep.
 const SWEPT_ROUNDS: u64 = 10;
@@ -221,11 +221,7 @@ fn read_as(
     let inputs = arguments.program.inputs();
     let (read, trees) = match &arguments.program.reading.instance {
         None => read_trees(&inputs, options),
-        Some(instance) => {
-            let (read, bare) = read_bare(&inputs, options);
-            session.report(&read.sources, &read.diagnostics);
-            bare?.trees_with(instance)
-        }
+        Some(instance) => read_given(&inputs, options, instance),
     };
     session.report(&read.sources, &read.diagnostics);
     let (program, _) = read.program.filter(|_| session.spares_sources(&read.sources))?;

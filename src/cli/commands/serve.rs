@@ -67,9 +67,7 @@ fn texts(arguments: &Arguments, session: &mut Session) -> Option<Vec<(String, St
     inputs.extend(arguments.include.iter().cloned().map(Input::Includes));
     let loaded = load(&inputs);
     let texts: Vec<_> = loaded.sources.files().map(|(_, file)| (file.name.clone(), file.text.to_string())).collect();
-    let unread =
-        [codes::INCLUDE_NOT_FOUND, codes::INCLUDE_REFUSED, codes::CANNOT_READ, codes::IS_DIRECTORY, codes::NOT_UTF8];
-    if texts.is_empty() || loaded.diagnostics.iter().any(|finding| unread.contains(&finding.code)) {
+    if texts.is_empty() || loaded.lacks_file() {
         session.report(&loaded.sources, &loaded.diagnostics);
         return None;
     }

@@ -43,8 +43,8 @@ pub struct ReadingOptions {
     /// Give values to the unknown inputs of the program, such as `?v == 1, p(#a), notin q(#a)`
     #[arg(long, value_name = "TEXT", conflicts_with = "instance")]
     pub valuation: Option<String>,
-    /// Allow the program to include files below this directory, as well as files below the directory of the first file.
-    /// Can be repeated
+    /// Allow the program to include files below this directory, as well as files below the directory of the first file
+    /// and `.ded` files below the current directory. Can be repeated
     #[arg(long, value_name = "DIR")]
     pub include: Vec<PathBuf>,
     /// Deliver messages in `any` order, or in `fifo` order: messages from one node to another arrive in the order in

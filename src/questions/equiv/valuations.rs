@@ -19,7 +19,6 @@ use verify::instance;
 use verify::instance::figures::Figures;
 use verify::question::RuntimeFailure;
 use verify::read::Read;
-use verify::read::open;
 use verify::read::open::Open;
 use verify::valuations::cases::{Case, Cases, Next, readable};
 use verify::valuations::{Decided, Searched};
@@ -80,7 +79,7 @@ impl Pair {
     /// # Errors
     /// If the text is not a valid valuation.
     pub fn valuation(&self, text: &str) -> Result<Valuation, Vec<Diagnostic>> {
-        open::valuation(&self.unknowns, text)
+        self.opens[0].valuation_of(&self.unknowns, text)
     }
 
     /// Returns the programs with the values of a valuation.

@@ -8,12 +8,13 @@ use analysis::analyse;
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{Destination, Expr, Kind, Program, Relation, Spelling, Term, Value, resolve};
 use dedalus::source::{SourceMap, Span};
-use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
+use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind, Time};
+use dedalus::syntax::expand::Definitions;
 use dedalus::syntax::load::Loaded;
 use dedalus::syntax::parser;
 use dedalus::syntax::unknowns::Unknowns;
 use logic::laws;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The file name of an instance in messages.
 pub const NAME: &str = "<instance>";
@@ -30,11 +31,9 @@ pub struct Bare {
     needs_mark: bool,
     /// Declarations for what only the removed facts said: which relations exist, and which are event relations.
     kinds: String,
-    /// The relations of which an instance can have facts.
-    edb: BTreeSet<String>,
-    /// The relations that rules derive.
-    derived: BTreeSet<String>,
-    /// The nodes that rules or remaining facts name, as text.
+    /// The relations of the program, by name.
+    relations: BTreeMap<String, Relation>,
+    /// The nodes that rules, declarations, options or remaining facts name, as text. Every instance needs them.
     pub named: BTreeSet<String>,
 }
 
@@ -45,6 +44,7 @@ impl Bare {
         let mut trees = loaded.trees.clone();
         let mut everywhere: BTreeSet<Span> = BTreeSet::new();
         let mut declared: BTreeSet<String> = BTreeSet::new();
+        let mut serial: Vec<Value> = Vec::new();
         for tree in &mut trees {
             tree.items.retain(|item| match &item.kind {
                 ItemKind::Fact(fact) => !is_edb(&fact.atom.name.text),
@@ -59,6 +59,9 @@ impl Bare {
                     ItemKind::Declaration(Declaration::Event(names)) => {
                         declared.extend(names.iter().map(|name| name.text.clone()));
                     }
+                    ItemKind::Declaration(Declaration::Serial(nodes)) => {
+                        serial.extend(nodes.iter().filter_map(|node| program.value(&node.kind)));
+                    }
                     _ => {}
                 }
             }
@@ -67,71 +70,93 @@ impl Bare {
         let given = (program.facts.iter())
             .filter(|given| !program.relation(given.fact.relation).is_edb() && !everywhere.contains(&given.span))
             .map(|given| program.node_value(given.node));
-        let named = rule_nodes(program).into_iter().chain(given).map(|value| program.show_value(value)).collect();
+        let faulty = program.faults.nodes.iter().flatten().map(|&node| program.node_value(node));
+        let named = rule_nodes(program)
+            .into_iter()
+            .chain(given)
+            .chain(serial)
+            .chain(faulty)
+            .map(|value| program.show_value(value))
+            .collect();
         let options = resolve::Options { nodes: None, ..options.clone() };
         let needs_mark = program.spelling == Spelling::Hash && !trees.iter().any(Ast::marks_locations);
-        let (edb, derived): (Vec<&Relation>, Vec<&Relation>) =
-            program.relations.iter().partition(|relation| relation.is_edb());
-        let names = |relations: Vec<&Relation>| relations.into_iter().map(|relation| relation.name.clone()).collect();
-        let (edb, derived) = (names(edb), names(derived));
-        Bare { sources: loaded.sources.clone(), trees, options, needs_mark, kinds, edb, derived, named }
+        let relations = program.relations.iter().map(|relation| (relation.name.clone(), relation.clone())).collect();
+        Bare { sources: loaded.sources.clone(), trees, options, needs_mark, kinds, relations, named }
     }
 
-    /// Returns the program with an instance that a user wrote. The text may only contain a network and facts of EDB
-    /// relations.
-    pub fn with_given(&self, text: &str) -> Read {
-        let mut sources = SourceMap::new();
+    /// Returns the program with an instance that a user wrote, and its syntax trees. The text may only contain a
+    /// network and facts of EDB relations, each of its kind.
+    pub(super) fn with_given(&self, text: &str) -> (Read, Vec<Ast>) {
+        let mut sources = self.sources.clone();
         let file = sources.add(NAME, text);
-        let (tree, _) = parser::parse(&sources, file);
-        let mut misplaced: Vec<Diagnostic> = tree.items.iter().filter_map(|item| self.misplaced(item)).collect();
+        let (mut tree, _) = parser::parse(&sources, file);
+        let definitions = Definitions::of(&self.trees);
+        definitions.apply(&mut tree);
+        let misplaced: Vec<Diagnostic> = tree.items.iter().filter_map(|item| self.misplaced(item)).collect();
         if any_error(&misplaced) {
-            return Read { sources, program: None, diagnostics: misplaced, open: None };
+            return (Read { sources, program: None, diagnostics: misplaced, open: None }, Vec::new());
         }
-        let read = self.with(text);
-        // Their positions refer to another `SourceMap`, so they are removed.
-        misplaced.iter_mut().for_each(|finding| finding.primary = None);
-        Read { diagnostics: misplaced.into_iter().chain(read.diagnostics).collect(), ..read }
+        let (read, trees) = self.read(text, &definitions);
+        (Read { diagnostics: misplaced.into_iter().chain(read.diagnostics).collect(), ..read }, trees)
     }
 
-    /// Returns the program with the instance `text`: its network and the facts of EDB relations.
+    /// Returns the program with a generated instance: its network and the facts of EDB relations.
     pub fn with(&self, text: &str) -> Read {
         self.trees_with(text).0
     }
 
     /// Returns a diagnostic if an item cannot be part of an instance.
     fn misplaced(&self, item: &Item) -> Option<Diagnostic> {
-        let message = match &item.kind {
+        let refuse =
+            |message: String| Diagnostic::at(codes::NOT_AN_INSTANCE, item.span, message, "not part of an instance");
+        let atom = match &item.kind {
             ItemKind::Declaration(Declaration::Nodes(_)) => return None,
-            ItemKind::Fact(fact) if self.edb.contains(&fact.atom.name.text) => return None,
-            ItemKind::Fact(fact) if !self.derived.contains(&fact.atom.name.text) => {
-                let message = format!(
-                    "the instance has facts of `{}`, but the program has no such relation",
-                    fact.atom.name.text
-                );
-                return Some(
-                    Diagnostic::at(codes::UNREAD_FACTS, item.span, message, "no effect").help(self.relations()),
-                );
-            }
-            ItemKind::Fact(fact) => {
-                format!("the program derives `{}`, so an instance cannot have facts of it", fact.atom.name.text)
-            }
-            _ => "an instance can only have a network and facts".to_string(),
+            ItemKind::Fact(fact) => &fact.atom,
+            _ => return Some(refuse("an instance can only have a network and facts".into()).help(self.inputs())),
         };
-        let finding = Diagnostic::at(codes::NOT_AN_INSTANCE, item.span, message, "not part of an instance");
-        Some(finding.help(self.relations()))
+        let name = &atom.name.text;
+        let Some(relation) = self.relations.get(name) else {
+            let message = format!("the instance has facts of `{name}`, but the program has no such relation");
+            return Some(Diagnostic::at(codes::UNREAD_FACTS, item.span, message, "no effect").help(self.inputs()));
+        };
+        match (relation.kind, &atom.time) {
+            (Kind::Idb, _) => {
+                let message = format!("the program derives `{name}`, so an instance cannot have facts of it");
+                Some(refuse(message).help(self.inputs()))
+            }
+            (Kind::Static, Some((Time::At(step), _)))
+                if *step > u64::from(relation.normalised) && !relation.builtin =>
+            {
+                let message = format!("`{name}` is a static input of the program, but this fact is an event");
+                let help = if relation.normalised {
+                    format!("write `@1`; or let the program derive `{name}` from another relation that is an `event`")
+                } else {
+                    format!("remove `@{step}`, or write `event {name};` in the program")
+                };
+                Some(refuse(message).with(relation.span, "its facts are true in every step").help(help))
+            }
+            (Kind::Static | Kind::Event, _) => None,
+        }
     }
 
     /// Returns a help text that names the relations of which an instance can have facts.
-    fn relations(&self) -> String {
-        let names: Vec<&str> = self.edb.iter().take(8).map(String::as_str).collect();
+    fn inputs(&self) -> String {
+        let inputs = self.relations.values().filter(|relation| relation.is_edb());
+        let names: Vec<&str> = inputs.take(8).map(|relation| relation.name.as_str()).collect();
         format!("an instance can have facts of {}", names.join(", "))
     }
 
     /// Like [`Self::with`], but also returns the syntax trees.
     pub fn trees_with(&self, text: &str) -> (Read, Vec<Ast>) {
+        self.read(text, &Definitions::default())
+    }
+
+    /// Reads the program with an instance, in which the names of `definitions` stand for their values.
+    fn read(&self, text: &str, definitions: &Definitions) -> (Read, Vec<Ast>) {
         let mut sources = self.sources.clone();
-        let file = sources.add(NAME, format!("{text}{}", self.kinds));
-        let (tree, mut diagnostics) = parser::parse(&sources, file);
+        let file = sources.add(NAME, format!("{text}\n{}", self.kinds));
+        let (mut tree, mut diagnostics) = parser::parse(&sources, file);
+        definitions.apply(&mut tree);
         let mut trees = self.trees.clone();
         trees.push(tree);
         if self.needs_mark

@@ -6,9 +6,11 @@ use analysis::{Analysis, analyse};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, Spelling, SymbolId, resolve};
 use dedalus::source::SourceMap;
+use dedalus::syntax::expand::Definitions;
 use dedalus::syntax::load::Loaded;
 use dedalus::syntax::parser;
 use dedalus::syntax::unknowns::{Unknowns, Valuation};
+use dedalus::syntax::visit::change::Visitor;
 
 /// A program with unknown inputs.
 #[derive(Debug, Clone)]
@@ -102,25 +104,27 @@ impl Open {
     /// # Errors
     /// Returns a diagnostic that says what is wrong with the text.
     pub fn valuation(&self, text: &str) -> Result<Valuation, Vec<Diagnostic>> {
-        valuation(&self.unknowns, text)
+        self.valuation_of(&self.unknowns, text)
     }
-}
 
-/// Reads the text of a valuation of `unknowns`.
-///
-/// # Errors
-/// Returns a diagnostic that says what is wrong with the text.
-pub fn valuation(unknowns: &Unknowns, text: &str) -> Result<Valuation, Vec<Diagnostic>> {
-    let mut sources = SourceMap::new();
-    let file = sources.add("<valuation>", text.to_string());
-    let (literals, diagnostics) = parser::parse_body(&sources, file);
-    let wrong = |why: String| vec![Diagnostic::new(codes::BAD_VALUATION, format!("`--valuation`: {why}"))];
-    if let Some(first) = diagnostics.first() {
-        return Err(wrong(first.message.clone()));
-    }
-    let valuation = unknowns.read(&literals).map_err(wrong)?;
-    match unknowns.broken(&valuation) {
-        Some(assumption) => Err(wrong(format!("these values do not satisfy the assumption `{assumption}`"))),
-        None => Ok(valuation),
+    /// Reads the text of a valuation of `unknowns`. It can use the `const` declarations of this program.
+    ///
+    /// # Errors
+    /// Returns a diagnostic that says what is wrong with the text.
+    pub fn valuation_of(&self, unknowns: &Unknowns, text: &str) -> Result<Valuation, Vec<Diagnostic>> {
+        let mut sources = SourceMap::new();
+        let file = sources.add("<valuation>", text.to_string());
+        let (mut literals, diagnostics) = parser::parse_body(&sources, file);
+        let wrong = |why: String| vec![Diagnostic::new(codes::BAD_VALUATION, format!("`--valuation`: {why}"))];
+        if let Some(first) = diagnostics.first() {
+            return Err(wrong(first.message.clone()));
+        }
+        let definitions = Definitions::of(&self.loaded.trees);
+        literals.iter_mut().for_each(|literal| Visitor(|part| definitions.replace(part)).literal(literal));
+        let valuation = unknowns.read(&literals).map_err(wrong)?;
+        match unknowns.broken(&valuation) {
+            Some(assumption) => Err(wrong(format!("these values do not satisfy the assumption `{assumption}`"))),
+            None => Ok(valuation),
+        }
     }
 }
