@@ -2,6 +2,7 @@
 
 mod client;
 mod large;
+mod limits;
 
 use client::{Client, at, edited, on};
 use dedalus::syntax::parser::DECLARATIONS;
@@ -318,7 +319,7 @@ fn file_errors_do_not_end_the_session() {
         let log = logs.path().join(failing.to_string());
         let log = log.to_str().expect("UTF-8");
         let variables = [("WATERSHED_FILE_LOG", log), ("WATERSHED_FILE_FAILURE", &failing.to_string())];
-        let mut client = Client::with_variables(&variables);
+        let mut client = Client::with(&[], &variables);
         client.request("initialize", json!({ "capabilities": {} }));
         client.open(&uri(&file), REGISTER);
         client.codes(&uri(&file));

@@ -125,7 +125,7 @@ impl Command {
     /// Returns whether the command waits for input: from the user (`run --interactive`), an editor or a browser.
     fn is_interactive(&self) -> bool {
         match self {
-            Command::Lsp(_) => true,
+            Command::Lsp(arguments) => !arguments.analyze,
             Command::Run(arguments) => arguments.interactive,
             Command::Serve(arguments) => !arguments.answer,
             _ => false,

@@ -89,13 +89,14 @@ fn copy(files: &[Arc<Document>], directory: &Path) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Returns the path of a file below the directory of the first file. A program includes no other files. If there is one,
-/// or a text that was never saved, its path is its last name. So the path never leads out of a directory.
+/// Returns the path of a file below the innermost directory that has all files. If a text was never saved, its path is
+/// its last name. So the path never leads out of a directory.
 fn below(files: &[Arc<Document>], file: &Document) -> PathBuf {
-    let first = files.first().map_or("", |first| &first.file().name);
+    let saved = files.iter().map(|file| Path::new(&file.file().name)).filter(|path| path.is_absolute());
     let path = Path::new(&file.file().name);
-    match path.strip_prefix(files::directory_of(Path::new(first))) {
-        Ok(below) if path.is_absolute() => below.to_path_buf(),
+    let common = path.ancestors().skip(1).find(|directory| saved.clone().all(|other| other.starts_with(directory)));
+    match common.and_then(|directory| path.strip_prefix(directory).ok()) {
+        Some(below) if path.is_absolute() => below.to_path_buf(),
         _ => path.file_name().unwrap_or_default().to_string_lossy().replace(':', "-").into(),
     }
 }
@@ -110,7 +111,8 @@ mod tests {
         let document = |name: &&str| Arc::new(Document::new(name, String::new(), 1, String::new()));
         let files: Vec<Arc<Document>> = names.iter().map(document).collect();
         let paths: Vec<PathBuf> = files.iter().map(|file| below(&files, file)).collect();
-        assert_eq!(paths, ["main.ded", "rules/x.ded", "other.ded", "untitled-Untitled-1"].map(PathBuf::from));
+        assert_eq!(paths, ["a/main.ded", "a/rules/x.ded", "b/other.ded", "untitled-Untitled-1"].map(PathBuf::from));
+        assert_eq!(below(&files[..2], &files[1]), Path::new("rules/x.ded"));
         assert_eq!(below(&files[3..], &files[3]), Path::new("untitled-Untitled-1"));
     }
 }

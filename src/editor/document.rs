@@ -10,6 +10,9 @@ use lsp_types::{Location, Position, TextDocumentContentChangeEvent};
 use std::ops::Range;
 use std::sync::OnceLock;
 
+/// The maximum size of a text that the server parses itself. A larger file has diagnostics, but no names.
+pub const MOST_PARSED_BYTES: usize = 4 << 20;
+
 /// A file with its text.
 #[derive(Debug)]
 pub struct Document {
@@ -22,7 +25,7 @@ pub struct Document {
 }
 
 /// What a text consists of.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Syntax {
     /// The names in source order.
     pub names: Vec<Occurrence>,
@@ -68,6 +71,9 @@ impl Document {
     /// Returns what the text consists of. The text is parsed once.
     pub fn syntax(&self) -> &Syntax {
         self.syntax.get_or_init(|| {
+            if self.file().text.len() > MOST_PARSED_BYTES {
+                return Syntax::default();
+            }
             let (tree, diagnostics) = parser::parse(&self.sources, FileId(0));
             let includes = tree.items.iter().filter_map(|item| match &item.kind {
                 ItemKind::Include(file) => Some((file.span.start as usize..file.span.end as usize, file.value.clone())),

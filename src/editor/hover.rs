@@ -4,10 +4,12 @@ use crate::document::Document;
 use crate::names::{Kind, Occurrence, Role};
 use crate::navigation::Name;
 use crate::program::Program;
-use analysis::Class;
-use dedalus::program::{Kind as Source, RelationId};
+use analysis::{Analysis, Class};
+use dedalus::program::{self, Kind as Source, RelationId};
+use dedalus::source::SourceMap;
 use questions::answer::PolarityObject;
 use questions::view::classification::changes;
+use std::collections::BTreeMap;
 
 /// The maximum number of reasons to show why a program is not in a smaller class.
 const MOST_REASONS: usize = 3;
@@ -32,11 +34,31 @@ pub fn text(name: &Name<'_>, program: &Program) -> Option<String> {
     }
     let signature = signature(&places).map_or_else(|| name.text().into_owned(), str::to_string);
     let mut parts = vec![code(&signature)];
-    let Some((checked, analysis)) = &program.checked else {
-        parts.push("Correct the errors in the program to see more.".to_string());
-        return Some(parts.join("\n\n"));
+    match &program.relations {
+        Some(relations) => parts.extend(relations.get(&*name.text()).cloned()),
+        None => parts.push("Correct the errors in the program to see more.".to_string()),
+    }
+    Some(parts.join("\n\n"))
+}
+
+/// Returns what the analysis says about each relation of a program, in Markdown.
+pub fn relations(checked: &program::Program, sources: &SourceMap, analysis: &Analysis) -> BTreeMap<String, String> {
+    let mut reasons = vec![Vec::new(); checked.relations.len()];
+    for reason in &analysis.classification.reasons {
+        let line = sources.line_column(reason.span).0;
+        reasons[reason.relation.0 as usize]
+            .push(format!("line {line}: {}. To change this: {}.", reason.message, reason.remedy));
+    }
+    let own = (0..).zip(&checked.relations).filter(|(_, relation)| !relation.builtin);
+    let text = |id: u32| {
+        let class = class(analysis.classification.class, &reasons[id as usize]);
+        format!("{}\n\n{class}", facts(checked, sources, analysis, RelationId(id)))
     };
-    let Some(id) = checked.relation_named(&name.text()) else { return Some(parts.join("\n\n")) };
+    own.map(|(id, relation)| (relation.name.clone(), text(id))).collect()
+}
+
+/// Returns the columns and the kind of a relation, and how its facts change.
+fn facts(checked: &program::Program, sources: &SourceMap, analysis: &Analysis, id: RelationId) -> String {
     let relation = checked.relation(id);
     let columns = match relation.arity {
         0 => "no columns".to_string(),
@@ -49,26 +71,22 @@ pub fn text(name: &Name<'_>, program: &Program) -> Option<String> {
         Source::Event => "an input whose facts hold at single steps (event)",
         Source::Idb => "derived by rules",
     };
-    parts.push(format!("**Columns:** {columns} and the location  \n**Kind:** {kind}"));
-    if let Some(object) = PolarityObject::new(checked, &program.sources, analysis, id) {
-        parts.push(format!("**Over time:** {}", changes(&object.flags, object.standing)));
+    let mut text = format!("**Columns:** {columns} and the location  \n**Kind:** {kind}");
+    if let Some(object) = PolarityObject::new(checked, sources, analysis, id) {
+        text.push_str(&format!("\n\n**Over time:** {}", changes(&object.flags, object.standing)));
     }
-    parts.push(class(program, analysis, id));
-    Some(parts.join("\n\n"))
+    text
 }
 
-/// Returns the class of the program, and how the relation keeps it out of a smaller one.
-fn class(program: &Program, analysis: &analysis::Analysis, id: RelationId) -> String {
-    let class = analysis.classification.class;
+/// Returns the class of the program, with the reasons why a relation keeps it out of a smaller one.
+fn class(class: Class, reasons: &[String]) -> String {
     let mut text = format!("**Class of the program:** {class}");
-    let reasons: Vec<_> = analysis.classification.reasons.iter().filter(|reason| reason.relation == id).collect();
     if class == Class::DedalusPlus || reasons.is_empty() {
         return text;
     }
     text.push_str(". This relation keeps it out of a smaller class:\n");
     for reason in reasons.iter().take(MOST_REASONS) {
-        let line = program.sources.line_column(reason.span).0;
-        text.push_str(&format!("\n- line {line}: {}. To change this: {}.", reason.message, reason.remedy));
+        text.push_str(&format!("\n- {reason}"));
     }
     if reasons.len() > MOST_REASONS {
         text.push_str(&format!("\n- and {} more: `watershed classify`", reasons.len() - MOST_REASONS));

@@ -5,7 +5,7 @@
 use dedalus::source::Span;
 use dedalus::syntax::ast::{
     Aggregate, Argument, Ast, Atom, Clause, ClauseKind, Declaration, Expr, ExprKind, Function, Item, ItemKind, Literal,
-    LiteralKind, MergeType, Name, Rule, Shorthand, Term, TermKind,
+    LiteralKind, MergeType, Name, Rule, Shorthand, Term, TermKind, Time,
 };
 use dedalus::syntax::lexer::unescape;
 use std::borrow::Cow;
@@ -198,6 +198,9 @@ impl Names<'_> {
     fn columns(&mut self, atom: &Atom, role: Role) {
         atom.location.iter().for_each(|location| self.leaf(&location.kind, role, location.span));
         atom.arguments.iter().for_each(|argument| self.argument(argument, role));
+        if let Some((Time::Named(name), span)) = &atom.time {
+            self.add(Kind::Symbol, Role::Used, Span { start: span.end - name.len() as u32, ..*span });
+        }
     }
 
     fn argument(&mut self, argument: &Argument, role: Role) {

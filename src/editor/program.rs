@@ -1,21 +1,19 @@
-//! Reads and analyzes the programs of the open files, on a thread of its own.
+//! Finds the programs of the open files and has them analyzed, on a thread of its own.
 //!
 //! An open file is a program, unless another program includes it. Such programs are searched in the directory of the
 //! file and in the directories above it, up to the folder that is open in the editor. If there are several, open files
 //! come first, and then the alphabet decides.
 
-use crate::document::Document;
-use analysis::Analysis;
-use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::source::{FileId, SourceMap};
+use crate::document::{Document, MOST_PARSED_BYTES};
+use crate::worker::{Request, Summary, Worker};
+use dedalus::diagnostic::Diagnostic;
+use dedalus::source::FileId;
 use dedalus::syntax::load::{Input, read_text};
-use dedalus::{escape, files, program};
+use dedalus::{escape, files};
 use std::collections::{BTreeMap, BTreeSet};
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
-use verify::read::read;
 
 /// The open files, by name.
 pub type Documents = BTreeMap<String, Arc<Document>>;
@@ -25,37 +23,32 @@ pub type Documents = BTreeMap<String, Arc<Document>>;
 pub struct Program {
     /// The files, indexed by [`FileId`]. The program starts with the first.
     pub files: Vec<Arc<Document>>,
-    /// The texts to which positions in the program and in the diagnostics refer.
-    pub sources: SourceMap,
-    /// The program and its analysis. `None` if there are errors.
-    pub checked: Option<(program::Program, Analysis)>,
+    /// What the analysis says about each relation, in Markdown. `None` if there are errors.
+    pub relations: Option<BTreeMap<String, String>>,
     /// All errors and warnings.
     pub diagnostics: Vec<Diagnostic>,
 }
 
 impl Program {
-    /// Reads and analyzes the program that starts with the file `root`.
-    fn new(root: &str, documents: &Documents) -> Program {
-        let edited = documents.iter().filter(|(name, _)| *name != root);
-        let edited =
-            edited.map(|(name, document)| Input::Edited { path: name.into(), text: document.file().text.clone() });
-        let first = match documents.get(root) {
-            Some(document) => Input::Text { name: root.to_string(), text: document.file().text.clone() },
-            None => Input::Path(root.into()),
-        };
-        let read = read(&std::iter::once(first).chain(edited).collect::<Vec<_>>(), &Default::default());
-        let files = read.sources.files().map(|(_, file)| {
-            let name = plain(Path::new(&file.name));
-            let new = || Arc::new(Document::new(&name, escape::uri(&name), 0, file.text.clone()));
+    /// Reads and analyzes the program that starts with the file `root`. `members` are its open files.
+    fn new<'a>(
+        root: &'a str,
+        members: impl Iterator<Item = &'a str>,
+        documents: &Documents,
+        worker: &Worker,
+    ) -> Program {
+        let texts = documents.iter().map(|(name, document)| (name.clone(), document.file().text.clone())).collect();
+        let summary = worker.analyze(&Request { root: root.to_string(), texts });
+        let Summary { files, relations, diagnostics } = summary.unwrap_or_else(|failure| {
+            let files = std::iter::once(root).chain(members.filter(|name| *name != root));
+            let files = files.map(|name| (name.to_string(), None)).collect();
+            Summary { files, relations: None, diagnostics: vec![*failure] }
+        });
+        let files = files.into_iter().map(|(name, text)| {
+            let new = || Arc::new(Document::new(&name, escape::uri(&name), 0, text.unwrap_or_default()));
             documents.get(&name).cloned().unwrap_or_else(new)
         });
-        Program {
-            files: files.collect(),
-            checked: read.program.or(read.open.map(|open| (open.program, open.analysis))),
-            // Only some commands need values for unknown inputs.
-            diagnostics: read.diagnostics.into_iter().filter(|one| one.code != codes::VALUES_NEEDED).collect(),
-            sources: read.sources,
-        }
+        Program { files: files.collect(), relations, diagnostics }
     }
 
     /// Returns the file with this identifier.
@@ -71,7 +64,7 @@ impl Program {
 }
 
 /// Returns a path without `.` and `..`, as the editor names it.
-fn plain(path: &Path) -> String {
+pub fn plain(path: &Path) -> String {
     let mut plain = PathBuf::new();
     for component in path.components() {
         match component {
@@ -115,7 +108,7 @@ pub struct Job {
 /// Analyzes the texts of each job. If jobs come faster than that, only the last one counts.
 ///
 /// `folders` are the folders that are open in the editor. `finish` gets the result of each job.
-pub fn analyze(jobs: &Receiver<Job>, folders: &[String], finish: impl Fn(Analyzed)) {
+pub fn analyze(jobs: &Receiver<Job>, folders: &[String], worker: &Worker, finish: impl Fn(Analyzed)) {
     let mut analyzed = Analyzed::default();
     while let Ok(mut job) = jobs.recv() {
         while let Ok(next) = jobs.try_recv() {
@@ -128,8 +121,8 @@ pub fn analyze(jobs: &Receiver<Job>, folders: &[String], finish: impl Fn(Analyze
         let before = std::mem::take(&mut analyzed.programs);
         for root in analyzed.roots.values().collect::<BTreeSet<_>>() {
             let known = before.get(root).filter(|program| !job.refresh && program.is_current(documents));
-            // After an internal error, nothing is known about the program until its text changes.
-            let new = || catch_unwind(AssertUnwindSafe(|| Program::new(root, documents))).unwrap_or_default();
+            let members = analyzed.roots.iter().filter(|(_, own)| *own == root).map(|(name, _)| name.as_str());
+            let new = || Program::new(root, members, documents, worker);
             analyzed.programs.insert(root.clone(), known.cloned().unwrap_or_else(|| Arc::new(new())));
         }
         analyzed.revision = job.revision;
@@ -193,7 +186,9 @@ fn included(path: &Path, documents: &Documents) -> Option<(String, Vec<String>)>
     let name = path.display().to_string();
     let document = match documents.get(&name) {
         Some(document) => document.clone(),
-        None if !path.is_file() => return None,
+        None if !files::metadata(path).is_ok_and(|file| file.is_file() && file.len() <= MOST_PARSED_BYTES as u64) => {
+            return None;
+        }
         None => {
             let (_, text) = read_text(&Input::Path(path.to_path_buf())).ok()?;
             // Most files include nothing, so they need not be parsed.

@@ -8,6 +8,7 @@ use crate::names::{Kind, Occurrence, Role};
 use crate::navigation::{Name, locations};
 use crate::program::{Analyzed, Documents, Job, analyze};
 use crate::text::{Encoding, file_name};
+use crate::worker::Worker;
 use crate::{completion, diagnostics, hover};
 use dedalus::escape;
 use dedalus::syntax::load::{Input, load_alone};
@@ -69,23 +70,19 @@ struct Server<W> {
 
 /// Serves a client until it ends the session. Returns whether it did so as the protocol demands.
 ///
-/// `executable` is the `watershed` command, which runs checks.
+/// `worker` analyzes the programs. Its command also runs checks.
 ///
 /// # Errors
 /// Returns an error if writing to the client fails.
-pub fn serve(
-    input: impl BufRead + Send + 'static,
-    mut output: impl Write,
-    executable: PathBuf,
-) -> std::io::Result<bool> {
+pub fn serve(input: impl BufRead + Send + 'static, mut output: impl Write, worker: Worker) -> std::io::Result<bool> {
     let (events, received) = channel();
     let sender = events.clone();
     thread::spawn(move || read(input, &sender));
     let Some(parameters) = initialize(&received, &mut output)? else { return Ok(false) };
     let is_set = |pointer: &str| parameters.pointer(pointer) == Some(&Value::Bool(true));
     let (jobs, work) = channel();
-    let (sender, folders) = (events.clone(), folders(&parameters));
-    thread::spawn(move || analyze(&work, &folders, |analyzed| drop(sender.send(Event::Analyzed(analyzed)))));
+    let (sender, folders, executable) = (events.clone(), folders(&parameters), worker.executable.clone());
+    thread::spawn(move || analyze(&work, &folders, &worker, |analyzed| drop(sender.send(Event::Analyzed(analyzed)))));
     let mut server = Server {
         output,
         executable,
@@ -493,6 +490,9 @@ fn parsed<T: DeserializeOwned>(params: Value) -> Result<T, (ErrorCode, String)> 
 
 /// Returns the edit that formats a file. There is none if the file has syntax errors or is formatted.
 fn formatted(document: &Document, encoding: Encoding) -> Vec<TextEdit> {
+    if !document.syntax().is_complete {
+        return Vec::new();
+    }
     let file = document.file();
     let input = Input::Text { name: file.name.clone(), text: file.text.clone() };
     let Some(new) = load_alone(&input).formatted().filter(|new| *new != file.text) else { return Vec::new() };

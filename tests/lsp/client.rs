@@ -39,13 +39,14 @@ impl Client {
 
     /// Starts the server only.
     pub fn connect() -> Client {
-        Client::with_variables(&[])
+        Client::with(&[], &[])
     }
 
-    /// Starts the server only, with environment variables.
-    pub fn with_variables(variables: &[(&str, &str)]) -> Client {
+    /// Starts the server only, with options and environment variables.
+    pub fn with(options: &[&str], variables: &[(&str, &str)]) -> Client {
         let mut child = Command::new(env!("CARGO_BIN_EXE_watershed"))
             .arg("lsp")
+            .args(options)
             .envs(variables.iter().copied())
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

@@ -2,8 +2,10 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
+use crate::session::options::ResourceOptions;
 use clap::Args;
 use dedalus::diagnostic::{Diagnostic, codes};
+use editor::worker::{self, Worker};
 use std::io::{BufReader, IsTerminal as _};
 
 /// The arguments of `watershed lsp`.
@@ -12,15 +14,34 @@ pub struct Arguments {
     /// Use standard input and output. This is always so, but some editors add the option
     #[arg(long, hide = true)]
     stdio: bool,
+    /// Maximum memory for the analysis of a program, such as `3GiB` or `500M`
+    #[arg(long, value_name = "BYTES", default_value = "1GiB", allow_hyphen_values = true, help_heading = "Limits")]
+    max_memory: String,
+    /// Maximum time in seconds for the analysis of a program
+    #[arg(long, value_name = "SECONDS", default_value = "20", allow_hyphen_values = true, help_heading = "Limits")]
+    timeout: String,
+    /// Analyze one program from standard input. The server starts such a process for each analysis
+    #[arg(long, hide = true)]
+    pub(super) analyze: bool,
 }
 
 /// Runs `watershed lsp` until the editor ends the session.
-pub fn run(_: &Arguments, session: &mut Session) -> Exit {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
+    let Arguments { max_memory, timeout, analyze, .. } = arguments.clone();
+    let resources = ResourceOptions { max_memory: Some(max_memory.clone()), timeout: Some(timeout.clone()) };
+    if resources.budget(session).is_none() {
+        return Exit::Wrong;
+    }
+    if analyze {
+        return worker::answer(std::io::stdin()).map_or(Exit::Wrong, |text| session.print_exactly(&text, Exit::Yes));
+    }
     if std::io::stdin().is_terminal() {
         session.print_aside("Editors start this command. It reads messages of the Language Server Protocol.\n");
     }
-    let served = std::env::current_exe()
-        .and_then(|executable| editor::server::serve(BufReader::new(std::io::stdin()), std::io::stdout(), executable));
+    let served = std::env::current_exe().and_then(|executable| {
+        let worker = Worker { executable, timeout, max_memory };
+        editor::server::serve(BufReader::new(std::io::stdin()), std::io::stdout(), worker)
+    });
     match served {
         Ok(true) => Exit::Yes,
         Ok(false) => Exit::No,

@@ -1,0 +1,122 @@
+//! Reads and analyzes a program in a process of its own.
+//!
+//! Only a process can be ended at any time. So no input can take the memory of the server, or keep it from answering.
+//! The server writes a [`Request`] to the process, and reads a [`Summary`].
+
+use crate::hover;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::syntax::load::Input;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::io::{self, Write as _};
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use verify::read::read;
+
+/// The maximum number of diagnostics of a program.
+const MOST_DIAGNOSTICS: usize = 1_000;
+
+/// The exit code of a command that has reached a limit.
+const INCONCLUSIVE: i32 = 3;
+
+/// How to start the process that analyzes a program.
+#[derive(Debug, Clone)]
+pub struct Worker {
+    /// The `watershed` command.
+    pub executable: PathBuf,
+    /// The maximum time, as written after `--timeout`.
+    pub timeout: String,
+    /// The maximum memory, as written after `--max-memory`.
+    pub max_memory: String,
+}
+
+/// A program to analyze.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Request {
+    /// The name of the first file.
+    pub root: String,
+    /// The texts of the open files, by name.
+    pub texts: BTreeMap<String, String>,
+}
+
+/// What the editor shows about a program.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Summary {
+    /// The name of each file of the program, and its text unless the request has it.
+    pub files: Vec<(String, Option<String>)>,
+    /// What the analysis says about each relation, in Markdown. `None` if there are errors.
+    pub relations: Option<BTreeMap<String, String>>,
+    /// The errors and warnings.
+    pub diagnostics: Vec<Diagnostic>,
+}
+
+impl Worker {
+    /// Analyzes a program within the limits.
+    ///
+    /// # Errors
+    /// Returns a diagnostic if the process ends without a result.
+    pub fn analyze(&self, request: &Request) -> Result<Summary, Box<Diagnostic>> {
+        let Worker { timeout, max_memory, .. } = self;
+        let (why, help) = match self.run(request) {
+            Ok(output) if output.status.code() == Some(INCONCLUSIVE) => (
+                format!("it needs more than {timeout} s of time or {max_memory} of memory"),
+                "make the program smaller, or start `watershed lsp` with a greater `--timeout` or `--max-memory`",
+            ),
+            Ok(output) => match serde_json::from_slice(&output.stdout) {
+                Ok(summary) => return Ok(summary),
+                Err(_) => (
+                    format!("the analysis ended without a result ({})", output.status),
+                    "run `watershed classify` on the file to see why",
+                ),
+            },
+            Err(error) => (format!("cannot start `watershed`: {error}"), "restart the language server"),
+        };
+        Err(Box::new(Diagnostic::new(codes::EDITOR_LIMIT, format!("cannot analyze this program: {why}")).help(help)))
+    }
+
+    fn run(&self, request: &Request) -> io::Result<std::process::Output> {
+        let text = serde_json::to_vec(request)?;
+        let mut child = Command::new(&self.executable)
+            .args(["lsp", "--analyze", "--timeout", &self.timeout, "--max-memory", &self.max_memory])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn()?;
+        // Writing fails if the process has reached a limit. Its exit code says so.
+        let _ = child.stdin.take().map(|mut input| input.write_all(&text));
+        child.wait_with_output()
+    }
+}
+
+/// Answers the [`Request`] in `input` with the text of a [`Summary`]. The process that [`Worker`] starts does this.
+///
+/// # Errors
+/// Returns an error if `input` is not a request.
+pub fn answer(input: impl io::Read) -> io::Result<String> {
+    let request: Request = serde_json::from_str(&io::read_to_string(input)?)?;
+    Ok(serde_json::to_string(&summary(&request))?)
+}
+
+fn summary(Request { root, texts }: &Request) -> Summary {
+    let first = match texts.get(root) {
+        Some(text) => Input::Text { name: root.clone(), text: text.clone() },
+        None => Input::Path(root.into()),
+    };
+    let edited = texts.iter().filter(|(name, _)| *name != root);
+    let edited = edited.map(|(name, text)| Input::Edited { path: name.into(), text: text.clone() });
+    let read = read(&std::iter::once(first).chain(edited).collect::<Vec<_>>(), &Default::default());
+    let files = read.sources.files().map(|(_, file)| {
+        let name = crate::program::plain(file.name.as_ref());
+        let text = (!texts.contains_key(&name)).then(|| file.text.clone());
+        (name, text)
+    });
+    let checked = read.program.or(read.open.map(|open| (open.program, open.analysis)));
+    // Only some commands need values for unknown inputs.
+    let diagnostics = read.diagnostics.into_iter().filter(|one| one.code != codes::VALUES_NEEDED);
+    let (errors, others): (Vec<_>, Vec<_>) = diagnostics.partition(Diagnostic::is_error);
+    Summary {
+        files: files.collect(),
+        relations: checked.map(|(program, analysis)| hover::relations(&program, &read.sources, &analysis)),
+        diagnostics: errors.into_iter().chain(others).take(MOST_DIAGNOSTICS).collect(),
+    }
+}
