@@ -9,7 +9,7 @@ use std::path::Path;
 use std::process::{Output, Stdio};
 
 /// Commands that together contain all calls. `%` marks the files that a command writes.
-const COMMANDS: [&str; 14] = [
+const COMMANDS: [&str; 15] = [
     "check outer.ded --witness %runs.json -o %answer",
     "explore search.ded --max-states 300 --no-reduction --checkpoint %new.search",
     "explore search.ded --no-reduction --checkpoint %old.search",
@@ -21,6 +21,7 @@ const COMMANDS: [&str; 14] = [
     "fmt --write %wide.ded",
     "fmt --check wide.ded",
     "test tests",
+    "classify inner/up.ded",
     "explore outer.ded --processes 1 --hostfile hosts --secret-file secret",
     "reproduce --artifacts artifacts --write",
     LONG,
@@ -46,6 +47,8 @@ fn prepare(at: &Path) {
     file(at, "wide.ded", "p( a ) ;");
     file(at, "graph.yaml", "program: counter.ded\ncomponents:\n  Counter: { rules: [total] }\n");
     file(at, "counter.ded", "nodes s;\ntotal(X)@next :- seen(X);\nseen(#s, 1)@1;");
+    std::fs::create_dir(at.join("inner")).expect("a directory");
+    file(at, "inner/up.ded", "include \"../marriage.ded\";");
     std::fs::create_dir(at.join("tests")).expect("a directory");
     file(at, "tests/one.ded", "// expect: confluent\np(#a);\n");
     std::fs::create_dir_all(at.join("artifacts/one")).expect("a directory");
