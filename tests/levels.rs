@@ -213,6 +213,45 @@ fn files_have_one_purpose_and_its_name() {
     none("each file has one purpose, and its name says which", findings);
 }
 
+/// Returns the lines of each function of a formatted file.
+fn functions(text: &str) -> Vec<Vec<&str>> {
+    let lines: Vec<&str> = text.lines().collect();
+    let function = |start: usize| {
+        let head = lines[start].trim_start();
+        let is_head =
+            head.split("fn ").next().is_some_and(|before| ["", "pub ", "pub(crate) ", "pub(super) "].contains(&before));
+        let end = format!("{}}}", &lines[start][..lines[start].len() - head.len()]);
+        let length = lines[start..].iter().position(|line| *line == end)?;
+        (is_head && head.contains("fn ") && !head.ends_with([';', '}'])).then(|| lines[start..=start + length].to_vec())
+    };
+    (0..lines.len()).filter(|&start| lines[start].contains("fn ")).filter_map(function).collect()
+}
+
+#[test]
+fn functions_of_the_center_fit_on_two_screens() {
+    let mut findings = Vec::new();
+    for source in sources().iter().filter(|source| source.file.starts_with("src/verify/")) {
+        let long = functions(&source.text).into_iter().filter(|lines| lines.len() > 80);
+        findings.extend(long.map(|lines| format!("{}: {}", source.file, lines[0].trim())));
+    }
+    none("a function has at most 80 lines", findings);
+}
+
+#[test]
+fn shortcuts_answer_for_each_feature_by_name() {
+    let (mut findings, mut count) = (Vec::new(), 0);
+    for source in sources() {
+        for lines in functions(&source.text).iter().filter(|lines| lines[0].contains("fn supports(feature: Feature)")) {
+            count += 1;
+            if !lines.contains(&"    match feature {") || lines.iter().any(|line| line.contains("_ =>")) {
+                findings.push(source.file.clone());
+            }
+        }
+    }
+    assert!(count >= 19, "only {count} shortcuts");
+    none("`supports` is a `match` without a wildcard, so that a new feature does not compile", findings);
+}
+
 /// Returns the pages of the repository. `tests/book.rs` checks the book.
 fn pages() -> Vec<String> {
     let mut pages = files(&["paper-artifacts", "theories", "tests/fuzz"], "md");

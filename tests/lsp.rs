@@ -468,7 +468,7 @@ fn tree_sitter_parses_all_programs() {
 #[test]
 fn grammars_know_all_declarations() {
     for grammar in ["tree-sitter/grammar.js", "vscode/syntaxes/dedalus.tmLanguage.json"] {
-        let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("editors").join(grammar));
+        let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/editors").join(grammar));
         let text = text.expect("a grammar");
         let words: BTreeSet<&str> = text.split(|c: char| !c.is_ascii_alphanumeric()).collect();
         let missing: Vec<&str> = DECLARATIONS.into_iter().filter(|word| !words.contains(word)).collect();

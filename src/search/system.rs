@@ -2,12 +2,12 @@
 //!
 //! [`System`] separates what a program does from how its runs are searched. A search sees states as words and choices
 //! as numbers. It learns just enough about a transition to decide which runs are fair and which facts become
-//! permanently true. Searches know nothing about Datalog. The implementation ([`asynchronous`]) knows nothing about
+//! permanently true. Searches know nothing about Datalog. The implementation (in the crate `engine`) knows nothing about
 //! searches.
 //!
-//! Inside a system, reductions change what a search sees in three ways only. [`System::enabled`] lists fewer choices,
-//! [`System::ample`] selects some of them, and [`System::represent`] returns one state for all states that are
-//! symmetric to it.
+//! Inside a system, reductions change what a search sees in four ways. [`System::enabled`] lists fewer choices,
+//! [`System::ample`] selects some of them, [`System::step`] drops messages without an effect, and [`System::represent`]
+//! returns one state for all states that are symmetric to it.
 
 pub mod portable;
 pub mod team;
