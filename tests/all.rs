@@ -26,11 +26,13 @@ mod instances;
 mod levels;
 mod loading;
 mod lsp;
+mod mixed;
 mod packaging;
 mod pages {
     pub mod commands;
     pub mod links;
 }
+mod pairs;
 mod properties;
 mod races;
 mod readme;

@@ -1,0 +1,313 @@
+//! Evaluates one local step by the definition (semantics §1 and §2, lattices §3), to check Watershed against it.
+//! Shorthands get their meaning directly. They are never expanded.
+
+use super::program::{
+    Atom, Comparison, Fact, LAST_EVENT, Literal, NODE, Node, Program, Property, RelationId, Rule, RuleKind, Storage,
+    Term, VARIABLES, Valuation, Value,
+};
+use std::collections::BTreeSet;
+
+pub type Facts = BTreeSet<Fact>;
+
+/// The values of the variables of a rule.
+type Binding = [Option<Value>; VARIABLES];
+
+/// The state of one node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+pub struct Local {
+    pub node: Node,
+    /// The number of steps so far, counted up to the last event.
+    steps: u8,
+    carried: Facts,
+    /// What each `once` rule derived in the step before, with the index of the rule.
+    due: BTreeSet<(usize, Fact)>,
+    /// The facts of sealed and sealing relations in all steps so far. This is history, so a restart does not lose it.
+    history: Facts,
+    /// The facts of the latest step that properties read in snapshots.
+    pub latest: Option<Facts>,
+}
+
+/// The result of a local step.
+pub struct Step {
+    pub derived: Facts,
+    pub sent: Facts,
+    pub next: Local,
+    /// The next state if the node restarts.
+    pub restarted: Local,
+    /// The relations whose `never`, `key` or `seal` the step violates.
+    pub violated: Vec<RelationId>,
+}
+
+/// A program under one valuation.
+pub struct Instance<'p> {
+    pub program: &'p Program,
+    /// The facts of the text, each with its step if it is an event.
+    facts: Vec<(Fact, Option<u8>)>,
+}
+
+impl Local {
+    pub fn initial(node: Node) -> Self {
+        Self { node, ..Self::default() }
+    }
+}
+
+impl<'p> Instance<'p> {
+    pub fn new(program: &'p Program, valuation: Valuation) -> Self {
+        let mut facts = Vec::new();
+        for given in program.facts.iter().filter(|given| valuation.present || !given.maybe) {
+            let known =
+                |term: &Term| if *term == Term::Unknown { Term::Integer(valuation.value) } else { term.clone() };
+            let atom = Atom { terms: given.atom.terms.iter().map(known).collect(), ..given.atom.clone() };
+            facts.push((instantiate(&atom, &Binding::default()), given.step));
+        }
+        for node in 0..program.nodes {
+            let member = |other| (Fact { relation: NODE, node, values: vec![Value::Node(other)] }, None);
+            facts.extend((0..program.nodes).map(member));
+        }
+        Self { program, facts }
+    }
+
+    /// Takes a step of a node that receives these messages.
+    pub fn step(&self, local: &Local, received: Facts) -> Step {
+        let program = self.program;
+        let mut derived = received;
+        derived.extend(self.given(local.node, None).chain(self.given(local.node, Some(local.steps + 1))));
+        derived.extend(local.carried.iter().cloned());
+        derived = self.merge(derived);
+        for rule in self.rules(RuleKind::Deductive) {
+            derived.extend(apply(rule, &derived));
+            derived = self.merge(derived);
+        }
+
+        let once = program.rules.iter().enumerate().filter(|(_, rule)| rule.kind == RuleKind::Once);
+        let due: BTreeSet<_> =
+            once.flat_map(|(index, rule)| apply(rule, &derived).into_iter().map(move |fact| (index, fact))).collect();
+        let mut sent = self.consequences(RuleKind::Async, &derived);
+        sent.extend(due.difference(&local.due).map(|(_, fact)| fact.clone()));
+
+        let mut carried = self.consequences(RuleKind::Next, &derived);
+        carried.extend(derived.iter().filter(|fact| program.relations[fact.relation].kept).cloned());
+        carried.extend(self.next_rows(&derived));
+
+        let sealing = derived.iter().filter(|fact| self.is_in_seal(fact.relation));
+        let next = Local {
+            node: local.node,
+            steps: (local.steps + 1).min(LAST_EVENT),
+            carried: self.merge(carried),
+            due,
+            history: local.history.iter().chain(sealing).cloned().collect(),
+            latest: Some(derived.iter().filter(|fact| self.is_observed(fact.relation)).cloned().collect()),
+        };
+        let violated = program.properties().filter(|&(id, property)| violates(id, property, &derived, &local.history));
+        let violated = violated.map(|(id, _)| id).collect();
+        Step { sent: self.merge(sent), restarted: self.restart(&next), next, violated, derived }
+    }
+
+    /// Returns the snapshot of the latest steps of all nodes, with what observer rules derive from it.
+    pub fn observe(&self, mut snapshot: Facts) -> Facts {
+        snapshot.extend(self.consequences(RuleKind::Observer, &snapshot));
+        snapshot
+    }
+
+    /// Returns what is true in both of two steps. A cell that merges has the greatest value that is below both.
+    pub fn common(&self, one: &Facts, other: &Facts) -> Facts {
+        let meet = |fact: &Fact| {
+            if !self.merges(fact.relation) {
+                return other.get(fact).cloned();
+            }
+            let value = match (&fact.values[0], &of(other, fact.relation).next()?.values[0]) {
+                (Value::Set(left), Value::Set(right)) if left.is_disjoint(right) => return None,
+                (Value::Set(left), Value::Set(right)) => Value::Set(left & right),
+                (left, right) => left.min(right).clone(),
+            };
+            Some(Fact { values: vec![value], ..*fact })
+        };
+        one.iter().filter_map(meet).collect()
+    }
+
+    fn given(&self, node: Node, step: Option<u8>) -> impl Iterator<Item = Fact> {
+        self.facts.iter().filter(move |(fact, at)| fact.node == node && *at == step).map(|(fact, _)| fact.clone())
+    }
+
+    fn rules(&self, kind: RuleKind) -> impl Iterator<Item = &Rule> {
+        self.program.rules.iter().filter(move |rule| rule.kind == kind)
+    }
+
+    fn consequences(&self, kind: RuleKind, facts: &Facts) -> Facts {
+        self.rules(kind).flat_map(|rule| apply(rule, facts)).collect()
+    }
+
+    fn merges(&self, relation: RelationId) -> bool {
+        matches!(self.program.relations[relation].storage, Storage::Max | Storage::Set)
+    }
+
+    /// Joins the values of each cell.
+    fn merge(&self, facts: Facts) -> Facts {
+        if !facts.iter().any(|fact| self.merges(fact.relation)) {
+            return facts;
+        }
+        let mut merged: Vec<Fact> = Vec::new();
+        for fact in facts {
+            let same_cell = |last: &&mut Fact| (last.relation, last.node) == (fact.relation, fact.node);
+            match merged.last_mut().filter(same_cell).filter(|_| self.merges(fact.relation)) {
+                Some(cell) => {
+                    cell.values[0] = match (&cell.values[0], &fact.values[0]) {
+                        (Value::Set(left), Value::Set(right)) => Value::Set(left | right),
+                        (left, right) => left.max(right).clone(),
+                    }
+                }
+                None => merged.push(fact),
+            }
+        }
+        merged.into_iter().collect()
+    }
+
+    /// Returns the rows that all tables have in the next step.
+    fn next_rows(&self, derived: &Facts) -> Facts {
+        let same_key = |one: &Fact, other: &Fact| one.relation == other.relation && one.values[0] == other.values[0];
+        let replaced = self.consequences(RuleKind::Replace, derived);
+        let deleted = self.consequences(RuleKind::Delete, derived);
+        let old = derived.iter().filter(|fact| self.program.relations[fact.relation].storage == Storage::Table);
+        let mut next = Facts::new();
+        for row in old.chain(&replaced).filter(|row| !deleted.iter().any(|key| same_key(key, row))) {
+            let exists = derived.iter().any(|fact| same_key(fact, row));
+            let mut versions = vec![row.clone()];
+            for column in 1..row.values.len() {
+                let changes = self.consequences(RuleKind::Change(column), derived);
+                let changes =
+                    changes.iter().filter(|change| exists && same_key(change, row)).map(|change| &change.values[1]);
+                let replacements = replaced.iter().filter(|new| same_key(new, row)).map(|new| &new.values[column]);
+                let values: Vec<&Value> = changes.chain(replacements).collect();
+                if !values.is_empty() {
+                    versions =
+                        versions.iter().flat_map(|old| values.iter().map(|new| with(old, column, new))).collect();
+                }
+            }
+            next.extend(versions);
+        }
+        next
+    }
+
+    /// Returns the state after a restart: the durable facts, and the `@1` facts of the other derived relations.
+    fn restart(&self, local: &Local) -> Local {
+        let durable = |fact: &Fact| self.program.relations[fact.relation].durable;
+        let again =
+            self.given(local.node, Some(1)).filter(|fact| self.program.is_derived(fact.relation) && !durable(fact));
+        let carried = local.carried.iter().filter(|fact| durable(fact)).cloned().chain(again).collect();
+        Local { carried, due: BTreeSet::new(), ..local.clone() }
+    }
+
+    fn is_in_seal(&self, relation: RelationId) -> bool {
+        let mut properties = self.program.properties();
+        properties.any(|(id, property)| matches!(*property, Property::Seal(by, _) if relation == id || relation == by))
+    }
+
+    fn is_observed(&self, relation: RelationId) -> bool {
+        let reads = |literal: &Literal| matches!(literal, Literal::Positive(atom) | Literal::Negated(atom) if atom.relation == relation);
+        matches!(self.program.relations[relation].property, Some(Property::Finally | Property::FinallyNever))
+            || self.rules(RuleKind::Observer).any(|rule| rule.body.iter().any(reads))
+    }
+}
+
+/// Returns the facts of one relation.
+pub fn of(facts: &Facts, relation: RelationId) -> impl Iterator<Item = &Fact> {
+    facts.iter().filter(move |fact| fact.relation == relation)
+}
+
+fn with(row: &Fact, column: usize, value: &Value) -> Fact {
+    let mut row = row.clone();
+    row.values[column] = value.clone();
+    row
+}
+
+/// Returns whether a step with the facts `derived` violates the property of a relation.
+fn violates(relation: RelationId, property: &Property, derived: &Facts, history: &Facts) -> bool {
+    let mut facts = of(derived, relation);
+    match *property {
+        Property::Finally | Property::FinallyNever => false,
+        Property::Never => facts.next().is_some(),
+        Property::Key(column) => facts
+            .any(|one| of(derived, relation).any(|other| one != other && one.values[column] == other.values[column])),
+        Property::Seal(by, constant) => facts.any(|fact| {
+            let epoch = &fact.values[0];
+            constant.is_none_or(|constant| *epoch == Value::Integer(constant))
+                && of(history, by).any(|seal| seal.values[0] == *epoch)
+                && !history.contains(fact)
+        }),
+    }
+}
+
+/// Returns the heads that a rule derives from these facts.
+fn apply(rule: &Rule, facts: &Facts) -> Vec<Fact> {
+    let mut bindings = vec![Binding::default()];
+    for literal in &rule.body {
+        bindings = bindings.into_iter().flat_map(|binding| satisfy(literal, binding, facts)).collect();
+    }
+    bindings.iter().map(|binding| instantiate(&rule.head, binding)).collect()
+}
+
+/// Returns the extensions of a binding that satisfy a literal.
+fn satisfy(literal: &Literal, binding: Binding, facts: &Facts) -> Vec<Binding> {
+    let matches = |atom: &Atom| -> Vec<Binding> {
+        let extend = |fact: &Fact| {
+            let mut binding = binding.clone();
+            let fits = bind(&atom.location, &Value::Node(fact.node), &mut binding)
+                && atom.terms.iter().zip(&fact.values).all(|(term, value)| bind(term, value, &mut binding));
+            fits.then_some(binding)
+        };
+        of(facts, atom.relation).filter_map(extend).collect()
+    };
+    let holds = match literal {
+        Literal::Positive(atom) | Literal::Exact(atom) => return matches(atom),
+        Literal::Element(element, set) => {
+            let Value::Set(elements) = evaluate(set, &binding) else { panic!("{set:?} is no set") };
+            let extend = |value: &Value| {
+                let mut binding = binding.clone();
+                bind(element, value, &mut binding).then_some(binding)
+            };
+            return elements.iter().filter_map(extend).collect();
+        }
+        Literal::Negated(atom) => matches(atom).is_empty(),
+        Literal::Compare(left, comparison, right) => {
+            let (left, right) = (evaluate(left, &binding), evaluate(right, &binding));
+            match comparison {
+                Comparison::Different => left != right,
+                Comparison::Less => left < right,
+                Comparison::AtLeast => left >= right,
+            }
+        }
+    };
+    if holds { vec![binding] } else { Vec::new() }
+}
+
+/// Matches a pattern with a value, and binds its variables.
+fn bind(pattern: &Term, value: &Value, binding: &mut Binding) -> bool {
+    match (pattern, value) {
+        (Term::Anonymous, _) => true,
+        (Term::Variable(variable), _) => binding[*variable].get_or_insert_with(|| value.clone()) == value,
+        (Term::Pair(terms), Value::Pair(values)) => {
+            bind(&terms.0, &values.0, binding) && bind(&terms.1, &values.1, binding)
+        }
+        _ => evaluate(pattern, binding) == *value,
+    }
+}
+
+fn evaluate(term: &Term, binding: &Binding) -> Value {
+    match term {
+        Term::Variable(variable) => binding[*variable].clone().expect("a bound variable"),
+        Term::Integer(integer) => Value::Integer(*integer),
+        Term::Node(node) => Value::Node(*node),
+        Term::Pair(pair) => Value::Pair(Box::new((evaluate(&pair.0, binding), evaluate(&pair.1, binding)))),
+        Term::Singleton(element) => Value::Set(BTreeSet::from([evaluate(element, binding)])),
+        Term::Size(set) => match evaluate(set, binding) {
+            Value::Set(elements) => Value::Integer(elements.len() as i64),
+            other => panic!("{other:?} is no set"),
+        },
+        Term::Anonymous | Term::Unknown => panic!("{term:?} has no value"),
+    }
+}
+
+fn instantiate(atom: &Atom, binding: &Binding) -> Fact {
+    let Value::Node(node) = evaluate(&atom.location, binding) else { panic!("{atom:?} has no address") };
+    Fact { relation: atom.relation, node, values: atom.terms.iter().map(|term| evaluate(term, binding)).collect() }
+}

@@ -1,0 +1,424 @@
+//! Generates the programs that the test checks.
+//!
+//! A program grows by blocks. Each block adds a relation, and its rules read earlier relations. So the program is
+//! stratified, and no message depends on itself.
+
+use super::program::{
+    Atom, Comparison, Faults, Given, HERE, LAST_EVENT, Literal, NODE, Node, Program, Property, Relation, RelationId,
+    Rule, RuleKind, Storage, Term, VARIABLES,
+};
+use rand::rngs::ChaCha8Rng;
+use rand::seq::{IndexedRandom, SliceRandom};
+use rand::{RngExt, SeedableRng};
+
+const X: Term = Term::Variable(1);
+const Y: Term = Term::Variable(2);
+/// A second node: an addressee, or a node that an observer reads.
+const THERE: Term = Term::Variable(3);
+/// The value of a column that merges.
+const MERGED: Term = Term::Variable(4);
+
+/// Names of variables that an expansion of shorthands might also use.
+const HOSTILE: [&str; 12] = ["C1", "C2", "C3", "X1", "X2", "L1", "L2", "A", "B", "K", "V", "W"];
+
+/// Returns the program of a seed.
+pub fn program(seed: u64) -> Program {
+    let mut generator =
+        Generator { rng: ChaCha8Rng::seed_from_u64(seed), program: Program::default(), readable: Vec::new() };
+    generator.program.nodes = if generator.chance(25) { 3 } else { 2 };
+    generator.program.relations.push(Relation { name: "node".to_string(), columns: 1, ..Relation::default() });
+    generator.add_inputs();
+    generator.add_message(1);
+    if generator.chance(25) {
+        generator.add_message(1);
+    }
+    for _ in 0..generator.rng.random_range(1..=2) {
+        generator.add_state();
+    }
+    if generator.chance(40) {
+        generator.add_message(0);
+        generator.add_state();
+    }
+    if generator.chance(10) {
+        generator.add_blinker();
+    }
+    generator.add_questions();
+    generator.add_restrictions();
+    generator.add_faults();
+    generator.add_unknowns();
+    generator.choose_spelling();
+    generator.program
+}
+
+fn atom(relation: RelationId, terms: Vec<Term>) -> Atom {
+    Atom { relation, location: HERE, terms }
+}
+
+/// A relation of integers that later rules can read.
+#[derive(Clone, Copy)]
+struct Readable {
+    relation: RelationId,
+    /// Whether its facts hold in finitely many steps only.
+    transient: bool,
+}
+
+struct Generator {
+    rng: ChaCha8Rng,
+    program: Program,
+    readable: Vec<Readable>,
+}
+
+impl Generator {
+    fn chance(&mut self, percent: u32) -> bool {
+        self.rng.random_ratio(percent, 100)
+    }
+
+    fn pick<T: Clone>(&mut self, items: &[T]) -> T {
+        items.choose(&mut self.rng).expect("an item").clone()
+    }
+
+    fn node(&mut self) -> Node {
+        self.rng.random_range(0..self.program.nodes)
+    }
+
+    fn constant(&mut self) -> Term {
+        Term::Integer(self.rng.random_range(1..=2))
+    }
+
+    /// Adds a relation. No name is a part of another name.
+    fn relation(&mut self, prefix: &str, columns: usize) -> RelationId {
+        let id = self.program.relations.len();
+        self.program.relations.push(Relation { name: format!("{prefix}{id:02}"), columns, ..Relation::default() });
+        id
+    }
+
+    fn rule(&mut self, kind: RuleKind, head: Atom, body: Vec<Literal>) {
+        self.program.rules.push(Rule { kind, head, body });
+    }
+
+    fn fact(&mut self, relation: RelationId, node: Node, terms: Vec<Term>, step: Option<u8>) {
+        self.program.facts.push(Given {
+            atom: Atom { relation, location: Term::Node(node), terms },
+            step,
+            maybe: false,
+        });
+    }
+
+    /// Picks a relation to read. Later relations are more likely, so that most rules matter.
+    fn source(&mut self, transient: bool) -> RelationId {
+        let fitting: Vec<_> =
+            self.readable.iter().filter(|readable| readable.transient || !transient).copied().collect();
+        let back = (1..fitting.len()).take_while(|_| self.chance(35)).count();
+        fitting[fitting.len() - 1 - back].relation
+    }
+
+    /// Returns an atom that has the term in one column.
+    fn reading(&mut self, relation: RelationId, term: Term) -> Atom {
+        let mut terms = vec![Term::Anonymous; self.program.relations[relation].columns];
+        let column = self.rng.random_range(0..terms.len());
+        terms[column] = term;
+        atom(relation, terms)
+    }
+
+    /// Returns a body that binds `X`.
+    fn body(&mut self, transient: bool) -> Vec<Literal> {
+        let (first, second) = (self.source(transient), self.source(false));
+        let mut body = vec![Literal::Positive(self.reading(first, X))];
+        let comparison = self.pick(&[Comparison::Different, Comparison::Less, Comparison::AtLeast]);
+        let constant = self.constant();
+        match self.rng.random_range(0..14) {
+            0 => body.push(Literal::Compare(X, comparison, constant)),
+            1 => body.extend([Literal::Positive(self.reading(second, Y)), Literal::Compare(X, comparison, Y)]),
+            2 => body.push(Literal::Positive(self.reading(second, constant))),
+            3 => body.push(Literal::Negated(self.reading(second, constant))),
+            4 if first != second => body.push(Literal::Negated(self.reading(second, X))),
+            _ => {}
+        }
+        body
+    }
+
+    /// Returns the arguments of a head. Each is `X` or a constant.
+    fn terms(&mut self, columns: usize) -> Vec<Term> {
+        (0..columns)
+            .map(|_| if self.chance(if columns == 1 { 85 } else { 55 }) { X } else { self.constant() })
+            .collect()
+    }
+
+    fn add_inputs(&mut self) {
+        let go = self.relation("go", 1);
+        let is_static = self.chance(12);
+        for value in 1..=2 {
+            let node = if self.chance(60) { 0 } else { self.node() };
+            let step = if value == 2 && self.chance(50) { LAST_EVENT } else { 1 };
+            self.fact(go, node, vec![Term::Integer(value)], (!is_static).then_some(step));
+        }
+        self.readable.push(Readable { relation: go, transient: !is_static });
+    }
+
+    /// Returns the address of a message, which is mostly the node `to`. Adds the literal that binds the address.
+    fn address(&mut self, to: Node, body: &mut Vec<Literal>) -> Term {
+        let pair = |first, second| Term::Pair(Box::new((first, second)));
+        let (stored, pattern) = match self.rng.random_range(0..20) {
+            0 => return HERE,
+            1 => {
+                body.push(Literal::Positive(atom(NODE, vec![THERE])));
+                return THERE;
+            }
+            2 | 3 => (Term::Node(to), THERE),
+            4 | 5 => (pair(Term::Node(to), Term::Integer(1)), pair(THERE, Term::Anonymous)),
+            _ => return Term::Node(to),
+        };
+        let route = self.relation("route", 1);
+        for node in 0..self.program.nodes {
+            self.fact(route, node, vec![stored.clone()], None);
+        }
+        body.push(Literal::Positive(atom(route, vec![pattern])));
+        THERE
+    }
+
+    /// Adds a rule that sends finitely many messages, unless its body blinks.
+    fn add_sender(&mut self, relation: RelationId, to: Node, terms: Vec<Term>) {
+        let once = self.chance(45) || !self.readable.iter().any(|readable| readable.transient);
+        let mut body = self.body(!once);
+        let location = self.address(to, &mut body);
+        self.rule(if once { RuleKind::Once } else { RuleKind::Async }, Atom { relation, location, terms }, body);
+    }
+
+    fn add_message(&mut self, to: Node) {
+        let columns = if self.chance(20) { 2 } else { 1 };
+        let relation = self.relation("m", columns);
+        for _ in 0..if self.chance(12) { 2 } else { 1 } {
+            let terms = self.terms(columns);
+            self.add_sender(relation, to, terms);
+        }
+        let kept = self.chance(25);
+        self.program.relations[relation].kept = kept;
+        self.readable.push(Readable { relation, transient: !kept });
+    }
+
+    fn add_state(&mut self) {
+        let relation = match self.rng.random_range(0..14) {
+            0 | 1 => self.add_store(1),
+            2 => self.add_keyed(),
+            3 => self.add_sealed(),
+            4..=6 => self.add_first_wins(),
+            7 | 8 => self.add_last_wins(),
+            9..=11 => self.add_table(),
+            _ => self.add_lattice(),
+        };
+        self.readable.push(Readable { relation, transient: false });
+    }
+
+    fn add_store(&mut self, columns: usize) -> RelationId {
+        let store = self.relation("store", columns);
+        self.program.relations[store].kept = true;
+        let (kind, terms, body) =
+            (self.pick(&[RuleKind::Deductive, RuleKind::Next]), self.terms(columns), self.body(false));
+        self.rule(kind, atom(store, terms), body);
+        if self.chance(20) {
+            let (node, terms) = (self.node(), (0..columns).map(|_| self.constant()).collect());
+            self.fact(store, node, terms, Some(1));
+        }
+        store
+    }
+
+    fn add_keyed(&mut self) -> RelationId {
+        let store = self.add_store(2);
+        self.program.relations[store].property = Some(Property::Key(self.rng.random_range(0..2)));
+        store
+    }
+
+    fn add_sealed(&mut self) -> RelationId {
+        let (seal, store) = (self.add_store(1), self.add_store(2));
+        self.program.relations[store].property = Some(Property::Seal(seal, self.pick(&[None, None, Some(1), Some(2)])));
+        store
+    }
+
+    fn add_first_wins(&mut self) -> RelationId {
+        let first = self.relation("first", 1);
+        self.program.relations[first].kept = true;
+        let mut body = self.body(false);
+        body.push(Literal::Negated(atom(first, vec![Term::Anonymous])));
+        self.rule(RuleKind::Next, atom(first, vec![X]), body);
+        first
+    }
+
+    fn add_last_wins(&mut self) -> RelationId {
+        let (last, source) = (self.relation("last", 1), self.source(false));
+        let (write, any_write) = (self.reading(source, X), self.reading(source, Term::Anonymous));
+        let row = atom(last, vec![X]);
+        self.rule(RuleKind::Next, row.clone(), vec![Literal::Positive(write)]);
+        self.rule(RuleKind::Next, row.clone(), vec![Literal::Positive(row), Literal::Negated(any_write)]);
+        last
+    }
+
+    fn add_table(&mut self) -> RelationId {
+        let columns = self.rng.random_range(2..=3);
+        let table = self.relation("t", columns);
+        self.program.relations[table].storage = Storage::Table;
+        self.program.relations[table].property = Some(Property::Key(0));
+        let has_row = self.chance(70);
+        if has_row {
+            self.fact(table, 1, vec![Term::Integer(1); columns], Some(1));
+        }
+        for index in 0..self.rng.random_range(1..=3) {
+            let change = RuleKind::Change(self.rng.random_range(1..columns));
+            let kind = self.pick(&[RuleKind::Replace, change, change, RuleKind::Delete]);
+            let (kind, columns) = match kind {
+                RuleKind::Delete if has_row || index > 0 => (kind, 1),
+                RuleKind::Change(_) if has_row || index > 0 => (kind, 2),
+                _ => (RuleKind::Replace, columns),
+            };
+            let (terms, body) = (self.terms(columns), self.body(false));
+            self.rule(kind, atom(table, terms), body);
+        }
+        table
+    }
+
+    /// Adds a relation that merges, and returns a plain relation that reads it.
+    fn add_lattice(&mut self) -> RelationId {
+        let (cell, is_set) = (self.relation("cell", 1), self.chance(50));
+        self.program.relations[cell].storage = if is_set { Storage::Set } else { Storage::Max };
+        self.program.relations[cell].kept = self.chance(80);
+        let contribution = vec![if is_set { Term::Singleton(Box::new(X)) } else { X }];
+        let is_sent = self.chance(30) && self.readable.iter().any(|readable| readable.transient);
+        let body = self.body(is_sent);
+        if is_sent {
+            let location = Term::Node(self.node());
+            self.rule(RuleKind::Async, Atom { relation: cell, location, terms: contribution }, body);
+        } else {
+            let kind = self.pick(&[RuleKind::Deductive, RuleKind::Next]);
+            self.rule(kind, atom(cell, contribution), body);
+        }
+        let whole = atom(cell, vec![MERGED]);
+        let measure = if is_set { Term::Size(Box::new(MERGED)) } else { MERGED };
+        let (term, body) = match self.rng.random_range(0..3) {
+            0 if is_set => (X, vec![Literal::Positive(whole), Literal::Element(X, MERGED)]),
+            0 | 1 => (measure, vec![Literal::Exact(whole)]),
+            _ => {
+                let threshold = Literal::Compare(measure, Comparison::AtLeast, Term::Integer(2));
+                (self.constant(), vec![Literal::Positive(whole), threshold])
+            }
+        };
+        let view = self.relation("view", 1);
+        self.program.relations[view].kept = self.chance(40);
+        self.rule(RuleKind::Deductive, atom(view, vec![term]), body);
+        view
+    }
+
+    /// Adds a relation whose facts hold in every second step.
+    fn add_blinker(&mut self) {
+        let relation = self.relation("blink", 1);
+        let mut body = self.body(false);
+        body.push(Literal::Negated(atom(relation, vec![X])));
+        self.rule(RuleKind::Next, atom(relation, vec![X]), body);
+        self.readable.push(Readable { relation, transient: false });
+    }
+
+    /// Picks a derived relation. Later relations are more likely.
+    fn derived(&mut self) -> RelationId {
+        let derived: Vec<_> = (0..self.program.relations.len()).filter(|&id| self.program.is_derived(id)).collect();
+        let back = (1..derived.len()).take_while(|_| self.chance(40)).count();
+        derived[derived.len() - 1 - back]
+    }
+
+    fn add_questions(&mut self) {
+        let properties = self.pick(&[0, 0, 0, 1, 1, 1, 2]);
+        let outputs = if properties == 0 { self.pick(&[0, 1, 1, 2]) } else { self.pick(&[0, 0, 1, 2]) };
+        for _ in 0..outputs {
+            let output = self.derived();
+            self.program.relations[output].output = true;
+        }
+        if (outputs > 0 || properties == 0) && self.chance(35) {
+            let choice = self.derived();
+            self.program.relations[choice].choice = true;
+        }
+        for _ in 0..properties {
+            self.add_property();
+        }
+    }
+
+    fn add_property(&mut self) {
+        let relation = self.relation("p", 0);
+        let property = self.pick(&[Property::Never, Property::Never, Property::Finally, Property::FinallyNever]);
+        let (first, second) = (self.source(false), self.source(false));
+        let mut body = vec![Literal::Positive(self.reading(first, X))];
+        let observes = self.chance(35);
+        let location = if observes { Term::Node(self.node()) } else { HERE };
+        match self.rng.random_range(0..3) {
+            0 if !observes && property == Property::Finally => body = self.body(false),
+            0 | 1 => body.extend([
+                Literal::Positive(Atom { location: if observes { THERE } else { HERE }, ..self.reading(second, Y) }),
+                Literal::Compare(X, Comparison::Different, Y),
+            ]),
+            _ => body.push(Literal::Negated(Atom { location, ..self.reading(second, X) })),
+        }
+        self.rule(if observes { RuleKind::Observer } else { RuleKind::Deductive }, atom(relation, Vec::new()), body);
+        self.program.relations[relation].property = Some(property);
+    }
+
+    fn add_restrictions(&mut self) {
+        if self.chance(35) {
+            self.program.serial = if self.chance(60) { (0..self.program.nodes).collect() } else { vec![1] };
+        }
+        if self.chance(35) {
+            let is_sent =
+                |&id: &usize| self.program.has_rule(RuleKind::Async, id) || self.program.has_rule(RuleKind::Once, id);
+            let sent: Vec<RelationId> = (0..self.program.relations.len()).filter(is_sent).collect();
+            self.program.connections = match self.rng.random_range(0..4) {
+                0 => sent.into_iter().map(|relation| vec![relation]).collect(),
+                1 => vec![sent.into_iter().take(self.rng.random_range(1..=2)).collect()],
+                _ => vec![Vec::new()],
+            };
+        }
+        if self.chance(15) {
+            self.program.drift = Some(self.rng.random_range(1..=2));
+        }
+    }
+
+    fn add_faults(&mut self) {
+        let mut faults = Faults::default();
+        for _ in 0..self.pick(&[0, 0, 0, 1, 1, 1, 2]) {
+            match self.rng.random_range(0..4) {
+                0 => faults.omissions += 1,
+                1 => faults.crashes = 1,
+                2 => faults.restarts += 1,
+                _ => faults.duplications += 1,
+            }
+        }
+        self.program.faults = faults;
+        if faults != Faults::default() && self.chance(35) {
+            self.program.faulty = Some(self.node());
+        }
+        for id in 0..self.program.relations.len() {
+            self.program.relations[id].durable = faults.restarts > 0 && self.program.is_derived(id) && self.chance(50);
+        }
+    }
+
+    fn add_unknowns(&mut self) {
+        if !cfg!(feature = "z3") || !self.chance(20) {
+            return;
+        }
+        let (constant, maybe) = self.pick(&[(true, false), (true, false), (false, true), (false, true), (true, true)]);
+        let (first, second) = self.pick(&[(0, 1), (1, 0)]);
+        self.program.facts[first].maybe = maybe;
+        if constant {
+            self.program.facts[second].atom.terms = vec![Term::Unknown];
+            self.program.least = self.pick(&[None, None, Some(1), Some(2)]);
+        }
+        // Lattices §7: a program with tuples or columns that merge needs values for its unknown inputs.
+        if self.program.has_lattice() || self.program.has_tuple() {
+            self.program.valuation = Some(self.pick(&self.program.valuations()));
+        }
+    }
+
+    fn choose_spelling(&mut self) {
+        let mut variables =
+            if self.chance(60) { HOSTILE.to_vec() } else { vec!["Me", "This", "That", "Peer", "Value"] };
+        variables.shuffle(&mut self.rng);
+        variables.truncate(VARIABLES);
+        self.program.spelling.variables = variables;
+        self.program.spelling.constants = self.chance(30);
+        self.program.spelling.by_option = self.chance(40);
+    }
+}

@@ -1,0 +1,190 @@
+//! Writes the text and the options of a program that the test checks.
+
+use super::program::{
+    Atom, Comparison, Fact, Given, HERE, Literal, Node, Program, Property, Relation, Rule, RuleKind, Storage, Term,
+    Value,
+};
+
+const NODES: [&str; 3] = ["a", "b", "c"];
+const COLUMNS: [&str; 3] = ["k", "v", "w"];
+
+fn list(items: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+    items.into_iter().map(|item| item.as_ref().to_string()).collect::<Vec<_>>().join(", ")
+}
+
+fn nodes(nodes: impl IntoIterator<Item = Node>) -> String {
+    list(nodes.into_iter().map(|node| NODES[node]))
+}
+
+fn value(shown: &Value) -> String {
+    match shown {
+        Value::Integer(integer) => integer.to_string(),
+        Value::Node(node) => NODES[*node].to_string(),
+        Value::Pair(pair) => format!("({}, {})", value(&pair.0), value(&pair.1)),
+        Value::Set(elements) => format!("{{{}}}", list(elements.iter().map(value))),
+    }
+}
+
+impl Program {
+    /// Returns the text of the program.
+    pub fn text(&self) -> String {
+        let mut items = vec![format!("nodes {}", nodes(0..self.nodes))];
+        if self.spelling.constants {
+            items.push("const one = 1, boss = b".to_string());
+        }
+        items.extend(self.restrictions().0);
+        items.extend(self.least.map(|least| format!("assume ?v >= {}", self.term(&Term::Integer(least)))));
+        items.extend(self.relations.iter().flat_map(|relation| self.declarations(relation)));
+        items.extend(self.facts.iter().map(|given| self.given(given)));
+        // The order of rules must not matter, so Watershed does not get the order of evaluation.
+        items.extend(self.rules.iter().rev().map(|rule| self.rule(rule)));
+        items.iter().map(|item| format!("{item};\n")).collect()
+    }
+
+    /// Returns the options that belong to the program.
+    pub fn options(&self) -> Vec<String> {
+        let mut options = self.restrictions().1;
+        let limits = [
+            ("omissions", self.faults.omissions),
+            ("crashes", self.faults.crashes),
+            ("restarts", self.faults.restarts),
+            ("duplications", self.faults.duplications),
+        ];
+        options.extend(limits.iter().filter(|(_, limit)| *limit > 0).map(|(kind, limit)| format!("--{kind}={limit}")));
+        options.extend(self.faulty.map(|node| format!("--faulty={}", NODES[node])));
+        if let Some(valuation) = self.valuation {
+            let constant = self.has_unknown_constant().then(|| format!("?v == {}", valuation.value));
+            let sign = if valuation.present { "" } else { "notin " };
+            let fact =
+                self.maybe().map(|given| format!("{sign}{}", self.given(&Given { maybe: false, ..given.clone() })));
+            options.push(format!("--valuation={}", list(constant.into_iter().chain(fact))));
+        }
+        options
+    }
+
+    /// Returns a fact as answers spell it.
+    pub fn fact(&self, fact: &Fact) -> String {
+        let arguments = [format!("#{}", NODES[fact.node])].into_iter().chain(fact.values.iter().map(value));
+        format!("{}({})", self.relations[fact.relation].name, list(arguments))
+    }
+
+    /// Returns the declarations and the options for the restrictions.
+    fn restrictions(&self) -> (Vec<String>, Vec<String>) {
+        let (mut declarations, mut options) = (Vec::new(), Vec::new());
+        let mut add = |declaration: String, option: Option<String>| match option {
+            Some(option) if self.spelling.by_option => options.push(option),
+            _ => declarations.push(declaration),
+        };
+        if self.serial.len() == self.nodes {
+            add("serial".to_string(), Some("--delivery=one".to_string()));
+        } else if !self.serial.is_empty() {
+            add(format!("serial {}", nodes(self.serial.iter().copied())), None);
+        }
+        for connection in &self.connections {
+            let names = list(connection.iter().map(|&relation| &self.relations[relation].name));
+            add(format!("fifo {names}"), connection.is_empty().then(|| "--network=fifo".to_string()));
+        }
+        if let Some(drift) = self.drift {
+            add(format!("drift {drift}"), Some(format!("--drift={drift}")));
+        }
+        (declarations, options)
+    }
+
+    fn declarations(&self, relation: &Relation) -> Vec<String> {
+        let name = &relation.name;
+        let words = [
+            ("keep", relation.kept),
+            ("durable", relation.durable),
+            ("output", relation.output),
+            ("choice", relation.choice),
+        ];
+        let mut items: Vec<_> =
+            words.iter().filter(|(_, has)| *has).map(|(word, _)| format!("{word} {name}")).collect();
+        items.extend(match relation.storage {
+            Storage::Plain => None,
+            Storage::Table => Some(format!("table {name}(k -> {})", list(&COLUMNS[1..relation.columns]))),
+            Storage::Max => Some(format!("lattice {name}(V: max)")),
+            Storage::Set => Some(format!("lattice {name}(V: set)")),
+        });
+        let pattern = |column: usize, term: &Term| {
+            list((0..relation.columns).map(|other| self.term(if other == column { term } else { &Term::Anonymous })))
+        };
+        let property = relation.property.as_ref().filter(|_| relation.storage != Storage::Table);
+        items.extend(property.map(|property| match *property {
+            Property::Never => format!("never {name}"),
+            Property::Finally => format!("finally {name}"),
+            Property::FinallyNever => format!("finally never {name}"),
+            Property::Key(column) => format!("key {name}({})", pattern(column, &Term::Variable(1))),
+            Property::Seal(by, constant) => {
+                let epoch = constant.map_or(Term::Variable(1), Term::Integer);
+                format!("seal {name}({}) :- {}({})", pattern(0, &epoch), self.relations[by].name, self.term(&epoch))
+            }
+        }));
+        items
+    }
+
+    fn given(&self, given: &Given) -> String {
+        let maybe = if given.maybe { "maybe " } else { "" };
+        let step = given.step.map(|step| format!("@{step}")).unwrap_or_default();
+        format!("{maybe}{}{step}", self.atom(&given.atom, true))
+    }
+
+    fn rule(&self, rule: &Rule) -> String {
+        let located = rule.kind == RuleKind::Observer || rule.head.location == HERE && self.spelling.by_option;
+        let sends = matches!(rule.kind, RuleKind::Async | RuleKind::Once);
+        let located = located || sends && rule.head.location == HERE;
+        let head = self.atom(&rule.head, located);
+        let head = match rule.kind {
+            RuleKind::Deductive | RuleKind::Observer => head,
+            RuleKind::Next | RuleKind::Replace => format!("{head}@next"),
+            RuleKind::Async => format!("{head}@async"),
+            RuleKind::Once => format!("once {head}@async"),
+            RuleKind::Delete => format!("delete {head}@next"),
+            RuleKind::Change(column) => {
+                let (key, value) = head.rsplit_once(", ").expect("a key and a value");
+                format!("{key}, {}: {value}@next", COLUMNS[column])
+            }
+        };
+        format!("{head} :- {}", list(rule.body.iter().map(|literal| self.literal(literal, located))))
+    }
+
+    fn literal(&self, literal: &Literal, located: bool) -> String {
+        match literal {
+            Literal::Positive(atom) => self.atom(atom, located),
+            Literal::Exact(atom) => format!("exact {}", self.atom(atom, located)),
+            Literal::Negated(atom) => format!("notin {}", self.atom(atom, located)),
+            Literal::Element(element, set) => format!("{} in {}", self.term(element), self.term(set)),
+            Literal::Compare(left, comparison, right) => {
+                let sign = match comparison {
+                    Comparison::Different => "!=",
+                    Comparison::Less => "<",
+                    Comparison::AtLeast => ">=",
+                };
+                format!("{} {sign} {}", self.term(left), self.term(right))
+            }
+        }
+    }
+
+    /// Returns an atom. The location `HERE` is left out, unless `located` is set.
+    fn atom(&self, atom: &Atom, located: bool) -> String {
+        let name = &self.relations[atom.relation].name;
+        let shown = (located || atom.location != HERE) && name != "node";
+        let location = shown.then(|| format!("#{}", self.term(&atom.location)));
+        format!("{name}({})", list(location.into_iter().chain(atom.terms.iter().map(|term| self.term(term)))))
+    }
+
+    fn term(&self, term: &Term) -> String {
+        match term {
+            Term::Integer(1) if self.spelling.constants => "one".to_string(),
+            Term::Node(1) if self.spelling.constants => "boss".to_string(),
+            Term::Variable(variable) => self.spelling.variables[*variable].to_string(),
+            Term::Anonymous => "_".to_string(),
+            Term::Integer(integer) => integer.to_string(),
+            Term::Node(node) => NODES[*node].to_string(),
+            Term::Unknown => "?v".to_string(),
+            Term::Pair(pair) => format!("({}, {})", self.term(&pair.0), self.term(&pair.1)),
+            Term::Singleton(element) => format!("{{{}}}", self.term(element)),
+            Term::Size(set) => format!("size({})", self.term(set)),
+        }
+    }
+}

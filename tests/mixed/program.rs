@@ -1,0 +1,249 @@
+//! The programs that the test checks, as plain data. Nothing here is shared with Watershed.
+
+use std::collections::BTreeSet;
+
+/// The index of a node in the network.
+pub type Node = usize;
+
+/// The index of a relation in [`Program::relations`].
+pub type RelationId = usize;
+
+/// The built-in relation `node`.
+pub const NODE: RelationId = 0;
+
+/// The last step that can have an event.
+pub const LAST_EVENT: u8 = 2;
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Value {
+    Integer(i64),
+    Node(Node),
+    Pair(Box<(Value, Value)>),
+    Set(BTreeSet<Value>),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Fact {
+    pub relation: RelationId,
+    pub node: Node,
+    pub values: Vec<Value>,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub enum Term {
+    Variable(usize),
+    Anonymous,
+    Integer(i64),
+    Node(Node),
+    /// The unknown constant `?v`.
+    Unknown,
+    Pair(Box<(Term, Term)>),
+    /// The set with one element.
+    Singleton(Box<Term>),
+    /// The number of elements of a set.
+    Size(Box<Term>),
+}
+
+/// The location of a rule that applies at every node.
+pub const HERE: Term = Term::Variable(0);
+
+/// The number of different variables that a rule can have.
+pub const VARIABLES: usize = 5;
+
+#[derive(Debug, Clone)]
+pub struct Atom {
+    pub relation: RelationId,
+    pub location: Term,
+    pub terms: Vec<Term>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub enum Comparison {
+    Different,
+    Less,
+    AtLeast,
+}
+
+/// A literal of a body. It reads only variables that the literals before it bind.
+#[derive(Debug, Clone)]
+pub enum Literal {
+    Positive(Atom),
+    Exact(Atom),
+    Negated(Atom),
+    Compare(Term, Comparison, Term),
+    Element(Term, Term),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum RuleKind {
+    Deductive,
+    Next,
+    Async,
+    Once,
+    /// Replaces or adds a row of a table.
+    Replace,
+    /// Changes the column with this index in a row of a table. The head has the key and the new value.
+    Change(usize),
+    /// Deletes a row of a table. The head has the key.
+    Delete,
+    Observer,
+}
+
+#[derive(Debug, Clone)]
+pub struct Rule {
+    pub kind: RuleKind,
+    pub head: Atom,
+    pub body: Vec<Literal>,
+}
+
+/// A fact of the text.
+#[derive(Debug, Clone)]
+pub struct Given {
+    pub atom: Atom,
+    /// The step of an event, or `None` for a static fact.
+    pub step: Option<u8>,
+    pub maybe: bool,
+}
+
+/// How the facts of a relation are stored.
+#[derive(Debug, Clone, Copy, PartialEq, Default)]
+pub enum Storage {
+    #[default]
+    Plain,
+    /// The first column is the key.
+    Table,
+    /// The only column merges with `max`.
+    Max,
+    /// The only column merges with `set`.
+    Set,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub enum Property {
+    Never,
+    Finally,
+    FinallyNever,
+    /// The column with this index is a key.
+    Key(usize),
+    /// This relation seals the first column: all its values, or only the constant.
+    Seal(RelationId, Option<i64>),
+}
+
+/// A relation and its declarations.
+#[derive(Debug, Clone, Default)]
+pub struct Relation {
+    pub name: String,
+    pub columns: usize,
+    pub storage: Storage,
+    pub kept: bool,
+    pub durable: bool,
+    pub output: bool,
+    pub choice: bool,
+    pub property: Option<Property>,
+}
+
+/// The maximum number of faults of each kind.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
+pub struct Faults {
+    pub omissions: u8,
+    pub crashes: u8,
+    pub restarts: u8,
+    pub duplications: u8,
+}
+
+/// Choices of the printer. They do not change the meaning of a program.
+#[derive(Debug, Clone, Default)]
+pub struct Spelling {
+    pub variables: Vec<&'static str>,
+    /// Whether `const` names the integer 1 and the node `b`.
+    pub constants: bool,
+    /// Whether options give the restrictions, where an option can.
+    pub by_option: bool,
+}
+
+/// A program with its options. A deductive rule comes after all deductive rules for the relations that it reads.
+#[derive(Debug, Clone, Default)]
+pub struct Program {
+    pub nodes: usize,
+    pub relations: Vec<Relation>,
+    pub facts: Vec<Given>,
+    pub rules: Vec<Rule>,
+    pub serial: Vec<Node>,
+    /// The relations of each ordered connection. An empty list stands for all relations.
+    pub connections: Vec<Vec<RelationId>>,
+    pub drift: Option<u8>,
+    pub faults: Faults,
+    pub faulty: Option<Node>,
+    /// The least value that an assumption allows for `?v`.
+    pub least: Option<i64>,
+    /// The argument of `--valuation`.
+    pub valuation: Option<Valuation>,
+    pub spelling: Spelling,
+}
+
+/// Values for the unknown inputs. A program has at most one `?v` and one `maybe` fact.
+#[derive(Debug, Clone, Copy)]
+pub struct Valuation {
+    pub value: i64,
+    pub present: bool,
+}
+
+impl Program {
+    pub fn properties(&self) -> impl Iterator<Item = (RelationId, &Property)> {
+        self.relations.iter().enumerate().filter_map(|(id, relation)| Some((id, relation.property.as_ref()?)))
+    }
+
+    pub fn has_rule(&self, kind: RuleKind, relation: RelationId) -> bool {
+        self.rules.iter().any(|rule| rule.kind == kind && rule.head.relation == relation)
+    }
+
+    /// Returns whether operational rules derive the relation.
+    pub fn is_derived(&self, relation: RelationId) -> bool {
+        self.rules.iter().any(|rule| rule.kind != RuleKind::Observer && rule.head.relation == relation)
+    }
+
+    pub fn declares_output(&self) -> bool {
+        self.relations.iter().any(|relation| relation.output)
+    }
+
+    pub fn is_output(&self, relation: RelationId) -> bool {
+        if self.declares_output() { self.relations[relation].output } else { self.is_derived(relation) }
+    }
+
+    /// Semantics §3: a program asks for confluence if it declares an `output`, or neither `never` nor `finally`.
+    pub fn asks_confluence(&self) -> bool {
+        self.declares_output()
+            || self.properties().all(|(_, property)| matches!(property, Property::Key(_) | Property::Seal(..)))
+    }
+
+    pub fn has_choice(&self) -> bool {
+        self.relations.iter().any(|relation| relation.choice)
+    }
+
+    pub fn has_unknown_constant(&self) -> bool {
+        self.facts.iter().any(|given| given.atom.terms.contains(&Term::Unknown))
+    }
+
+    pub fn maybe(&self) -> Option<&Given> {
+        self.facts.iter().find(|given| given.maybe)
+    }
+
+    pub fn has_lattice(&self) -> bool {
+        self.relations.iter().any(|relation| matches!(relation.storage, Storage::Max | Storage::Set))
+    }
+
+    pub fn has_tuple(&self) -> bool {
+        self.facts.iter().any(|given| matches!(given.atom.terms[..], [Term::Pair(_)]))
+    }
+
+    /// Returns valuations that stand for all valuations. Rules only compare values, and their constants are 1 and 2.
+    /// So 0 stands for all smaller values, and 3 for all greater ones.
+    pub fn valuations(&self) -> Vec<Valuation> {
+        if let Some(valuation) = self.valuation {
+            return vec![valuation];
+        }
+        let values = if self.has_unknown_constant() { self.least.unwrap_or(0)..=3 } else { 0..=0 };
+        let presence: &[bool] = if self.maybe().is_some() { &[false, true] } else { &[true] };
+        values.flat_map(|value| presence.iter().map(move |&present| Valuation { value, present })).collect()
+    }
+}
