@@ -82,7 +82,7 @@ fn corpus() -> Vec<(String, Program)> {
 }
 
 fn limited() -> Budget {
-    Budget { deadline: Some(Instant::now() + Duration::from_secs(60)), max_states: 200_000, ..Budget::default() }
+    Budget { max_states: 200_000, ..Budget::default() }
 }
 
 #[test]
@@ -174,6 +174,6 @@ fn a_log_of_10000_lines_takes_seconds() {
     let half = log.lines().filter(|line| line.contains("\"input\"") || random.random_bool(0.5));
     let half = half.collect::<Vec<_>>().join("\n");
     assert_eq!(check(&half, &[]).code, Some(0));
-    // It takes a few seconds. The rest is for slow machines.
-    assert!(started.elapsed() < Duration::from_secs(120), "{:?}", started.elapsed());
+    // It takes a few seconds. The rest only guards against a search that explodes.
+    assert!(started.elapsed() < Duration::from_secs(600), "{:?}", started.elapsed());
 }

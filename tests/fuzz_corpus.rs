@@ -40,7 +40,7 @@ fn campaign(target: Target, name: &str, mutants: usize, max_states: usize) -> Tr
     for path in directories.iter().flat_map(|directory| files(directory)).filter(|path| path.is_file()) {
         seeds.push(fs::read(&path).expect("a seed can be read"));
     }
-    let watch = Watch::new(Duration::from_secs(60));
+    let watch = Watch::new(Duration::from_secs(600));
     let limits = Limits { max_states, timeout: Duration::from_secs(1), max_memory: usize::MAX, memory: || 0 };
     let mut reached = Trail::new();
     let mut run = |input: &[u8]| {

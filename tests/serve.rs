@@ -151,14 +151,14 @@ fn limits_end_a_request_but_not_the_server() {
 
 #[test]
 fn abandoned_requests_make_room() {
-    let served = Served::new(&["--timeout=120"]);
+    let served = Served::new(&["--timeout=240"]);
     let started = std::time::Instant::now();
     let endless = post("/ask", request(ENDLESS, json!({ "schedule": "", "action": { "reach": "bad" } })));
     let abandoned = [(); 6].map(|()| served.connect(&endless));
     std::thread::sleep(std::time::Duration::from_millis(300));
     drop(abandoned);
     assert_eq!(served.ask(&request(ENDLESS, json!({ "schedule": "a" })))["view"]["steps"], 1);
-    assert!(started.elapsed().as_secs() < 15);
+    assert!(started.elapsed().as_secs() < 200, "the request waited for the timeout of the abandoned ones");
 }
 
 #[test]

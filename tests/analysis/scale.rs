@@ -2,8 +2,8 @@
 
 use crate::analysis::checked;
 use analysis::analyse;
+use cpu_time::ThreadTime;
 use std::fmt::Write as _;
-use std::time::Instant;
 
 /// Returns a program with messages, negation, aggregates and timers. Its rules form long chains, so that components and
 /// cycles are long.
@@ -36,7 +36,7 @@ fn a_hundred_thousand_rules_in_a_chain_do_not_overflow_the_stack() {
     assert!(handle.expect("a thread starts").join().expect("it does not overflow") > 100_000);
 }
 
-/// Prints a table of times, and checks that the time per rule does not grow with the program.
+/// Prints a table of times, and checks that the processor time per rule does not grow with the program.
 #[test]
 fn time_is_linear_in_the_rules() {
     let mut per_rule = Vec::new();
@@ -46,7 +46,7 @@ fn time_is_linear_in_the_rules() {
         let count = checked.program.rules.len();
         let best = (0..5)
             .map(|_| {
-                let start = Instant::now();
+                let start = ThreadTime::now();
                 let analysis = analyse(&checked.program);
                 let taken = start.elapsed();
                 assert_eq!(analysis.classification.reasons.len(), 3 * (rules / 5));

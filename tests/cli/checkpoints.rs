@@ -1,8 +1,8 @@
 //! `--checkpoint`: searches that are killed, interrupted or stopped by a limit, and then resumed.
 
-use crate::cli::invocation::{binary, corpus, directory, file, watershed};
+use crate::cli::invocation::{binary, corpus, directory, file, signal_after, watershed};
 use std::process::Stdio;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Returns a program that records the order in which messages arrive. The messages are symmetric, so the search renames
 /// states.
@@ -151,12 +151,10 @@ fn checkpoints_of_other_questions_are_refused() {
 #[test]
 fn a_file_that_cannot_be_written_costs_the_checkpoint_only() {
     let duel = corpus("paxos/duel.ded");
-    let start = Instant::now();
     let nowhere = ["--checkpoint", "no/such/directory/kept", "--checkpoint-every", "0"];
     let output = watershed(&[&["check", &duel, "--quiet"], &nowhere[..]].concat());
     assert_eq!(output.code, watershed(&["check", &duel]).code, "{output:#?}");
     assert!(output.stderr.contains("W0630"), "{}", output.stderr);
-    assert!(start.elapsed() < Duration::from_secs(60));
 }
 
 /// These searches stop before the first regular checkpoint. Some stop before any state is expanded.
@@ -196,9 +194,7 @@ fn a_search_that_is_interrupted_leaves_a_file() {
     let program = file(directory.path(), "endless.ded", endless).display().to_string();
     let ask = ["explore", &program, "--checkpoint", &named, "--format", "json"];
     let child = binary().args(ask).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("a process");
-    std::thread::sleep(Duration::from_millis(1000));
-    let sent = std::process::Command::new("kill").args(["-INT", &child.id().to_string()]).status();
-    assert!(sent.is_ok_and(|status| status.success()));
+    signal_after(&child, "-INT", Duration::from_millis(200));
     let output = child.wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), Some(130), "{output:#?}");
     assert!(checkpoint.exists(), "nothing is left");

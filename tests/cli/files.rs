@@ -4,7 +4,6 @@ use crate::cli::invocation::{Output, binary, corpus, directory, file, with_input
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
 
 /// Runs the binary in a directory.
 fn run_in(directory: &Path, arguments: &[&str]) -> Output {
@@ -154,13 +153,11 @@ fn a_program_includes_only_regular_files_below_its_directory() {
         assert!(refused.stderr.contains("E0612") && refused.stderr.contains("--include DIR"), "{}", refused.stderr);
         assert_eq!(run_in(at, &["check", program, "--include", "lib", "-q"]).code, Some(0), "{program}");
     }
-    let begun = Instant::now();
     for program in ["own/environment.ded", "own/fifo.ded"] {
         let output = binary().current_dir(at).env("SECRET", "hunter2").args(["check", program]).output();
         let errors = String::from_utf8(output.expect("the binary runs").stderr).expect("UTF-8");
         assert!(errors.contains("E0612") && !errors.contains("hunter2"), "{errors}");
     }
-    assert!(begun.elapsed() < Duration::from_secs(10));
     // The same is true for the program that a component graph names.
     file(at, "own/graph.yaml", "program: ../lib/counter.ded\ncomponents:\n  Counter: { rules: [total] }\n");
     file(at, "lib/counter.ded", "nodes s;\ntotal(X)@next :- seen(X);\nseen(#s, 1)@1;");

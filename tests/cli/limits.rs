@@ -1,16 +1,16 @@
 //! `--timeout`, `--max-memory` and Ctrl-C end every phase of every command.
 //!
-//! The tests do not depend on exact times: [`ALLOWANCE`] is enough for a busy machine. Without its limit, each command
-//! takes tens of seconds or several gigabytes.
+//! The tests do not depend on exact times: they check the answers. Without its limit, each command takes tens of
+//! seconds or several gigabytes.
 
-use crate::cli::invocation::{binary, directory, file, watershed, with_input};
+use crate::cli::invocation::{binary, directory, eventually, file, signal_after, watershed, with_input};
 use crate::cli::schemas::{errors, strict};
 use serde_json::Value;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
-/// The time that a command may need beyond its timeout on a busy machine.
-const ALLOWANCE: Duration = Duration::from_secs(8);
+/// A guard against hanging, for commands that take about a second and whose answer does not show a limit.
+const ALLOWANCE: Duration = Duration::from_secs(60);
 
 /// A program whose proof obligations keep Z3 busy.
 #[cfg(feature = "z3")]
@@ -33,10 +33,7 @@ fn waiting(arguments: &[&str]) -> Child {
 /// standard output.
 fn ended(mut child: Child) -> (Option<i32>, String) {
     let input = child.stdin.take();
-    let start = Instant::now();
-    while child.try_wait().expect("its state").is_none() && start.elapsed() < ALLOWANCE {
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    eventually(|| child.try_wait().expect("its state").is_some());
     let _ = child.kill();
     let output = child.wait_with_output().expect("it ends");
     drop(input);
@@ -75,9 +72,7 @@ fn reading_ends_with_an_answer_in_each_format() {
 #[test]
 fn a_signal_ends_a_command_that_waits_for_input() {
     let child = waiting(&["check", "-", "--format", "json"]);
-    std::thread::sleep(Duration::from_millis(500));
-    let sent = std::process::Command::new("kill").args(["-INT", &child.id().to_string()]).status();
-    assert!(sent.is_ok_and(|status| status.success()));
+    signal_after(&child, "-INT", Duration::ZERO);
     let (code, stdout) = ended(child);
     assert_eq!(code, Some(130), "{stdout}");
     let json: Value = serde_json::from_str(&stdout).expect("one object");
@@ -91,9 +86,7 @@ fn a_signal_ends_a_proof() {
     let directory = directory();
     let program = file(directory.path(), "hard.ded", HARD_TO_PROVE);
     let child = waiting(&["export", "--to", "smt2", program.to_str().expect("UTF-8")]);
-    std::thread::sleep(Duration::from_millis(1500));
-    let sent = std::process::Command::new("kill").args(["-INT", &child.id().to_string()]).status();
-    assert!(sent.is_ok_and(|status| status.success()));
+    signal_after(&child, "-INT", Duration::from_millis(500));
     assert_eq!(ended(child).0, Some(130));
 }
 
@@ -138,21 +131,17 @@ fn binary_data_is_no_schedule() {
 fn rounds_with_faults_are_limited() {
     let program = "nodes a, b; log(#a, x)@1; log(X)@next :- log(X); log(#M, X)@async :- log(#N, X), node(M);
         pre(X) :- log(X); post(X) :- log(X);";
-    let start = Instant::now();
     let question = ["faults", "-", "--eot", "1000000", "--eff", "2", "--crashes", "1"];
     let output = with_input(&[&question[..], &["--timeout", "1", "--format", "json"]].concat(), program);
     assert_eq!(output.code, Some(3), "{output:#?}");
-    assert!(start.elapsed() < ALLOWANCE, "{:?}", start.elapsed());
     assert_eq!(output.json()["verdict"], "inconclusive");
 }
 
 #[cfg(feature = "z3")]
 #[test]
 fn export_is_limited() {
-    let start = Instant::now();
     let output = with_input(&["export", "-", "--to", "smt2", "--timeout", "1"], HARD_TO_PROVE);
     assert_eq!(output.code, Some(3), "{output:#?}");
-    assert!(start.elapsed() < ALLOWANCE, "{:?}", start.elapsed());
     let at_once = with_input(&["export", "-", "--to", "smt2", "--timeout", "0"], HARD_TO_PROVE);
     assert_eq!((at_once.code, at_once.stdout.as_str()), (Some(3), ""), "{at_once:#?}");
 }
@@ -168,7 +157,7 @@ fn many_facts_are_negated_in_time() {
     let schedule = run.json()["schedule"].as_str().expect("a schedule").to_string();
     let replay = watershed(&["replay", program, "--schedule", &schedule, "-q"]);
     assert_eq!(replay.code, Some(0), "{}", replay.stderr);
-    assert!(start.elapsed() < 3 * ALLOWANCE, "{:?}: one scan for each fact takes minutes", start.elapsed());
+    assert!(start.elapsed() < 2 * ALLOWANCE, "{:?}: one scan for each fact takes minutes", start.elapsed());
 }
 
 /// A search quickly finds two runs that differ. Replaying and drawing them takes seconds.

@@ -1,10 +1,10 @@
 //! `reproduce` on small artifacts: the status of rows, exit codes, refused descriptions, and written files.
 
-use crate::cli::invocation::{Output, binary, directory, watershed};
+use crate::cli::invocation::{Output, binary, directory, signal_after, watershed};
 use crate::cli::schemas::{errors, strict};
 use serde_json::Value;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::Duration;
 
 const DIFFLUENT: &str = "nodes n; g(#n); m(#n)@async :- g(#n); h(#n)@async :- g(#n); seen() :- m(), h(); output seen;";
@@ -304,9 +304,7 @@ fn a_signal_ends_it_with_what_was_found() {
         .stderr(Stdio::piped())
         .spawn()
         .expect("the binary starts");
-    std::thread::sleep(Duration::from_millis(1500));
-    let sent = Command::new("kill").args(["-INT", &child.id().to_string()]).status();
-    assert!(sent.is_ok_and(|status| status.success()));
+    signal_after(&child, "-INT", Duration::ZERO);
     let output = child.wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), Some(130), "{output:?}");
     let json: serde_json::Value = serde_json::from_slice(&output.stdout).expect("the report so far");

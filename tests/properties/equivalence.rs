@@ -14,7 +14,6 @@ use rand::{RngExt, SeedableRng};
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::time::{Duration, Instant};
 use verify::instance::Options;
 use verify::instances::Subject;
 use verify::read::{Read, read_bare};
@@ -28,10 +27,9 @@ fn rng(model: &Model) -> ChaCha8Rng {
     ChaCha8Rng::seed_from_u64(hasher.finish())
 }
 
-/// The deadline skips the few programs that take long, because they test nothing more.
+/// The limits skip the few programs that take long, because they test nothing more.
 fn budget() -> Budget {
-    let deadline = Some(Instant::now() + Duration::from_secs(10));
-    Budget { max_states: 1_000, max_transitions: 10_000, deadline, ..library::budget() }
+    Budget { max_states: 1_000, max_transitions: 10_000, ..library::budget() }
 }
 
 fn input(text: &str) -> Input {

@@ -11,9 +11,7 @@ use logic::semantic;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
-use semantics::budget::Budget;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::time::{Duration, Instant};
 use verify::instances::{Bounds, search};
 use verify::question::Verdict;
 use verify::question::{Options, check};
@@ -64,9 +62,7 @@ pub fn what_is_proved_holds_in_small_instances(model: &Model, tally: &mut Tally)
     let input = Input::Text { name: "p.ded".to_string(), text: model.text() };
     let (read, bare) = read_bare(&[input], &resolve::Options::default());
     let (Some((program, analysis)), Some(bare)) = (read.program, bare) else { return Ok(()) };
-    // The deadline skips the few programs that take long, because they test nothing more.
-    let deadline = Some(Instant::now() + Duration::from_secs(10));
-    let budget = Budget { deadline, ..library::budget() };
+    let budget = library::budget();
     let by_meaning = || semantic::prove(&program, &analysis, LIMITS, &budget).proof.is_some();
     let is_proved = analysis.theorem.is_some() || by_meaning();
     let options = Options { theorems: false, outcome: true, enough: None, ..Options::default() };

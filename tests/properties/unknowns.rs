@@ -13,7 +13,6 @@ use rand::{RngExt, SeedableRng};
 use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::time::{Duration, Instant};
 use verify::question::Verdict;
 use verify::question::{Options, check};
 use verify::read::open::Open;
@@ -107,9 +106,8 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
     let assumed: String = integral(&open).iter().map(|name| format!("assume ?{name} >= 0;\n")).collect();
     let text = text + &assumed;
     let Some(open) = read(&[input(&text)], &resolve::Options::default()).open else { return Err(text) };
-    // The deadline skips the few programs that take long, because they test nothing more.
-    let deadline = Some(Instant::now() + Duration::from_secs(10));
-    let budget = Budget { max_states: 1_000, max_transitions: 10_000, deadline, ..library::budget() };
+    // The limits skip the few programs that take long, because they test nothing more.
+    let budget = Budget { max_states: 1_000, max_transitions: 10_000, ..library::budget() };
     let options = Options { theorems: false, ..Options::default() };
     // If this instance is too large, the others are too, and the search would take long without an answer.
     let (integers, symbols) = candidates(&open);

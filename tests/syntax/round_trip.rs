@@ -2,13 +2,13 @@
 //! text causes a panic.
 
 use super::{parse, parse_clean, trees};
+use cpu_time::ThreadTime;
 use dedalus::source::{FileId, SourceMap};
 use dedalus::syntax::ast::{Ast, Comment, ItemKind, Place};
 use dedalus::syntax::lexer::lex;
 use dedalus::syntax::parser::{parse_fact, parse_steps};
 use dedalus::syntax::print::{WIDTH, print};
 use proptest::prelude::*;
-use std::time::Instant;
 
 /// Returns the comments of a tree, in the order of the text.
 fn comments(ast: &Ast) -> Vec<String> {
@@ -243,10 +243,10 @@ fn comments_know_their_place() {
     assert_eq!(ast.items.iter().map(|item| item.trailing.len()).collect::<Vec<_>>(), [1, 0, 1]);
 }
 
-/// Returns the minimum time of three runs of the parser, in seconds.
+/// Returns the minimum processor time of three runs of the parser, in seconds.
 fn seconds(text: &str) -> f64 {
     let time = |_| {
-        let start = Instant::now();
+        let start = ThreadTime::now();
         parse(text);
         start.elapsed().as_secs_f64()
     };
