@@ -177,7 +177,13 @@ const WHOLE: &str = "the whole";
 /// Returns the questions that a command has decided, with their answers.
 fn answers(execution: &Execution) -> BTreeMap<String, bool> {
     let json: Value = serde_json::from_str(&execution.output.stdout).unwrap_or_default();
-    let whole = execution.output.code.filter(|code| matches!(code, 0 | 1)).map(|code| code == 0);
+    // An open answer does not meet an expectation, so the exit code of `test` says "no". Its verdict is more exact.
+    let whole = match (execution.command, json["programs"][0]["verdict"].as_str(), execution.output.code) {
+        ("test", Some("confluent" | "holds"), _) => Some(true),
+        ("test", Some("diffluent" | "violated"), _) => Some(false),
+        ("test", _, _) => None,
+        (_, _, code) => code.filter(|code| matches!(code, 0 | 1)).map(|code| code == 0),
+    };
     let properties = json["invariants"].as_array().into_iter().flatten();
     let properties = properties.map(|property| (property["name"].to_string(), property["holds"].as_bool()));
     let all = properties.chain([(WHOLE.to_string(), whole), ("confluence".to_string(), json["confluent"].as_bool())]);
@@ -222,14 +228,32 @@ fn each_ingredient_matters() {
     }
 }
 
-/// The base program is diffluent. Theorems and `choice` take other paths to an answer, which must be as stable.
+/// Tests `check` on a variant of the base program for which the answer is "yes". Only the pairs with the most
+/// important ingredients that must not change this answer are tested again.
+fn check_variant(common: &[&str]) {
+    let important = named(&["maybe", "--points", "--max-states=4"]);
+    let campaign = Campaign::new("check", common);
+    // A third ingredient could make the answer "no", so the pairs without a meaning of their own run alone.
+    let is_pure = |&(one, other): &Pair| {
+        [one, other].iter().all(|index| important.contains(index) || INGREDIENTS[*index].name.starts_with("--max-"))
+    };
+    campaign.test_pairs(2, is_pure);
+    campaign.test_pairs(8, |pair| !is_pure(pair) && (important.contains(&pair.0) || important.contains(&pair.1)));
+}
+
 #[test]
-fn check_of_confluent_programs() {
-    let neutral =
-        named(&["maybe", "--points", "--max-states=4", "--max-transitions=9", "--max-facts=3", "--max-models=1"]);
-    for common in [&["output"][..], &["choice", "serial"]] {
-        Campaign::new("check", common).test_pairs(6, |(one, other)| neutral.contains(one) || neutral.contains(other));
-    }
+fn check_with_a_theorem() {
+    check_variant(&["--all", "output"]);
+}
+
+#[test]
+fn check_with_a_choice() {
+    check_variant(&["--all", "choice", "serial"]);
+}
+
+#[test]
+fn check_with_a_property_that_holds() {
+    check_variant(&["--all", "finally never"]);
 }
 
 macro_rules! commands {

@@ -41,6 +41,7 @@ pub struct Command {
 /// What a command did.
 #[derive(Debug)]
 pub struct Execution {
+    pub command: &'static str,
     pub output: Output,
     /// The command line and the program, for a failure message.
     pub description: String,
@@ -126,9 +127,12 @@ impl Command {
         let [stdout, stderr] = [ended.stdout, ended.stderr].map(|bytes| String::from_utf8(bytes).expect("UTF-8"));
         let description = format!("watershed {} '{}'\n{}", self.name(), arguments.join("' '"), self.text(case));
         match ended.status.code() {
-            code @ Some(0..=3) => {
-                Ok(Execution { output: Output { code, stdout, stderr }, description, wrote_witness: false })
-            }
+            code @ Some(0..=3) => Ok(Execution {
+                command: self.name(),
+                output: Output { code, stdout, stderr },
+                description,
+                wrote_witness: false,
+            }),
             _ => Err(format!("it ends with {}: {description}{stderr}", ended.status)),
         }
     }
