@@ -326,10 +326,12 @@ fn replay_divergence(program: &Program, divergence: &Divergence, budget: &Budget
     checked().map_err(|error| limit_of(program, &error))
 }
 
-/// Returns the limit that ended a replay. A search of a part of the program may not have reached it.
+/// Returns the limit that ended a replay. A search of a part of the program may not have reached it. If a join breaks
+/// its laws, a run depends on the order of evaluation, and need not replay.
 ///
 /// # Panics
 /// Panics if no limit did. Then a method has found a run that does not exist, or that refutes nothing.
 fn limit_of(program: &Program, error: &ClaimError) -> Bound {
-    error.bound().unwrap_or_else(|| panic!("internal error: evidence does not replay: {}", error.describe(program)))
+    let law = program.broken_law().map(|_| Bound::Law);
+    law.or(error.bound()).unwrap_or_else(|| panic!("internal error: evidence does not replay: {}", error.describe(program)))
 }

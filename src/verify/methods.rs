@@ -8,7 +8,7 @@ pub mod sampling;
 pub mod short_search;
 pub mod theorem;
 
-use crate::knowledge::Knowledge;
+use crate::knowledge::{Knowledge, Status};
 use crate::plan::Plan;
 use crate::problem::{Goals, Problem};
 use dedalus::program::feature::Supports;
@@ -66,6 +66,14 @@ impl Request<'_> {
         let Goals { outcome, properties } = &self.problem.goals;
         let properties = properties.iter().copied().filter(|&index| self.known.properties[index].is_open());
         Goals { outcome: *outcome && self.known.outcome.is_open(), properties: properties.collect() }
+    }
+
+    /// Returns whether a search has answered all questions, and the plan asks for the same answer for all instances.
+    fn generalizes(&self) -> bool {
+        let Request { problem, plan, known, turn, .. } = self;
+        let is_only_goal = problem.goals.outcome && problem.goals.properties.is_empty();
+        let is_single = known.outcome == Status::EXPLORED && known.chosen.is_empty();
+        plan.generalizes && matches!(turn, Turn::Last(_)) && is_only_goal && is_single
     }
 }
 

@@ -68,11 +68,10 @@ fn crashed_nodes_do_not_count_beside_a_choice() {
     let text = "nodes b, c; choice ack; output log; log(#c, x)@2; log(P)@next :- log(P);
         own(#b); ack()@async :- own(); ack()@next :- ack();";
     let output = with_input(&["check", "-", "--crashes", "1"], text);
-    assert_eq!(output.code, Some(3), "{output:#?}");
-    assert!(output.stdout.contains("what crashed nodes lack"), "{}", output.stdout);
+    assert_eq!(output.code, Some(0), "{output:#?}");
     for option in ["--why", "--points", "--verify-reduction"] {
         let output = with_input(&["check", "-", "--crashes", "1", option], text);
-        assert_eq!(output.code, Some(3), "{option}: {output:#?}");
+        assert_eq!(output.code, Some(0), "{option}: {output:#?}");
     }
     assert_eq!(with_input(&["check", "-"], text).code, Some(0));
     let text = "nodes a, b; output got; choice got; f(#a)@1; m(#b)@async :- f(#a); got()@next :- m(); keep got;";

@@ -135,7 +135,7 @@ pub fn walk(directory: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
 fn object(examined: &Examined) -> TestedProgram {
     TestedProgram {
         file: examined.file.clone(),
-        result: match (examined.expectations, examined.failures.is_empty()) {
+        result: match (examined.expectations, examined.failures.is_empty() && examined.broken.is_empty()) {
             (_, false) => "not-met",
             (0, true) => "none",
             (_, true) => "met",

@@ -408,10 +408,11 @@ fn basis(case: &Case<'_>) -> String {
             "explored: every order of messages, for every case of the unknown inputs".to_string()
         }
         Basis::Explored => "explored: every order of messages, for this network and these facts only".to_string(),
-        Basis::Runs => {
+        Basis::Runs if case.answer.witness.is_some() => {
             "runs: the search is not complete, but these runs prove the verdict (`explore` finds all contested facts)"
                 .to_string()
         }
+        Basis::Runs => "runs: the search is not complete, but a replayed run proves the verdict".to_string(),
         basis @ Basis::Bound(_) => basis.to_string(),
     }
 }
@@ -513,11 +514,12 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
                 );
             }
         }
-        // `prove` does not cover properties.
+        // `prove` covers neither properties nor faults.
         Verdict::Confluent
             if answer.scope == Scope::ThisInstance
                 && case.valuations.is_none()
                 && program.properties.is_empty()
+                && !program.faults.allow_any()
                 && program.first_compound().is_none() =>
         {
             steps.push("`watershed prove` looks for a proof for every network and every input".to_string());

@@ -6,7 +6,7 @@
 use super::theorem::consequences;
 use super::{LARGE, Method, Request, Technique, Turn};
 use crate::instance::figures::Figures;
-use crate::knowledge::{Knowledge, Status};
+use crate::knowledge::Knowledge;
 use crate::problem::Inputs;
 use analysis::faultless::is_faultless;
 use logic::prover::ProofLimits;
@@ -40,11 +40,7 @@ impl Method for Proof {
             // A proof may depend on the given facts of derived relations, and these may be unknown.
             (Inputs::Unknown, _) | (Inputs::Given, Turn::First) => false,
             (Inputs::Given, Turn::Beside(transitions)) => is_open && transitions >= self.next,
-            (Inputs::Given, Turn::Last(_)) => {
-                let is_only_goal = problem.goals.outcome && problem.goals.properties.is_empty();
-                let generalizes = request.plan.generalizes && is_only_goal && known.outcome == Status::EXPLORED;
-                is_open && known.contested.is_empty() || generalizes && known.chosen.is_empty()
-            }
+            (Inputs::Given, Turn::Last(_)) => is_open && known.contested.is_empty() || request.generalizes(),
         };
         // A proof does not cover runs in which a rule fails.
         is_time && problem.analysis.theorem.is_none() && is_faultless(&problem.program)

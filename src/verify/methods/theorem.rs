@@ -28,7 +28,8 @@ impl Method for ByForm {
         let (problem, open) = (request.problem, request.open_goals());
         // Properties need a search anyway. A small one also finds the outcome, so the theorem waits until it is needed.
         let waits = request.turn == Turn::First && !open.properties.is_empty() && problem.inputs == Inputs::Given;
-        problem.analysis.theorem.is_some() && open.outcome && !waits && !self.is_tried
+        // If a rule may fail, the theorem applies only after a search has shown that none does.
+        problem.analysis.theorem.is_some() && (open.outcome && !waits && !self.is_tried || request.generalizes())
     }
 
     fn advance(&mut self, request: &Request<'_>) -> Knowledge {
