@@ -23,6 +23,8 @@ struct Report {
     cases: Vec<(&'static str, bool)>,
     /// Whether some command left a question open that it had to answer.
     open: bool,
+    /// Whether the definition gives the verdict only.
+    verdict_only: bool,
     failures: Vec<String>,
 }
 
@@ -88,11 +90,21 @@ fn verdict(program: &Program, truth: &Truth) -> &'static str {
     }
 }
 
+/// Returns whether rules give different values to a row with several value columns. This violates the key, so the verdict
+/// is defined. But semantics §1 does not say which combinations of the values the table has afterward.
+fn has_undefined_rows(program: &Program, truth: &Truth) -> bool {
+    let mut violated = truth.violated.iter().map(|&id| &program.relations[id]);
+    violated.any(|relation| relation.storage == Storage::Table && relation.columns > 2)
+}
+
 /// Compares one answer with the truth. Returns whether it leaves a question open that it has to answer.
 fn compare(program: &Program, truth: &Truth, command: &[&str], answer: &Value) -> Result<bool, String> {
     let expected = verdict(program, truth);
     if answer["verdict"] != expected && answer["verdict"] != "inconclusive" {
         return Err(format!("the verdict is {}, but must be {expected}", answer["verdict"]));
+    }
+    if has_undefined_rows(program, truth) {
+        return Ok(answer["verdict"] == "inconclusive");
     }
     let invariants = answer["invariants"].as_array().ok_or("the answer has no invariants")?;
     if invariants.len() != program.properties().count() {
@@ -148,7 +160,11 @@ fn commands(seed: u64) -> [Vec<&'static str>; 3] {
 fn check(seed: u64) -> Option<Report> {
     let program = generate::program(seed);
     let truth = enumerate::truth(&program)?;
-    let mut report = Report { cases: cases(&program, &truth), ..Report::default() };
+    let mut report = Report {
+        cases: cases(&program, &truth),
+        verdict_only: has_undefined_rows(&program, &truth),
+        ..Report::default()
+    };
     let (text, options) = (program.text(), program.options());
     for mut command in commands(seed) {
         command.extend(["-", "--format=json", "--threads=1", "--max-states=200000"]);
@@ -184,6 +200,8 @@ fn answers_are_those_of_a_plain_enumeration() {
     let (compared, skipped) = (reports.len(), count as usize - reports.len());
     let open = reports.iter().filter(|report| report.open).count();
     println!("{compared} programs compared, {skipped} too large, {open} with an open question");
+    let verdict_only = reports.iter().filter(|report| report.verdict_only).count();
+    println!("{verdict_only} compared by their verdict only");
     let mut rare = Vec::new();
     for (index, &(case, _)) in reports.first().expect("a program that is small enough").cases.iter().enumerate() {
         let programs = reports.iter().filter(|report| report.cases[index].1).count();
@@ -197,6 +215,7 @@ fn answers_are_those_of_a_plain_enumeration() {
     if count >= 400 {
         assert!(rare.is_empty(), "too few programs have these cases: {rare:?}");
         assert!(skipped * 10 <= compared, "too many programs are too large");
+        assert!(verdict_only * 10 <= compared, "too many programs have undefined rows");
         assert!(open * 50 <= compared, "too many programs have an open question");
     }
 }
