@@ -197,5 +197,5 @@ fn a_race_decides_what_a_bound_left_open() {
     let points = points(&program, &analysis, &mut answer, &Budget::default());
     assert_eq!(points.races().count(), 2);
     assert_eq!((answer.verdict, answer.scope), (Verdict::Diffluent, Scope::ThisInstance));
-    assert!(matches!(answer.basis, Basis::Explored) && answer.witness.is_some());
+    assert!(matches!(answer.basis, Basis::Runs) && answer.witness.is_some());
 }

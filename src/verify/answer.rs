@@ -333,5 +333,6 @@ fn replay_divergence(program: &Program, divergence: &Divergence, budget: &Budget
 /// Panics if no limit did. Then a method has found a run that does not exist, or that refutes nothing.
 fn limit_of(program: &Program, error: &ClaimError) -> Bound {
     let law = program.broken_law().map(|_| Bound::Law);
-    law.or(error.bound()).unwrap_or_else(|| panic!("internal error: evidence does not replay: {}", error.describe(program)))
+    law.or(error.bound())
+        .unwrap_or_else(|| panic!("internal error: evidence does not replay: {}", error.describe(program)))
 }

@@ -60,12 +60,12 @@ fn a_small_instance_can_refute_a_program_that_its_own_does_not() {
 }
 
 #[test]
-fn small_instances_are_checked_for_all_questions() {
+fn a_violated_invariant_refutes_a_program() {
     // One write already violates the invariant. Two writes are needed for different outcomes.
     let text = format!("{REGISTER} never write;");
     let json = with_input(&["prove", "-", "--format", "json"], &text).json();
     assert_eq!((&json["verdict"], &json["nodes"]), (&"violated".into(), &serde_json::json!(["a", "s"])));
-    assert_eq!(json["instance"].as_str().map(|text| text.matches("put(").count()), Some(1));
+    assert_eq!(json["instance"], Value::Null, "the program's own instance is enough");
 }
 
 #[test]

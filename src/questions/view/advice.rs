@@ -37,17 +37,8 @@ pub fn meaning_of(program: &Program, bound: Bound, figures: &Figures) -> String 
         (Bound::States, _) if figures.frontier > 0 && figures.slices == 0 => {
             format!("the search reached its limit of {} states", figures.states)
         }
-        (Bound::Models, _) if compares_crashes(program) => {
-            "it is unknown whether the outcomes differ in more than what crashed nodes lack".to_string()
-        }
         _ => meaning(bound).to_string(),
     }
-}
-
-/// Returns whether outcomes with equal choices are compared although nodes can crash. Outcomes do not say which nodes
-/// crashed.
-fn compares_crashes(program: &Program) -> bool {
-    program.faults.crashes > 0 && !program.choices.is_empty()
 }
 
 /// Returns why there is no answer, as a sentence without a full stop.
@@ -100,11 +91,6 @@ pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, figures: &Fi
             }
             advice.push("`watershed run --seed N` with several numbers N, which counts all copies".to_string());
             advice.push("messages that are sent once, from an event fact, instead of at every step".to_string());
-        }
-        Bound::Models if compares_crashes(program) => {
-            advice.push(
-                "the command without `--crashes`, or `never` and `finally` properties instead of `choice`".to_string(),
-            );
         }
         Bound::Models => advice.push("a larger `--max-models`".to_string()),
         Bound::Solver => {
