@@ -105,13 +105,13 @@ pub fn search(
     search_briefly(problem, bare, (bounds, usize::MAX), plan, budget, watch)
 }
 
-/// Like [`search`], but ends after about as much work as a search with `max_work` transitions.
+/// Like [`search()`], but ends after about as much work as a search with `max_work` transitions.
 ///
 /// # Errors
-/// Returns the same errors as [`search`].
+/// Returns the same errors as [`search()`].
 ///
 /// # Panics
-/// Panics like [`search`].
+/// Panics like [`search()`].
 pub fn search_briefly(
     problem: &Problem<'_>,
     bare: &Bare,

@@ -11,7 +11,7 @@
 //!
 //! A local state consists of a few words, which are fast to copy, compare and hash. The input of a step consists of
 //! atoms that can be carried, delivered or due. For every such input, the result is the same as that of the reference
-//! evaluator [`super::naive`].
+//! evaluator [`semantics::eval`].
 
 mod aggregates;
 mod circuit;

@@ -94,7 +94,7 @@ trait NodeSteps: std::fmt::Debug + Send + Sync {
     /// Returns the intersection and the union of sets of output facts. There must be at least one set.
     fn output_bounds(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds;
 
-    /// See [`super::System::common_outputs`].
+    /// See [`search::system::System::common_outputs`].
     fn common_outputs(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
         self.output_bounds(node, sets)
     }
@@ -364,7 +364,7 @@ impl LocalSteps {
         self.steps.output_bounds(node, sets)
     }
 
-    /// See [`super::System::common_outputs`].
+    /// See [`search::system::System::common_outputs`].
     pub fn common_outputs(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
         self.steps.common_outputs(node, sets)
     }

@@ -14,7 +14,7 @@
 //! | idle steps | nothing changes | [`Recheck::batch`] |
 //!
 //! Choices that any other reduction leaves out count as not tested completely. Slices leave out no choices.
-//! [`super::verify`] compares their answers as a whole.
+//! [`crate::unreduced`] compares their answers as a whole.
 //!
 //! Each test has a limit on states and steps ([`apart`], [`delays`]), and all tests together have a limit on work
 //! ([`WORK`]). A test that reaches a limit counts as not complete. If several choices agree in everything that a test

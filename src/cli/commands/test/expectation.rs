@@ -115,8 +115,10 @@ fn stated(line: &str, here: Span) -> Option<Result<Expectation, Diagnostic>> {
     if let Some(parameters) = with.and_then(|with| with.strip_prefix("faults")) {
         let help =
             "write `// expect[faults EOT/EFF/CRASHES]: VERDICT`, such as `// expect[faults 4/2/1]: counterexample 2`";
-        let read = faults::read(parameters, words).map(|expectation| Ok(Expectation::Faults(expectation)));
-        return read.or_else(|| wrong("this expectation about faults is invalid".to_string(), help));
+        return match faults::read(parameters, words) {
+            Some(expectation) => Some(Ok(Expectation::Faults(expectation))),
+            None => wrong("this expectation about faults is invalid".to_string(), help),
+        };
     }
     let Some(expectation) = expectation(words.trim()) else {
         let message = format!("expected a class, a verdict or a number of states, found `{}`", words.trim());
