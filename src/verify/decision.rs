@@ -122,6 +122,8 @@ impl<'d> Decision<'d> {
                 Some(_) if self.budget.check().is_err() => break,
                 Some(transitions) if self.agenda() == goals => self.patience = 8 * transitions.max(1),
                 Some(_) => {}
+                // A simplification has ended the search at a violation.
+                None if self.known.cut == Some(Cut::Dismissed) && self.agenda() != goals => {}
                 None => break,
             }
         }
@@ -193,7 +195,7 @@ impl<'d> Decision<'d> {
     }
 
     fn is_over(&self) -> bool {
-        let has_no_instance = self.problem.inputs == Inputs::Any && self.problem.program.nodes.is_empty();
+        let has_no_instance = self.problem.inputs == Inputs::Any && !self.problem.has_instance();
         self.must_stop() || self.agenda().count() == 0 || has_no_instance
     }
 

@@ -101,7 +101,7 @@ pub struct Technique {
 impl Technique {
     /// Creates the method, unless the problem has a feature that it does not support, or no network to run.
     pub(crate) fn start(&self, problem: &Problem<'_>) -> Option<Box<dyn Method>> {
-        let can_work = self.covers_all_instances || !problem.program.nodes.is_empty();
+        let can_work = self.covers_all_instances || problem.has_instance();
         (can_work && problem.program.is_within(self.supports)).then(self.create)
     }
 }

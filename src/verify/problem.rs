@@ -96,6 +96,12 @@ impl<'p> Problem<'p> {
         if asks_more { same.with_single_outcome() } else { same }
     }
 
+    /// Returns whether the runs of the program's own instance count. It needs a network. Among all inputs, it counts only
+    /// if it has the keys that the program assumes.
+    pub fn has_instance(&self) -> bool {
+        !(self.program.nodes.is_empty() || self.inputs == Inputs::Any && self.program.breaks_key())
+    }
+
     /// Also asks whether all runs have one outcome, whatever the program asks, and whatever `choice` allows.
     #[must_use]
     pub fn with_single_outcome(mut self) -> Self {

@@ -81,7 +81,7 @@ pub fn prove(
     let mut found = Found { own, semantic, reached: Vec::new(), small: None };
     if found.theorem().is_some() {
         problem = problem.without_outcome();
-    } else if !program.nodes.is_empty() {
+    } else if problem.has_instance() {
         let attempts = found.semantic.iter().flat_map(|semantic| &semantic.attempts);
         found.reached = attempts.filter_map(|one| reached::look(program, one, budget)).collect();
     }

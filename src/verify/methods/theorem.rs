@@ -52,6 +52,8 @@ pub(super) fn consequences(theorem: Theorem, request: &Request<'_>) -> Option<Kn
     // The verdict does not depend on the model. The answer contains the model if it can be computed within the budget.
     let model = match datalog_model::ultimate_model(program, budget) {
         Some(Err(EvalError::RuntimeError { .. })) => return None,
+        // A rule may fail beyond the limit.
+        Some(Err(_)) if !is_faultless(program) => return None,
         Some(model) => model.ok(),
         // Outside Dedalus⁺, a rule may fail under some schedules only. The theorem does not cover that.
         None if !is_faultless(program) => return None,
