@@ -11,7 +11,7 @@ use std::ops::Range;
 use std::sync::OnceLock;
 
 /// The maximum size of a text that the server parses itself. A larger file has diagnostics, but no names.
-pub const MOST_PARSED_BYTES: usize = 4 << 20;
+pub const MAX_PARSED_BYTES: usize = 4 << 20;
 
 /// A file with its text.
 #[derive(Debug)]
@@ -71,7 +71,7 @@ impl Document {
     /// Returns what the text consists of. The text is parsed once.
     pub fn syntax(&self) -> &Syntax {
         self.syntax.get_or_init(|| {
-            if self.file().text.len() > MOST_PARSED_BYTES {
+            if self.file().text.len() > MAX_PARSED_BYTES {
                 return Syntax::default();
             }
             let (tree, diagnostics) = parser::parse(&self.sources, FileId(0));

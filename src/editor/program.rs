@@ -4,7 +4,7 @@
 //! file and in the directories above it, up to the folder that is open in the editor. If there are several, open files
 //! come first, and then the alphabet decides.
 
-use crate::document::{Document, MOST_PARSED_BYTES};
+use crate::document::{Document, MAX_PARSED_BYTES};
 use crate::worker::{Request, Summary, Worker};
 use dedalus::diagnostic::Diagnostic;
 use dedalus::source::FileId;
@@ -186,7 +186,7 @@ fn included(path: &Path, documents: &Documents) -> Option<(String, Vec<String>)>
     let name = path.display().to_string();
     let document = match documents.get(&name) {
         Some(document) => document.clone(),
-        None if !files::metadata(path).is_ok_and(|file| file.is_file() && file.len() <= MOST_PARSED_BYTES as u64) => {
+        None if !files::metadata(path).is_ok_and(|file| file.is_file() && file.len() <= MAX_PARSED_BYTES as u64) => {
             return None;
         }
         None => {

@@ -11,7 +11,7 @@ use super::location::BodyLocation;
 use super::names;
 use super::observers::Role;
 use super::relations::{Draft, Literal, Located, Place};
-use super::sizes::{self, MOST_TYPE_PARTS};
+use super::sizes::{self, MAX_TYPE_PARTS};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::{Call, Declared, Function, OwnFunction, Role as Promise};
 use crate::lattice::{Lattice, NoOrder, Order, OwnLattice};
@@ -123,9 +123,9 @@ impl<'a> Own<'a> {
                     .map(|order| Lattice::Order(declared(name, order)))
                     .map_err(|wrong| no_order(written, &wrong, constants))
             }
-            Declaration::Record(written, _) if self.depth > MOST_TYPE_PARTS => Err(sizes::large_type(written).into()),
+            Declaration::Record(written, _) if self.depth > MAX_TYPE_PARTS => Err(sizes::large_type(written).into()),
             Declaration::Record(written, fields) => match self.record(written, fields, constants, diagnostics) {
-                Ok(made) if sizes::type_parts(&made) > MOST_TYPE_PARTS => Err(sizes::large_type(written).into()),
+                Ok(made) if sizes::type_parts(&made) > MAX_TYPE_PARTS => Err(sizes::large_type(written).into()),
                 made => made,
             },
             _ => unreachable!("internal error: a type that is neither an order nor a record"),

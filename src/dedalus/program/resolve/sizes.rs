@@ -12,13 +12,13 @@ use crate::syntax::ast::Name;
 use std::collections::BTreeMap;
 
 /// The maximum number of parts of a type, with all declared types in it written out.
-pub const MOST_TYPE_PARTS: usize = 256;
+pub const MAX_TYPE_PARTS: usize = 256;
 
 /// The maximum number of operations of a join or a function, with all calls in it written out.
-const MOST_OPERATIONS: usize = 10_000;
+const MAX_OPERATIONS: usize = 10_000;
 
 /// The maximum length of a chain of calls.
-const MOST_NESTED_CALLS: usize = 64;
+const MAX_NESTED_CALLS: usize = 64;
 
 /// Returns the number of parts of a type.
 pub fn type_parts(lattice: &Lattice) -> usize {
@@ -37,7 +37,7 @@ fn inner(lattice: &Lattice) -> Vec<&Lattice> {
 
 /// The error for a type with too many parts.
 pub fn large_type(name: &Name) -> Diagnostic {
-    let message = format!("the type `{}` is too large: expected at most {MOST_TYPE_PARTS} parts", name.text);
+    let message = format!("the type `{}` is too large: expected at most {MAX_TYPE_PARTS} parts", name.text);
     Diagnostic::at(codes::TOO_LARGE, name.span, message, "each use of another type counts with all its parts")
         .help("use a map instead of many fields, or split the value into several relations")
 }
@@ -74,7 +74,7 @@ fn cost<'a>(
     if path.contains(&callee) {
         return Err(Box::new(recursive(callee, span)));
     }
-    if path.len() == MOST_NESTED_CALLS {
+    if path.len() == MAX_NESTED_CALLS {
         return Err(Box::new(large_function(path[0], callees[&path[0]].0)));
     }
     path.push(callee);
@@ -93,7 +93,7 @@ fn cost<'a>(
             total.operations += other.operations;
             total.nested_calls = total.nested_calls.max(other.nested_calls + 1);
         }
-        if total.operations > MOST_OPERATIONS || total.nested_calls > MOST_NESTED_CALLS {
+        if total.operations > MAX_OPERATIONS || total.nested_calls > MAX_NESTED_CALLS {
             return Err(Box::new(large_function(callee, span)));
         }
     }
@@ -122,7 +122,7 @@ fn recursive((is_join, name): Callee<'_>, span: Span) -> Diagnostic {
 
 fn large_function((_, name): Callee<'_>, span: Span) -> Diagnostic {
     let message = format!(
-        "`{name}` is too large: expected at most {MOST_OPERATIONS} operations and {MOST_NESTED_CALLS} nested calls"
+        "`{name}` is too large: expected at most {MAX_OPERATIONS} operations and {MAX_NESTED_CALLS} nested calls"
     );
     Diagnostic::at(codes::TOO_LARGE, span, message, "each call counts with all its operations")
         .help("call a function once and name its result, `Y == f(X)`, or compute the values with rules")
