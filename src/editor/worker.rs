@@ -14,7 +14,7 @@ use std::process::{Command, Stdio};
 use verify::read::read;
 
 /// The maximum number of diagnostics of a program.
-const MOST_DIAGNOSTICS: usize = 1_000;
+const MAX_DIAGNOSTICS: usize = 1_000;
 
 /// The exit code of a command that has reached a limit.
 const INCONCLUSIVE: i32 = 3;
@@ -117,6 +117,6 @@ fn summary(Request { root, texts }: &Request) -> Summary {
     Summary {
         files: files.collect(),
         relations: checked.map(|(program, analysis)| hover::relations(&program, &read.sources, &analysis)),
-        diagnostics: errors.into_iter().chain(others).take(MOST_DIAGNOSTICS).collect(),
+        diagnostics: errors.into_iter().chain(others).take(MAX_DIAGNOSTICS).collect(),
     }
 }
