@@ -4,8 +4,9 @@
 //! runs of one case only. This is the first case with a violation, or else the first one with a divergence.
 
 use crate::answer::{Answer, Basis, Ruling, RuntimeFailure, Verdict};
-use crate::decision::decide;
+use crate::decision::{Context, decide_in};
 use crate::instance::figures::Figures;
+use crate::instance::searcher::Alone;
 use crate::knowledge::{Cut, Knowledge, Status};
 use crate::methods::sampling;
 use crate::plan::{Plan, Until};
@@ -15,6 +16,7 @@ use analysis::Analysis;
 use dedalus::program::Program;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
+use std::cell::RefCell;
 
 /// Reading and analyzing a case takes about as long as this many transitions.
 const READING: usize = 1 << 9;
@@ -22,12 +24,25 @@ const READING: usize = 1 << 9;
 /// The case whose runs an answer shows.
 #[derive(Debug)]
 pub struct Found {
-    /// The number of cases that were decided before it.
-    pub index: usize,
     /// The text of its instance or of its valuation.
     pub text: String,
     /// The program of the case.
     pub read: Read,
+}
+
+/// Sees what happens while the cases of a family are decided. A function sees only the progress.
+pub trait Watcher {
+    /// Gets the progress of a search.
+    fn progress(&mut self, progress: Progress);
+
+    /// Gets the answer so far whenever a violation is found, with the text and the program of its case.
+    fn violation(&mut self, _answer: &Answer, _text: &str, _read: &Read) {}
+}
+
+impl<F: FnMut(Progress)> Watcher for F {
+    fn progress(&mut self, progress: Progress) {
+        self(progress);
+    }
 }
 
 /// What is known about the cases so far.
@@ -66,23 +81,34 @@ impl<'f> Family<'f> {
         }
     }
 
-    /// Decides one case, and returns its verdict. With `unsettled`, the program stands only for a part of the case,
-    /// because this limit was reached. Then only its counterexamples count.
+    /// Decides the program of one case within `budget`.
     ///
     /// # Errors
-    /// Returns the program of the case if a rule fails with a runtime error.
+    /// If a rule fails with a runtime error, returns it, and the answer with the violations that were found before.
     pub fn decide(
-        &mut self,
+        &self,
         text: &str,
-        read: Read,
-        unsettled: Option<Bound>,
-        watch: &mut dyn FnMut(Progress),
-    ) -> Result<Verdict, (Box<RuntimeFailure>, Box<Read>)> {
-        let (program, analysis) = readable(&read, text);
-        let answer = match decide(&self.problem.instance(program, analysis), self.plan, self.budget, watch) {
-            Ok(answer) => answer,
-            Err(error) => return Err((error, Box::new(read))),
+        read: &Read,
+        budget: &Budget,
+        watcher: &mut dyn Watcher,
+    ) -> Result<Answer, (Box<RuntimeFailure>, Option<Box<Answer>>)> {
+        let (program, analysis) = readable(read, text);
+        let (watcher, mut violated) = (RefCell::new(watcher), None);
+        let context = Context {
+            budget,
+            searcher: &mut Alone::default(),
+            watch: &mut |progress| watcher.borrow_mut().progress(progress),
+            on_violation: &mut |answer| {
+                watcher.borrow_mut().violation(answer, text, read);
+                violated = Some(Box::new(answer.clone()));
+            },
         };
+        decide_in(&self.problem.instance(program, analysis), self.plan, context).map_err(|error| (error, violated))
+    }
+
+    /// Adds the answer for one case, and returns its verdict. With `unsettled`, the program stands only for a part of
+    /// the case, because this limit was reached. Then only its counterexamples count.
+    pub fn add(&mut self, text: &str, read: Read, answer: Answer, unsettled: Option<Bound>) -> Verdict {
         self.figures.add(&answer.known.figures);
         self.cases += 1;
         self.open_cases += usize::from(answer.verdict == Verdict::Inconclusive);
@@ -106,12 +132,12 @@ impl<'f> Family<'f> {
             };
         match (verdict, shown) {
             (Verdict::Diffluent | Verdict::Violated, None) | (Verdict::Violated, Some(Verdict::Diffluent)) => {
-                self.found = Some((answer, Found { index: self.cases - 1, text: text.to_string(), read }));
+                self.found = Some((answer, Found { text: text.to_string(), read }));
             }
-            (Verdict::Confluent | Verdict::Holds, _) if unsettled.is_some() => return Ok(Verdict::Inconclusive),
+            (Verdict::Confluent | Verdict::Holds, _) if unsettled.is_some() => return Verdict::Inconclusive,
             _ => {}
         }
-        Ok(verdict)
+        verdict
     }
 
     /// Returns whether no further case is needed.

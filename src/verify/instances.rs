@@ -10,14 +10,13 @@ mod universe;
 
 use crate::answer::{Answer, Scope, Verdict};
 use crate::decision::decide_by_rules;
-use crate::family::{Family, Found, readable};
+use crate::family::{Family, Found, Watcher, readable};
 use crate::methods::Turn;
 use crate::plan::Plan;
 use crate::problem::{Inputs, Problem};
 use crate::read::bare::Bare;
 use dedalus::program::Program;
 use enumerate::next_level;
-use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use std::fmt;
 use std::ops::ControlFlow;
@@ -50,7 +49,8 @@ pub struct Searched {
     pub bounds: Bounds,
     /// The number of checked instances. Instances that differ only in names count once.
     pub instances: usize,
-    /// The number of these instances in which a rule fails with a runtime error. They have no verdict.
+    /// The number of these instances in which a rule fails with a runtime error before a violation is found. They
+    /// have no verdict.
     pub erring: usize,
     /// The number of instances that were not checked, because their facts break a `key` that the program declares.
     pub excluded: usize,
@@ -84,6 +84,9 @@ pub enum NotSearched {
     /// There are too many possible facts.
     #[error("these bounds allow {0} different facts, which is too many to combine")]
     Facts(usize),
+    /// No instance has a verdict.
+    #[error("in every instance, a rule fails with a runtime error; `check` without this option shows such a run")]
+    Failing,
 }
 
 /// Decides a problem for all instances of its program within bounds. `bare` is the program without its instance.
@@ -100,9 +103,9 @@ pub fn search(
     bounds: Bounds,
     plan: Plan,
     budget: &Budget,
-    watch: &mut dyn FnMut(Progress),
+    watcher: &mut dyn Watcher,
 ) -> Result<Outcome, NotSearched> {
-    search_briefly(problem, bare, (bounds, usize::MAX), plan, budget, watch)
+    search_briefly(problem, bare, (bounds, usize::MAX), plan, budget, watcher)
 }
 
 /// Like [`search()`], but ends after about as much work as a search with `max_work` transitions.
@@ -118,7 +121,7 @@ pub fn search_briefly(
     (bounds, max_work): (Bounds, usize),
     plan: Plan,
     budget: &Budget,
-    watch: &mut dyn FnMut(Progress),
+    watcher: &mut dyn Watcher,
 ) -> Result<Outcome, NotSearched> {
     // What holds for all instances holds for the small ones.
     let by_rules = |turn| decide_by_rules(problem, plan, turn, budget).filter(|_| !problem.program.rules.is_empty());
@@ -139,10 +142,17 @@ pub fn search_briefly(
             searched.excluded += 1;
         } else {
             searched.instances += 1;
-            searched.erring += usize::from(family.decide(text, read, None, watch).is_err());
+            match family.decide(text, &read, budget, watcher) {
+                Ok(answer) => drop(family.add(text, read, answer, None)),
+                Err((_, Some(violated))) => drop(family.add(text, read, *violated, None)),
+                Err((_, None)) => searched.erring += 1,
+            }
         }
         if family.is_over() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     })?;
+    if searched.erring > 0 && searched.erring == searched.instances && cut.is_none() && !is_spent {
+        return Err(NotSearched::Failing);
+    }
     let cut = cut.or(is_spent.then_some(Bound::Transitions));
     let bound = cut.or(family.bound());
     let (mut answer, found) = family.finish(cut);

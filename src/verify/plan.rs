@@ -3,8 +3,8 @@
 use crate::instance::Options;
 use crate::methods::{Technique, directed, proof, sampling, short_search, theorem};
 
-/// When to stop, unless a limit is reached first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// When to stop, unless a limit is reached first. A greater value stops later.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Until {
     /// Some goal fails, or all goals are decided.
     Refuted,

@@ -5,16 +5,18 @@ pub mod cases;
 
 use crate::answer::{Answer, RuntimeFailure, Verdict};
 use crate::decision::decide_by_rules;
-use crate::family::Family;
+use crate::family::{Family, Watcher};
 use crate::methods::Turn;
-use crate::plan::Plan;
+use crate::plan::{Plan, Until};
 use crate::problem::{Goals, Inputs, Problem};
 use crate::read::Read;
 use crate::read::open::Open;
-use cases::{Cases, Next};
+use cases::{Case, Cases, Next};
 use logic::symbolic::oracle::Counts;
-use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
+
+/// A case that needs more transitions waits until the others are decided, because one of them may fail at once.
+const BRIEF: usize = 1 << 16;
 
 /// A case and its result. The result is a [`Verdict`] if the question is about a single program.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,7 +95,7 @@ pub fn search(
     goals: Goals,
     plan: Plan,
     budget: &Budget,
-    watch: &mut dyn FnMut(Progress),
+    watcher: &mut dyn Watcher,
 ) -> Result<Outcome, NoAnswer> {
     let problem = Problem { goals, inputs: Inputs::Unknown, ..Problem::new(&open.program, &open.analysis) };
     let mut cases = Cases::of(open, budget);
@@ -105,22 +107,49 @@ pub fn search(
         return Ok(Outcome { answer, found: None, searched });
     }
     let mut family = Family::new(&problem, plan, budget);
-    let any = cases.each(&mut |cases, case| {
+    let brief = Budget { max_transitions: BRIEF.min(budget.max_transitions), ..budget.clone() };
+    let mut large: Vec<Case> = Vec::new();
+    // Returns whether the case is decided. It is not if only the limit of `brief` has left it open.
+    let mut decide = |family: &mut Family<'_>, cases: &Cases<'_>, case: &Case, within: &Budget| {
         let valuation = cases.unknowns.show(&case.valuation);
         let read = cases.with(&case.valuation).pop().expect("internal error: cases of no program");
-        let verdict = match family.decide(&valuation, read, case.unsettled, watch) {
-            Ok(verdict) => verdict,
-            Err((error, read)) => return Err(NoAnswer::RuntimeError(error, read, valuation)),
+        let answer = match family.decide(&valuation, &read, within, watcher) {
+            Ok(answer) => answer,
+            Err((error, _)) => return Err(NoAnswer::RuntimeError(error, Box::new(read), valuation)),
         };
+        let is_cut =
+            answer.known.bound() == Some(Bound::Transitions) && within.max_transitions < budget.max_transitions;
+        if is_cut && !answer.known.has_violation() {
+            return Ok(false);
+        }
+        let answer =
+            match (is_cut && plan.until > Until::Violated).then(|| family.decide(&valuation, &read, budget, watcher)) {
+                Some(Err((error, _))) => return Err(NoAnswer::RuntimeError(error, Box::new(read), valuation)),
+                Some(Ok(again)) if again.violations.len() >= answer.violations.len() => again,
+                _ => answer,
+            };
+        let verdict = family.add(&valuation, read, answer, case.unsettled);
         searched.cases.push(Decided { conditions: case.conditions.clone(), valuation, verdict });
+        Ok(true)
+    };
+    let any = cases.each(&mut |cases, case| {
+        if !decide(&mut family, cases, case, &brief)? {
+            large.push(case.clone());
+        }
         Ok(if family.is_over() { Next::Stop } else { Next::Go })
     })?;
+    for case in &large {
+        if !family.is_over() {
+            decide(&mut family, &cases, case, budget)?;
+        }
+    }
     if !any && cases.bound.is_none() {
         return Err(NoAnswer::Contradictory);
     }
     (searched.counts, searched.bound) = (cases.counts, family.bound().or(cases.bound));
     let (mut answer, found) = family.finish(cases.bound);
     answer.known.figures.solver_calls += searched.counts.solved;
-    searched.answered = found.as_ref().map(|found| found.index);
+    searched.answered =
+        found.as_ref().and_then(|found| searched.cases.iter().position(|case| case.valuation == found.text));
     Ok(Outcome { answer, found: found.map(|found| found.read), searched })
 }

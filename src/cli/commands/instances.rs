@@ -1,9 +1,7 @@
 //! `watershed check --instances`: all small instances of a program instead of one.
 
 use crate::commands::check::Asking;
-use crate::commands::check::show::Decided;
-use crate::session::console::Verbosity;
-use crate::session::progress::Watch;
+use crate::commands::check::show::{Decided, FamilyWatcher};
 use crate::session::{Session, list, quantity};
 use dedalus::diagnostic::{Diagnostic, codes};
 use verify::instances::{Bounds, search};
@@ -16,9 +14,9 @@ pub(super) fn decide(asking: &Asking<'_>, bounds: &str, session: &mut Session) -
     let bounds = read_bounds(bounds).map_err(|wrong| session.report_placeless(&[*wrong])).ok()?;
     let (mut loaded, bare) = session.load_bare(&asking.program)?;
     let problem = asking.problem(&loaded.program, &loaded.analysis, session)?;
-    let mut watch = Watch::new(session.verbosity > Verbosity::Quiet);
-    let outcome = search(&problem, &bare, bounds, asking.plan, &asking.budget, &mut |progress| watch.update(progress));
-    drop(watch);
+    let mut watcher = FamilyWatcher::new(asking, session, |options| &mut options.reading.instance);
+    let outcome = search(&problem, &bare, bounds, asking.plan, &asking.budget, &mut watcher);
+    drop(watcher);
     let refusal = |why| [Diagnostic::new(codes::MALFORMED_LIMIT, format!("`--instances`: {why}"))];
     let outcome = outcome.map_err(|why| session.report_placeless(&refusal(why))).ok()?;
     let instance = outcome.found.map(|found| {

@@ -1,9 +1,7 @@
 //! `watershed check` and `watershed explore` for a program with unknown inputs: an answer for all their values.
 
-use crate::commands::check::show::Decided;
+use crate::commands::check::show::{Decided, FamilyWatcher};
 use crate::commands::check::{Asking, runtime_error_diagnostic};
-use crate::session::console::Verbosity;
-use crate::session::progress::Watch;
 use crate::session::{Loaded, Session, no_nodes};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::resolve::unsupported;
@@ -32,9 +30,9 @@ pub(super) fn decide(asking: &Asking<'_>, open: Open, sources: SourceMap, sessio
         return None;
     }
     let goals = asking.problem(&open.program, &open.analysis, session)?.goals;
-    let mut watch = Watch::new(session.verbosity > Verbosity::Quiet);
-    let outcome = search(&open, goals, asking.plan, &asking.budget, &mut |progress| watch.update(progress));
-    drop(watch);
+    let mut watcher = FamilyWatcher::new(asking, session, |options| &mut options.reading.valuation);
+    let outcome = search(&open, goals, asking.plan, &asking.budget, &mut watcher);
+    drop(watcher);
     let outcome = outcome.map_err(|why| match why {
         NoAnswer::Contradictory => session.report_placeless(&[contradictory()]),
         NoAnswer::RuntimeError(error, read, valuation) => report_failing_rule(&error, &read, &valuation, session),

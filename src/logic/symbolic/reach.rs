@@ -167,7 +167,11 @@ impl Reach<'_, '_, '_> {
         if met.contains(&row) {
             return Ok(row);
         }
+        let is_known = |oracle: &Oracle<'_>, row: &Row| row.iter().all(|&term| oracle.terms.known(term).is_some());
         for other in met.iter() {
+            if is_known(self.oracle, &row) && is_known(self.oracle, other) {
+                continue;
+            }
             let pairs: Vec<_> = row.iter().copied().zip(other.iter().copied()).collect();
             if self.oracle.all_equal(&pairs)? {
                 return Ok(other.clone());

@@ -88,8 +88,14 @@ pub fn prove(
     // Small instances have only integers and symbols.
     let is_wanted = found.own.verdict == Verdict::Inconclusive && program.first_compound().is_none();
     if let Some(bare) = bare.filter(|_| is_wanted && budget.check().is_ok()) {
-        let small =
-            search_briefly(&problem, bare, (SMALL, SMALL_WORK), plan.without_theorems(), &within(SMALL_STATES), watch);
+        let small = search_briefly(
+            &problem,
+            bare,
+            (SMALL, SMALL_WORK),
+            plan.without_theorems(),
+            &within(SMALL_STATES),
+            &mut &mut *watch,
+        );
         found.small = small.ok().map(Box::new);
     }
     Ok(found)

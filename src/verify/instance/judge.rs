@@ -37,14 +37,11 @@ impl Judge<'_> {
     pub fn knowledge(&mut self) -> Knowledge {
         let cut = self.cut();
         let mut known = Knowledge { cut, figures: self.figures, ..Knowledge::open(self.part.program()) };
-        if matches!(known.cut, Some(Cut::RuntimeError { .. })) {
-            return known;
-        }
         let (exact, complete) = (self.exact_part(), known.cut.is_none());
         known.properties = self.nevers(exact.as_ref(), complete);
         // The fair parts of a large graph take time, and a violation must not wait for them.
         let is_urgent = !complete && known.has_violation() && self.figures.transitions >= LARGE;
-        if is_urgent || known.bound() == Some(Bound::Interrupt) {
+        if is_urgent || matches!(known.cut, Some(Cut::RuntimeError { .. } | Cut::Bound(Bound::Interrupt))) {
             return known;
         }
         let (under, over) = match self.readings(exact.as_ref(), complete) {

@@ -180,6 +180,10 @@ impl<'a> Cases<'a> {
     /// Settles the oracle's case for all programs. For two programs, also settles which of their output facts are
     /// equal.
     fn settle(&self, programs: &[&Program], oracle: &mut Oracle<'_>) -> Result<(), Halt> {
+        // Without unknown constants, a case has a single valuation.
+        if self.unknowns.constants.is_empty() {
+            return Ok(());
+        }
         let mut outputs = Vec::new();
         for (open, program) in self.opens.iter().zip(programs) {
             outputs.push(settle_one(&open.analysis, program, oracle)?);

@@ -5,6 +5,7 @@ use crate::commands::Exit;
 use crate::session::console::Verbosity;
 use crate::session::options::{Format, ProgramOptions};
 use crate::session::page::PageFormat;
+use crate::session::progress::Watch;
 use crate::session::{Loaded, Session, json_text};
 use analysis::classify::persistence_rule;
 use analysis::polarity::distributive;
@@ -20,7 +21,10 @@ use questions::sarif;
 use questions::view::runs;
 use report::formats::Drawable;
 use report::terminal;
+use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
+use verify::family::{Watcher, readable};
+use verify::read::Read;
 use verify::{Answer, Basis, Verdict, instances, valuations};
 use witness::file::WitnessFile;
 
@@ -56,6 +60,39 @@ impl Decided {
             valuations: self.valuations.as_ref(),
             ..Case::new(command, [&names[0], &names[1]], sources, (program, analysis), &self.answer)
         }
+    }
+}
+
+/// Shows the progress for a family of instances, and hands their violations to the watchdog.
+pub struct FamilyWatcher<'a> {
+    asking: &'a Asking<'a>,
+    session: &'a Session,
+    watch: Watch,
+    /// Finds the option that takes the text of a case.
+    option: fn(&mut ProgramOptions) -> &mut Option<String>,
+}
+
+impl<'a> FamilyWatcher<'a> {
+    pub fn new(
+        asking: &'a Asking<'a>,
+        session: &'a Session,
+        option: fn(&mut ProgramOptions) -> &mut Option<String>,
+    ) -> Self {
+        FamilyWatcher { asking, session, watch: Watch::new(session.verbosity > Verbosity::Quiet), option }
+    }
+}
+
+impl Watcher for FamilyWatcher<'_> {
+    fn progress(&mut self, progress: Progress) {
+        self.watch.update(progress);
+    }
+
+    fn violation(&mut self, answer: &Answer, text: &str, read: &Read) {
+        let (mut options, (program, analysis)) = (self.asking.program.clone(), readable(read, text));
+        *(self.option)(&mut options) = Some(text.to_string());
+        let (files, words) = (options.names(), options.shell_words());
+        let case = Case::new(self.asking.command, [&files, &words], &read.sources, (program, analysis), answer);
+        secure(self.asking, &case, self.session);
     }
 }
 
