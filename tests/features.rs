@@ -24,6 +24,12 @@ fn name(feature: Feature) -> &'static str {
         Feature::GlobalNever => "`never` across nodes",
         Feature::Finally => "`finally`",
         Feature::Lattices => "tuples, sets, maps or lattices",
+        Feature::Timers => "`timer`",
+        Feature::Timely => "`timely`",
+        Feature::Inputs => "`may`",
+        Feature::History => "`history`",
+        Feature::SeenCrashes => "`crashed` in `never` or history",
+        Feature::Reachable => "`reachable`",
     }
 }
 

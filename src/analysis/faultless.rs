@@ -82,6 +82,9 @@ pub fn is_faultless(program: &Program) -> bool {
     if program.rules.iter().all(|rule| !rule.can_err) {
         return true;
     }
+    if program.environment.timers.iter().any(|&timer| program.misplacing_rule(timer).is_some()) {
+        return false;
+    }
     let contents = program.relations.iter();
     let contents = contents.map(|relation| vec![if relation.builtin { Anything } else { Nothing }; relation.arity]);
     let mut columns = Columns { program, contents: contents.collect() };

@@ -36,6 +36,9 @@ pub fn supports(feature: Feature) -> bool {
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
         // The arguments need every message to arrive, and every node to keep its facts and to continue.
         Omissions | Crashes | Restarts | Duplications => false,
+        History | SeenCrashes | Reachable => true,
+        // The argument is about messages that must arrive. A timer can be cancelled, and an input need not come.
+        Timers | Timely | Inputs => false,
     }
 }
 

@@ -37,6 +37,7 @@ use crate::session::options::Format;
 use crate::session::watchdog::Question;
 use crate::session::{Session, checkpoint, outputs, usage};
 use clap::{Arg, ArgAction, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use dedalus::program::environment::Word;
 use std::ffi::OsString;
 use std::io::Write as _;
 
@@ -135,6 +136,17 @@ impl Command {
     /// Returns whether the subcommand supports only integers and symbols, and no columns that merge.
     fn needs_plain_values(&self) -> bool {
         matches!(self, Command::Flow(_) | Command::Export(_))
+    }
+
+    /// Returns the words of the language that the subcommand does not support.
+    fn unsupported_words(&self) -> &'static [Word] {
+        use Command::*;
+        match self {
+            Coordinate(_) | Reclaim(_) | Equiv(_) | Faults(_) | Flow(_) | Export(_) => Word::ALL,
+            Conform(_) => &[Word::Timer, Word::May],
+            Run(arguments) if arguments.is_stratified() => &[Word::Timer, Word::May],
+            _ => &[],
+        }
     }
 
     /// Runs the subcommand.
@@ -271,7 +283,7 @@ pub fn main(arguments: Vec<OsString>, meter: Meter) -> Exit {
             }
         }
     }
-    session.plain = cli.command.needs_plain_values();
+    (session.plain, session.unsupported) = (cli.command.needs_plain_values(), cli.command.unsupported_words());
     let exit = cli.command.run(&mut session);
     session.output().answered = Some(exit);
     exit

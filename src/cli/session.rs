@@ -25,6 +25,7 @@ use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::files;
+use dedalus::program::environment::Word;
 use dedalus::program::{Program, resolve};
 use dedalus::source::SourceMap;
 use questions::answer::{DiagnosticObject, Refusal, Statistics};
@@ -56,6 +57,8 @@ pub struct Session {
     pub interrupted: Arc<AtomicBool>,
     /// Whether the command supports only integers and symbols, and no columns that merge.
     pub plain: bool,
+    /// The words of the language that the command does not support.
+    pub unsupported: &'static [Word],
     /// The output files that options name.
     pub outputs: Vec<OutputFile>,
     /// All diagnostics so far, in the form that reports use.
@@ -104,6 +107,7 @@ impl Session {
             meter,
             interrupted: Arc::new(AtomicBool::new(false)),
             plain: false,
+            unsupported: &[],
             outputs: Vec::new(),
             diagnostics: Vec::new(),
             started: Instant::now(),
@@ -170,7 +174,7 @@ impl Session {
 
     /// Returns how to resolve a program of this command.
     pub fn resolving(&self, reading: &ReadingOptions) -> resolve::Options {
-        resolve::Options { plain: self.plain, ..reading.resolving() }
+        resolve::Options { plain: self.plain, unsupported: self.unsupported, ..reading.resolving() }
     }
 
     /// Loads, resolves and analyzes a program, and reports its diagnostics. Returns `None` if there are errors.

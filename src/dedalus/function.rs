@@ -40,6 +40,9 @@ pub enum RuntimeError {
     /// A value does not have the type of the column into which it is merged.
     #[error("merges a value into a column of another type")]
     OtherType,
+    /// A rule sends a timer to another node.
+    #[error("sets a timer at another node")]
+    TimerElsewhere,
     /// An integer does not fit in 64 bits. This is a limit of Watershed (`bound:integer`), not an error of the program.
     #[error("makes an integer beyond 64 bits")]
     IntegerBeyond64Bits,

@@ -7,6 +7,7 @@
 pub mod binding;
 pub mod clauses;
 pub mod delivery;
+pub mod environment;
 pub mod fact;
 pub mod faults;
 pub mod feature;
@@ -21,8 +22,9 @@ pub mod scalar;
 use crate::source::Span;
 pub use crate::value::{Constant, SymbolId, Symbols, Value};
 pub use delivery::Delivery;
+pub use environment::Environment;
 pub use fact::{Fact, InitialFact, LocatedFact, NodeId, When};
-pub use faults::{Fault, FaultLimits};
+pub use faults::{Affected, Fault, FaultLimits};
 pub use feature::Feature;
 pub use order::Order;
 pub use property::{Key, Promise, Property, PropertyKind};
@@ -58,8 +60,8 @@ pub struct Program {
     /// The operational rules in source order, indexed by [`RuleId`]. Rules that normalization made superfluous are
     /// removed.
     pub rules: Vec<Rule>,
-    /// The observer rules. They are deductive and read a global snapshot of all nodes. The first argument of each atom
-    /// is its location. They have strata of their own.
+    /// The observer rules. The deductive ones read a global snapshot of all nodes, and have strata of their own. The
+    /// inductive ones derive history. The first argument of each atom is its location.
     pub observers: Vec<Rule>,
     /// Operational rules that join across nodes or read a given round. They exist only with synchronous rounds
     /// (semantics §5).
@@ -79,6 +81,8 @@ pub struct Program {
     pub delivery: Delivery,
     /// The relations declared with `durable`: their facts survive a restart of their node.
     pub durable: Vec<RelationId>,
+    /// The timers, the inputs that may come, and the history.
+    pub environment: Environment,
     /// Relations that shorthands such as `table` add. Pictures of runs do not show their facts.
     pub helpers: Vec<RelationId>,
     /// The faults that runs can have. The program text does not say this; commands set it.

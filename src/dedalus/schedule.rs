@@ -2,12 +2,13 @@
 //!
 //! A schedule has a short text form (interface, *A schedule in text*): `n1 ; s{m(#s, a), m(#s, a)} ; s loop: n1 ; s`.
 //! With ordered channels, a message may name its sender: `s{m(#s, a) from n1}`. Faults follow the step:
-//! `n1 omission s`, `n1 duplication s`, `n1 restart` and `n1 crash`. A schedule does not contain what is
+//! `n1 omission s`, `n1 duplication s`, `n1 restart` and `n1 crash`. A fault that affects only some messages lists them:
+//! `n1 omission s{m(#s, a)}`. An input replaces the messages: `n1 may put(#n1, x)`. A schedule does not contain what is
 //! derived or sent, because this follows from the program.
 
 pub mod parse;
 
-use crate::program::{Fact, Fault, NodeId, Program};
+use crate::program::{Fact, Fault, LocatedFact, NodeId, Program};
 use std::collections::BTreeMap;
 
 /// A step of a run: a node receives messages and takes a local step.
@@ -18,6 +19,9 @@ pub struct ScheduledStep {
     /// The messages it receives, sorted and without duplicates. With ordered channels, a fact may have one entry for
     /// each sender.
     pub deliver: Vec<Delivered>,
+    /// The offer of a `may` rule that the step takes ([`crate::program::environment::InputRule`]). Such a step receives
+    /// no message.
+    pub input: Option<Fact>,
     /// The faults of the step, sorted and without duplicates.
     pub faults: Vec<Fault>,
 }
@@ -43,7 +47,12 @@ impl ScheduledStep {
         }
         let deliver = sums.into_iter().filter(|&(_, copies)| copies > 0);
         let deliver = deliver.map(|((fact, from), copies)| Delivered { fact, from, copies }).collect();
-        ScheduledStep { node, deliver, faults: Vec::new() }
+        ScheduledStep { node, deliver, input: None, faults: Vec::new() }
+    }
+
+    /// Returns the step with this input instead of its own.
+    pub fn with_input(self, input: Option<Fact>) -> Self {
+        ScheduledStep { input, ..self }
     }
 
     /// Returns the step with these faults instead of its own.
@@ -65,6 +74,15 @@ impl Schedule {
     /// Iterates over the steps before the loop and then over the steps of the loop.
     pub fn steps(&self) -> impl Iterator<Item = &ScheduledStep> {
         self.stem.iter().chain(&self.cycle)
+    }
+
+    /// Returns the inputs that each node gets from `may` rules: node by node, and for each node in the order of its steps.
+    pub fn inputs(&self, program: &Program) -> Vec<LocatedFact> {
+        let input =
+            |step: &ScheduledStep| Some(LocatedFact { node: step.node, fact: program.input_of(step.input.as_ref()?) });
+        let mut inputs: Vec<LocatedFact> = self.steps().filter_map(input).collect();
+        inputs.sort_by_key(|input| input.node);
+        inputs
     }
 
     /// Returns the schedule in its text form.
@@ -89,11 +107,25 @@ fn show_step(program: &Program, step: &ScheduledStep) -> String {
             .collect();
         text.push_str(&format!("{{{}}}", copies.join(", ")));
     }
+    if let Some(offer) = &step.input {
+        text.push_str(&format!(" may {}", show_input(program, step.node, offer)));
+    }
     for fault in &step.faults {
         text.push(' ');
         text.push_str(&fault.show(program));
     }
     text
+}
+
+/// Formats the input of a step of `node`. If it comes from the second or a later `may` rule of its relation, `by` and the
+/// number of the rule follow.
+pub fn show_input(program: &Program, node: NodeId, offer: &Fact) -> String {
+    let input = program.input_of(offer);
+    let mut rules = program.environment.inputs.iter().filter(|rule| rule.relation == input.relation);
+    match rules.position(|rule| rule.offer == offer.relation) {
+        None | Some(0) => program.show_fact(node, &input),
+        Some(earlier) => format!("{} by {}", program.show_fact(node, &input), earlier + 1),
+    }
 }
 
 /// Formats one copy of a message to `node`, with its sender if `delivered` has one.

@@ -106,6 +106,9 @@ impl Names<'_> {
 
     fn rule(&mut self, rule: &Rule) {
         self.atom(&rule.head, Role::Derived);
+        if let Some(Shorthand::May(Some(limit))) = &rule.shorthand {
+            self.term(limit, Role::Used);
+        }
         if let Some(Shorthand::Change(changes)) = &rule.shorthand {
             changes.iter().for_each(|(_, argument)| self.argument(argument, Role::Used));
         }
@@ -138,7 +141,10 @@ impl Names<'_> {
             Declaration::Assume(assumptions) => {
                 assumptions.iter().flat_map(|one| [&one.left, &one.right]).for_each(|side| self.expr(side, Used));
             }
-            Declaration::Event(relations) => self.all(Kind::Relation, Declared, relations),
+            Declaration::Timely(_) => {}
+            Declaration::Event(relations) | Declaration::Timer(relations) | Declaration::History(relations) => {
+                self.all(Kind::Relation, Declared, relations)
+            }
             Declaration::Output(relations)
             | Declaration::Choice(relations)
             | Declaration::Durable(relations)

@@ -26,6 +26,9 @@ pub fn supports(feature: Feature) -> bool {
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
         // The states have no channels, and do not count steps.
         Fifo | Drift => false,
+        Reachable => true,
+        // The states have neither timers, inputs, history nor crashed nodes.
+        Timers | Timely | Inputs | History | SeenCrashes => false,
     }
 }
 

@@ -1,6 +1,6 @@
 //! The messages that the next step of a node can receive, and the faults that it can have.
 
-use dedalus::program::{Fault, NodeId, Program};
+use dedalus::program::{Affected, Fault, NodeId, Program};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use semantics::{Simulation, StepRecord};
 use std::collections::BTreeSet;
@@ -43,9 +43,12 @@ pub fn step(node: NodeId, offers: &[Offer], chosen: &[usize]) -> ScheduledStep {
 /// Returns the faults that the limits of the program still allow for a step of `node` after `records`.
 pub fn faults(program: &Program, records: &[StepRecord], node: NodeId) -> Vec<Fault> {
     let limits = &program.faults;
-    let mut all = vec![(Fault::Crash, limits.crashes), (Fault::Restart, limits.restarts)];
+    let mut all = vec![(Fault::Crash(Affected::All), limits.crashes), (Fault::Restart, limits.restarts)];
     for to in program.node_ids().filter(|&to| to != node) {
-        all.extend([(Fault::Omission(to), limits.omissions), (Fault::Duplication(to), limits.duplications)]);
+        all.extend([
+            (Fault::Omission(to, Affected::All), limits.omissions),
+            (Fault::Duplication(to, Affected::All), limits.duplications),
+        ]);
     }
     let past: Vec<_> = records.iter().flat_map(|record| &record.faults).map(discriminant).collect();
     let used = |fault: &Fault| past.iter().filter(|&&kind| kind == discriminant(fault)).count();

@@ -85,7 +85,7 @@ impl Goal {
 pub(crate) fn current(simulation: &mut Simulation<'_>, relation: RelationId) -> Result<Vec<Fact>, EvalError> {
     let program = simulation.program();
     if program.relation(relation).observer {
-        return Ok(simulation.snapshot(relation)?.unwrap_or_default());
+        return Ok(simulation.snapshot(relation, false)?.unwrap_or_default());
     }
     let mut facts = Vec::new();
     for node in program.node_ids() {

@@ -182,7 +182,7 @@ impl Walker<'_> {
     fn chosen(&self, node: NodeId, messages: &[usize], fault: Option<usize>) -> Option<ScheduledStep> {
         self.program.nodes.get(node.0 as usize)?;
         let (offers, possible) = (offers(&self.simulation, node), faults(self.program, &self.records, node));
-        let faults = fault.into_iter().map(|index| possible.get(index).copied()).collect::<Option<_>>()?;
+        let faults = fault.into_iter().map(|index| possible.get(index).cloned()).collect::<Option<_>>()?;
         messages.iter().all(|&index| index < offers.len()).then(|| step(node, &offers, messages).with_faults(faults))
     }
 

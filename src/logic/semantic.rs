@@ -27,6 +27,9 @@ pub fn supports(feature: Feature) -> bool {
         Omissions | Crashes | Restarts | Duplications => false,
         // The formulas know only integers and symbols.
         Lattices => false,
+        History | SeenCrashes | Reachable => true,
+        // The argument is about messages that must arrive. A timer can be cancelled, and an input need not come.
+        Timers | Timely | Inputs => false,
     }
 }
 

@@ -362,12 +362,12 @@ pub fn witness(case: &Case<'_>) -> Option<WitnessObject> {
 /// Returns the answer for each property.
 pub fn invariants(case: &Case<'_>) -> Vec<InvariantObject> {
     let program = case.program;
+    let runs = || case.answer.violations.iter().chain(&case.answer.examples);
     let object = |(index, property): (usize, &Property)| match case.answer.ruling(Goal::Property(index)) {
-        Ruling::Fails => {
-            let violation = case.answer.violations.iter().find(|violation| violation.property == *property);
-            let violation = violation.expect("internal error: a violation that was not replayed");
-            InvariantObject::violated(program, property, &violation.violation)
-        }
+        ruling @ (Ruling::Fails | Ruling::Holds(_)) => match runs().find(|run| run.property == *property) {
+            Some(run) => InvariantObject::violated(program, property, &run.violation),
+            None => InvariantObject::new(program, property, ruling.holds()),
+        },
         Ruling::FailsFor(other) => {
             InvariantObject { case: Some(other.to_string()), ..InvariantObject::new(program, property, Some(false)) }
         }

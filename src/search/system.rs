@@ -54,8 +54,9 @@ pub struct Choice {
     pub inbox: u32,
     /// The number of the node's buffer after the delivery, and before the step sends anything.
     pub rest: u32,
-    /// The number of the set of faults of the step. 0 is the empty set.
-    pub faults: u32,
+    /// The number of what happens in the step although a fair run need not have it: faults, and an input that may come.
+    /// 0 stands for none of these.
+    pub incidents: u32,
 }
 
 /// Why a system cannot compute a transition.
@@ -111,11 +112,27 @@ pub trait System: Send + Sync {
         false
     }
 
+    /// Whether a fair run can take this transition infinitely often. A system that restricts its fair runs says no to some.
+    ///
+    /// # Errors
+    /// Returns an error if a local step fails.
+    fn may_repeat(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
+        let _ = (state, choice);
+        Ok(true)
+    }
+
+    /// Returns a number for the inputs that led to a state, if ultimate models are listed for each such number apart. It is
+    /// the same in all states of a cycle. A system returns `None` for all its states or for none.
+    fn inputs(&mut self, state: &[u32]) -> Option<u32> {
+        let _ = state;
+        None
+    }
+
     /// Writes the initial state into `state`, which is cleared first.
     fn initial(&mut self, state: &mut Vec<u32>);
 
     /// Writes the choices enabled in `state` into `choices`, which is cleared first. The order is always the same:
-    /// node by node. For each node, the choice that delivers the least comes first, and choices with faults come last.
+    /// node by node. For each node, the choice that delivers the least comes first, and choices with incidents come last.
     ///
     /// # Errors
     /// Returns an error if there are too many choices to list.
@@ -212,7 +229,7 @@ pub trait System: Send + Sync {
     /// # Errors
     /// Returns an error if a step fails.
     fn idle_outputs(&mut self, states: &[&[u32]], node: u32) -> Result<Vec<OutputSet>, Stop> {
-        states.iter().map(|state| self.outputs(state, Choice { node, inbox: 0, rest: 0, faults: 0 })).collect()
+        states.iter().map(|state| self.outputs(state, Choice { node, inbox: 0, rest: 0, incidents: 0 })).collect()
     }
 
     /// Appends the members of a set of output facts at `node` to `outputs`.

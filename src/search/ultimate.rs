@@ -26,11 +26,11 @@ pub mod lasso;
 mod quiescent;
 pub mod rates;
 
-use crate::system::{NO_OUTPUTS, Output, OutputSet, Stop, System};
+use crate::explore::label::Label;
+use crate::system::{Choice, NO_OUTPUTS, Output, OutputSet, Stop, System};
 use crate::words::Rows;
 use fairness::{Component, Region};
 use rustc_hash::{FxHashMap, FxHashSet};
-use semantics::threads::Threads;
 use std::collections::BTreeMap;
 
 /// The facts that become permanently true in the fair runs of a region, and the ultimate models.
@@ -60,8 +60,9 @@ impl Analysis {
 /// Distinct ultimate models, first those of quiescent states. Both kinds are in the order of their components.
 #[derive(Debug)]
 pub struct Models {
-    /// For each model, the set of facts of each node.
+    /// For each model, the set of facts of each node. The inputs follow, if the system has a number for them.
     rows: Rows,
+    nodes: usize,
     /// For each model, the smallest state of a component that has this model.
     first_states: Vec<u32>,
     /// Whether these are all models.
@@ -69,12 +70,20 @@ pub struct Models {
 }
 
 impl Models {
-    fn new(nodes: usize, threads: &Threads) -> Self {
-        Models { rows: Rows::new(nodes, threads), first_states: Vec::new(), complete: true }
+    fn new(region: &mut Region<'_>) -> Self {
+        let nodes = region.system.nodes();
+        let has_inputs = !region.graph.states.is_empty() && region.system.inputs(region.graph.states.get(0)).is_some();
+        Models {
+            rows: Rows::new(nodes + usize::from(has_inputs), &region.budget.threads),
+            nodes,
+            first_states: Vec::new(),
+            complete: true,
+        }
     }
 
-    fn add(&mut self, model: &[OutputSet], state: u32) {
-        let id = self.rows.intern(model) as usize;
+    fn add(&mut self, region: &mut Region<'_>, model: &[OutputSet], state: u32) {
+        let inputs = region.system.inputs(region.graph.states.get(state));
+        let id = self.rows.intern(&[model, inputs.as_slice()].concat()) as usize;
         match self.first_states.get_mut(id) {
             Some(first) => *first = state.min(*first),
             None => self.first_states.push(state),
@@ -94,11 +103,17 @@ impl Models {
     /// Returns the facts of a model, sorted. `system` must be the system that was analyzed.
     pub fn facts(&self, system: &mut dyn System, model: usize) -> Vec<Output> {
         let mut facts = Vec::new();
-        for (node, &set) in (0..).zip(self.rows.get(model as u32)).filter(|pair| *pair.1 != NO_OUTPUTS) {
+        for (node, &set) in (0..self.nodes as u32).zip(self.rows.get(model as u32)).filter(|pair| *pair.1 != NO_OUTPUTS)
+        {
             system.members(node, set, &mut facts);
         }
         facts.sort_unstable();
         facts
+    }
+
+    /// The number of the inputs of the runs with this model ([`System::inputs`]).
+    pub fn inputs(&self, model: usize) -> Option<u32> {
+        self.rows.get(model as u32).get(self.nodes).copied()
     }
 
     /// Whether a node has stopped forever in the runs with this model, so that the model does not contain its facts.
@@ -194,7 +209,7 @@ pub fn with_model(region: &mut Region<'_>, component: Component, model: &[Output
 /// # Errors
 /// Returns an error if a limit is reached or a local step fails.
 pub fn analyse(region: &mut Region<'_>, most_models: usize) -> Result<Analysis, Stop> {
-    let mut tally = Tally { models: Models::new(region.system.nodes(), &region.budget.threads), most_models };
+    let mut tally = Tally { models: Models::new(region), most_models };
     let mut contradicted = BTreeMap::new();
     let mut components = quiescent::add_models(region, &mut tally.models, &mut contradicted)?;
     for states in region.strongly_connected() {
@@ -210,6 +225,36 @@ pub fn analyse(region: &mut Region<'_>, most_models: usize) -> Result<Analysis, 
     // them are among the models.
     let (certain, possible) = tally.models.output_bounds(region.system);
     Ok(Analysis { certain, possible, models: tally.models, components, contradicted })
+}
+
+/// Returns a strongly connected part of a complete graph that only transitions with incidents leave, and in which no fair
+/// run can stay. No fair run without further incidents continues from its states. Returns `None` if there is no such part.
+///
+/// # Errors
+/// Returns an error if a limit is reached or a local step fails.
+pub fn trap(region: &mut Region<'_>) -> Result<Option<Vec<u32>>, Stop> {
+    let (graph, mut choices) = (region.graph, Vec::new());
+    let alone = graph
+        .labeled(Label::loops)
+        .filter(|&state| !graph.cycles()[state as usize] && !graph.label(state).is_quiescent());
+    for states in region.strongly_connected().into_iter().chain(alone.map(|state| vec![state])) {
+        let mut is_closed = true;
+        for &state in &states {
+            graph.choices(region.system, state, &mut choices)?;
+            let stays = |(choice, next): (&Choice, &u32)| choice.incidents != 0 || states.binary_search(next).is_ok();
+            is_closed = choices.iter().zip(graph.successors(state)).all(stays);
+            if !is_closed {
+                break;
+            }
+        }
+        if is_closed {
+            let whole = region.component(states.clone())?;
+            if region.fair_parts(whole)?.is_empty() {
+                return Ok(Some(states));
+            }
+        }
+    }
+    Ok(None)
 }
 
 /// Adds the `finally` properties that the snapshots of these states contradict. The states must be those of a maximal
@@ -234,7 +279,7 @@ impl Tally {
     /// because they decide which facts are possible. Deeper restrictions only give further models.
     fn add(&mut self, region: &mut Region<'_>, component: Component) -> Result<(), Stop> {
         let common = common(region, &component);
-        self.models.add(&common.model, component.states[0]);
+        self.models.add(region, &common.model, component.states[0]);
         if common.sometimes.is_empty() {
             return Ok(());
         }
@@ -251,7 +296,7 @@ impl Tally {
                         continue;
                     }
                     let inner = self::common(region, &part);
-                    self.models.add(&inner.model, part.states[0]);
+                    self.models.add(region, &inner.model, part.states[0]);
                     if !inner.sometimes.is_empty() {
                         open.push((part, inner, false));
                     }

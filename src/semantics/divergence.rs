@@ -11,25 +11,29 @@ use std::collections::BTreeSet;
 /// Checks that a schedule has only faults that the limits of `program` allow.
 ///
 /// # Errors
-/// Returns the first fault that exceeds a limit, or that belongs to a node that cannot fail.
+/// Returns the first fault that exceeds a limit, that belongs to a node that cannot fail, or to a step with a crash and
+/// another fault.
 pub fn check_faults(program: &Program, schedule: &Schedule) -> Result<(), ClaimError> {
     let mut left = program.faults.clone();
     for step in schedule.steps() {
-        for &fault in &step.faults {
+        for fault in &step.faults {
             let limit = match fault {
-                Fault::Omission(_) => &mut left.omissions,
-                Fault::Duplication(_) => &mut left.duplications,
+                Fault::Omission(..) => &mut left.omissions,
+                Fault::Duplication(..) => &mut left.duplications,
                 Fault::Restart => &mut left.restarts,
-                Fault::Crash => &mut left.crashes,
+                Fault::Crash(_) => &mut left.crashes,
             };
-            let fewer = limit.checked_sub(1).filter(|_| program.faults.allow(step.node));
-            *limit = fewer.ok_or(ClaimError::FaultNotAllowed(step.node, fault))?;
+            let is_beside_crash = step.faults.len() > 1 && step.faults.iter().any(Fault::is_crash);
+            let fewer = limit.checked_sub(1).filter(|_| program.faults.allow(step.node) && !is_beside_crash);
+            *limit = fewer.ok_or_else(|| ClaimError::FaultNotAllowed(step.node, fault.clone()))?;
         }
     }
     Ok(())
 }
 
 /// Checks that two runs show that `program` is diffluent. `fact` becomes permanently true in the first run only.
+///
+/// Each node must get the same inputs from `may` rules in both runs.
 ///
 /// With `choice`, the runs must have the same choices and no crash. Otherwise, exactly one of them must have faults. Such
 /// a pair shows that the faults change the outcome. That no other run without faults has the same outcome is a claim
@@ -46,6 +50,9 @@ pub fn check_divergence(program: &Program, fact: &LocatedFact, runs: [&LassoRun;
     let is_compared = program.outputs.contains(relation) || (is_by_faults && program.choices.contains(relation));
     if !program.asks_for_outcome() || !is_compared {
         return Err(ClaimError::NotCompared(*relation));
+    }
+    if runs[0].inputs(program) != runs[1].inputs(program) {
+        return Err(ClaimError::OtherInputs);
     }
     if runs[1].crashed().contains(&fact.node) {
         return Err(ClaimError::Crashed(fact.node));
@@ -67,6 +74,12 @@ impl LassoRun {
         self.ultimate.iter().filter(|fact| relations.contains(&fact.fact.relation)).cloned().collect()
     }
 
+    /// Returns the inputs of the run, like [`Schedule::inputs`].
+    pub fn inputs(&self, program: &Program) -> Vec<LocatedFact> {
+        let taking = self.records.iter().filter(|record| record.input.is_some());
+        Schedule { stem: taking.map(|record| record.scheduled()).collect(), cycle: Vec::new() }.inputs(program)
+    }
+
     /// Returns whether some step of the run has a fault.
     pub fn has_faults(&self) -> bool {
         self.records.iter().any(|record| !record.faults.is_empty())
@@ -74,7 +87,7 @@ impl LassoRun {
 
     /// Returns the nodes that crash in the run.
     pub fn crashed(&self) -> BTreeSet<NodeId> {
-        let crashes = self.records.iter().filter(|record| record.faults.contains(&Fault::Crash));
+        let crashes = self.records.iter().filter(|record| record.crashes());
         crashes.map(|record| record.node).collect()
     }
 }

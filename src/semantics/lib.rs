@@ -10,6 +10,7 @@ pub mod eval;
 pub mod outcome;
 pub mod replay;
 pub mod simulate;
+pub mod snapshot;
 pub mod threads;
 pub mod violation;
 

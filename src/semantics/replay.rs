@@ -34,6 +34,13 @@
 //! - If the loop does not deliver the message, a copy in flight at the end of the loop is never delivered.
 //! - If a message is in flight during the loop but not at its end, its last copy was delivered in the loop.
 //!
+//! # Timers, inputs and history
+//!
+//! The same timers must be set at the start and at the end of the loop, and the history must be the same. The loop takes
+//! no input whose rule has a limit. Then each iteration repeats all this. A timer that the loop cancels need not fire. With
+//! `timely`, the system must be quiet whenever a timer fires in the loop. If one does, B' must be B, because a further
+//! copy would be in flight at that point of the next iteration.
+//!
 //! # Ordered channels
 //!
 //! With ordered channels, additional copies can be an obstacle, because they are ahead of those that the loop delivers.
@@ -58,13 +65,14 @@
 //! - If it does not, the first copy in the channel is never delivered.
 //! - If a channel is empty at the end of the loop, all its copies were delivered.
 
+mod errors;
+
 use super::channels::{Channel, Contents};
-use super::simulate::{Buffer, Impossible, Simulation, StepRecord};
-use crate::budget::{Bound, Budget};
-use crate::eval::EvalError;
-use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program, Property, RelationId, Rule};
+use super::simulate::{Buffer, Simulation, StepRecord};
+use crate::budget::Budget;
+use dedalus::program::{Fact, LocatedFact, NodeId, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
+pub use errors::{ClaimError, ImpossibleStep, LassoError};
 use std::collections::BTreeSet;
 
 /// A lasso that was checked to be a fair run.
@@ -92,219 +100,6 @@ impl LassoRun {
     /// Returns the ultimate model of the run: the facts of output relations that become permanently true.
     pub fn ultimate_model(&self, program: &Program) -> BTreeSet<LocatedFact> {
         self.ultimate_of(&program.outputs)
-    }
-}
-
-/// A step of a schedule that cannot be taken.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ImpossibleStep {
-    /// The index of the step in the schedule, counted from 0 over the stem and the loop.
-    pub index: usize,
-    /// The node that should take the step.
-    pub node: NodeId,
-    /// The number of the local step.
-    pub step: u64,
-    /// The reason.
-    pub why: Impossible,
-}
-
-impl ImpossibleStep {
-    /// Describes the problem in one sentence without a full stop.
-    pub fn describe(&self, program: &Program) -> String {
-        let node = program.show_node(self.node);
-        let place = format!("step {} of the schedule (local step {} of {node})", self.index + 1, self.step);
-        match &self.why {
-            Impossible::NotInFlight { fact, wanted, in_flight } => {
-                let copies = |n: u64| if n == 1 { "1 copy".to_string() } else { format!("{n} copies") };
-                let fact = program.show_fact(self.node, fact);
-                let there = if *in_flight == 0 { "none is".into() } else { format!("only {in_flight}") };
-                format!("{place} delivers {} of {fact}, but {there} in flight", copies(*wanted))
-            }
-            Impossible::OutOfOrder { fact, earlier, from } => {
-                let [fact, earlier] = [fact, earlier].map(|fact| program.show_fact(self.node, fact));
-                let from = program.show_node(*from);
-                format!("{place} delivers {fact} before {earlier}, which {from} sent in an earlier step")
-            }
-            Impossible::SeveralSenders { fact } => {
-                let fact = program.show_fact(self.node, fact);
-                format!("{place} does not name the sender of {fact}, but several nodes have sent this message")
-            }
-            Impossible::Crashed => format!("{place} is impossible, because the node has crashed"),
-            Impossible::SeveralMessages => {
-                format!("{place} delivers several messages, but the node receives one at a time (`serial`)")
-            }
-            Impossible::TooFarAhead { drift } => {
-                format!("{place} is too early: another node is {drift} steps behind (`drift {drift}`)")
-            }
-            Impossible::Eval(error) | Impossible::Observe(error) => {
-                format!("{place} fails: {}", self.describe_error(program, error))
-            }
-        }
-    }
-
-    fn describe_error(&self, program: &Program, error: &EvalError) -> String {
-        match (error, self.failing_rule(program)) {
-            (EvalError::RuntimeError { error, .. }, Some(rule)) => {
-                format!("a rule of {} {error}", program.relation(rule.head.relation).name)
-            }
-            _ => error.to_string(),
-        }
-    }
-
-    /// Returns the rule that fails with a runtime error in the step, if that is the reason.
-    pub fn failing_rule<'p>(&self, program: &'p Program) -> Option<&'p Rule> {
-        match &self.why {
-            Impossible::Eval(EvalError::RuntimeError { rule, .. }) => program.rules.get(rule.0 as usize),
-            Impossible::Observe(EvalError::RuntimeError { rule, .. }) => program.observers.get(rule.0 as usize),
-            _ => None,
-        }
-    }
-
-    /// Returns a diagnostic. An impossible delivery is a mistake in the schedule, a runtime error is a mistake in the
-    /// program.
-    pub fn diagnostic(&self, program: &Program) -> Diagnostic {
-        match &self.why {
-            Impossible::NotInFlight { .. } => Diagnostic::new(codes::IMPOSSIBLE_DELIVERY, self.describe(program))
-                .help("a message can be delivered only once, and only in a later step than the one that sends it"),
-            Impossible::OutOfOrder { .. } => Diagnostic::new(codes::OVERTAKING_DELIVERY, self.describe(program))
-                .help("deliver the earlier message first, or use `--network any`, which allows any order"),
-            Impossible::SeveralSenders { .. } => Diagnostic::new(codes::SENDER_NOT_NAMED, self.describe(program))
-                .help("name the sender: `s{m(#s, a) from n1}`; in a witness file `\"from\": [\"n1\"]`"),
-            Impossible::Crashed | Impossible::SeveralMessages | Impossible::TooFarAhead { .. } => {
-                Diagnostic::new(codes::IMPOSSIBLE_STEP, self.describe(program))
-                    .help("take another step first, or change the schedule")
-            }
-            Impossible::Eval(_) | Impossible::Observe(_) => {
-                let finding = Diagnostic::new(codes::SCHEDULE_LEADS_TO_FAULT, self.describe(program));
-                match self.failing_rule(program) {
-                    Some(rule) => finding.with(rule.span, "this rule"),
-                    None => finding,
-                }
-            }
-        }
-    }
-}
-
-/// The reason why a schedule is not a fair run. Only the first problem is reported.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum LassoError {
-    /// A step cannot be taken.
-    Impossible(ImpossibleStep),
-    /// The schedule has no loop.
-    NoLoop,
-    /// A node gets an event after the start of the loop.
-    EventDue {
-        /// The node.
-        node: NodeId,
-        /// The local step of its last event.
-        due: u64,
-        /// The number of local steps that it has taken when the loop starts.
-        taken: u64,
-    },
-    /// The facts that a node carries differ between the start and the end of the loop.
-    StateDiffers {
-        /// The node.
-        node: NodeId,
-        /// Facts that it carries only at the end.
-        gained: Vec<Fact>,
-        /// Facts that it carries only at the start.
-        lost: Vec<Fact>,
-    },
-    /// Fewer copies of a message are in flight at the end of the loop than at its start, so the loop cannot repeat
-    /// forever.
-    BufferShrinks {
-        /// The message.
-        message: LocatedFact,
-        /// The number of copies at the start of the loop.
-        start: u64,
-        /// The number of copies at the end of the loop.
-        end: u64,
-    },
-    /// The content of a channel differs between the start and the end of the loop. Only with ordered channels.
-    ChannelDiffers {
-        /// The sender.
-        from: NodeId,
-        /// The addressee.
-        to: NodeId,
-    },
-    /// Messages stay in a channel forever, because the loop delivers nothing from it. Only with ordered channels.
-    ChannelStarved {
-        /// The sender.
-        from: NodeId,
-        /// The addressee.
-        to: NodeId,
-    },
-    /// A node takes no step in the loop.
-    NodeStarved(NodeId),
-    /// Two nodes do not take the same number of steps in the loop, although the program limits how far nodes can drift
-    /// apart.
-    Drifts(NodeId, NodeId),
-    /// A step of this node in the loop has a fault, but a run has only finitely many faults.
-    FaultInLoop(NodeId),
-    /// A message stays in flight forever, because the loop does not deliver it.
-    MessageStarved(LocatedFact),
-}
-
-impl LassoError {
-    /// Describes the problem in one sentence without a full stop.
-    pub fn describe(&self, program: &Program) -> String {
-        let show = |message: &LocatedFact| program.show_fact(message.node, &message.fact);
-        match self {
-            LassoError::Impossible(step) => step.describe(program),
-            LassoError::NoLoop => "the schedule has no loop, so it is not an infinite run".to_string(),
-            LassoError::EventDue { node, due, taken } => format!(
-                "the loop starts too early: {} has taken {taken} local steps, but it has an event at local step {due}",
-                program.show_node(*node)
-            ),
-            LassoError::StateDiffers { node, gained, lost } => {
-                let list = |facts: &[Fact]| {
-                    facts.iter().map(|fact| program.show_fact(*node, fact)).collect::<Vec<_>>().join(", ")
-                };
-                let change = match (gained.is_empty(), lost.is_empty()) {
-                    (false, true) => format!("gains {}", list(gained)),
-                    (true, _) => format!("loses {}", list(lost)),
-                    (false, false) => format!("gains {} and loses {}", list(gained), list(lost)),
-                };
-                format!("the loop cannot repeat, because {} {change} in it", program.show_node(*node))
-            }
-            LassoError::BufferShrinks { message, start, end } => format!(
-                "the loop cannot repeat forever: it reduces the copies of {} in flight from {start} to {end}",
-                show(message)
-            ),
-            LassoError::ChannelDiffers { from, to } => format!(
-                "the loop cannot repeat, because it changes which messages are in flight from {} to {}",
-                program.show_node(*from),
-                program.show_node(*to)
-            ),
-            LassoError::ChannelStarved { from, to } => format!(
-                "the run is not fair: the loop never delivers the messages that are in flight from {} to {}",
-                program.show_node(*from),
-                program.show_node(*to)
-            ),
-            LassoError::NodeStarved(node) => {
-                format!("the run is not fair: {} takes no step in the loop", program.show_node(*node))
-            }
-            LassoError::Drifts(first, second) => format!(
-                "the loop cannot repeat forever, because {} and {} take different numbers of steps in it (`drift`)",
-                program.show_node(*first),
-                program.show_node(*second)
-            ),
-            LassoError::FaultInLoop(node) => format!(
-                "the loop cannot repeat, because a step of {} in it has a fault; a run has finitely many faults",
-                program.show_node(*node)
-            ),
-            LassoError::MessageStarved(message) => {
-                format!("the run is not fair: {} is in flight forever, but the loop does not deliver it", show(message))
-            }
-        }
-    }
-
-    /// Returns a diagnostic for the problem.
-    pub fn diagnostic(&self, program: &Program) -> Diagnostic {
-        match self {
-            LassoError::Impossible(step) => step.diagnostic(program),
-            _ => Diagnostic::new(codes::NO_FAIR_RUN, self.describe(program)),
-        }
     }
 }
 
@@ -353,64 +148,123 @@ pub fn lasso(simulation: &mut Simulation<'_>, schedule: &Schedule) -> Result<Las
     let program = simulation.program();
     let mut records = take(simulation, schedule.stem.iter(), 0).map_err(LassoError::Impossible)?;
     let stem = records.len();
-    for node in program.node_ids().filter(|&node| !simulation.has_crashed(node)) {
+    let live: Vec<NodeId> = program.node_ids().filter(|&node| !simulation.has_crashed(node)).collect();
+    if let Some(&node) = live.iter().find(|&&node| !simulation.is_past_events(node)) {
         let (due, taken) = (simulation.last_event(node), simulation.steps_taken(node));
-        if taken < due {
-            return Err(LassoError::EventDue { node, due, taken });
+        return Err(if taken < due { LassoError::EventDue { node, due, taken } } else { LassoError::Boots(node) });
+    }
+    let start = Boundary::of(simulation);
+    let mut fired = None;
+    for (index, step) in (stem..).zip(&schedule.cycle) {
+        let timer =
+            step.deliver.iter().find(|timer| program.environment.timely && program.is_timer(timer.fact.relation));
+        let timer =
+            timer.map(|timer| (LocatedFact { node: step.node, fact: timer.fact.clone() }, simulation.is_quiet()));
+        records.extend(take(simulation, std::iter::once(step), index).map_err(LassoError::Impossible)?);
+        match timer {
+            Some((timer, false)) => return Err(LassoError::Untimely(timer)),
+            Some((timer, true)) => fired = Some(timer),
+            None => {}
         }
     }
-    let (start, before) = (simulation.buffer().clone(), simulation.channels());
-    let carried: Vec<BTreeSet<Fact>> = program.node_ids().map(|node| simulation.carried(node).clone()).collect();
-    records.extend(take(simulation, schedule.cycle.iter(), stem).map_err(LassoError::Impossible)?);
-    let (end, after) = (simulation.buffer().clone(), simulation.channels());
+    let (end, repeated) = (Boundary::of(simulation), &records[stem..]);
+    check_repetition(program, [&start, &end], repeated)?;
+    if let Some(timer) = fired.filter(|_| start.buffer != end.buffer || start.channels != end.channels) {
+        return Err(LassoError::Untimely(timer));
+    }
+    check_fairness(program, &live, &end, repeated)?;
+    let ultimate = program.node_ids().flat_map(|node| always_derived(program, node, repeated)).collect();
+    Ok(LassoRun { records, stem, ultimate, start: start.buffer, end: end.buffer })
+}
 
-    for (node, before) in program.node_ids().zip(&carried) {
-        let after = simulation.carried(node);
+/// The state of a run at the start or the end of its loop.
+struct Boundary {
+    carried: Vec<BTreeSet<Fact>>,
+    timers: Vec<BTreeSet<Fact>>,
+    buffer: Buffer,
+    channels: Contents,
+    inputs: Vec<u32>,
+}
+
+impl Boundary {
+    fn of(simulation: &Simulation<'_>) -> Self {
+        let nodes = || simulation.program().node_ids();
+        Boundary {
+            carried: nodes().map(|node| simulation.carried(node).clone()).collect(),
+            timers: nodes().map(|node| simulation.timers(node)).collect(),
+            buffer: simulation.buffer().clone(),
+            channels: simulation.channels(),
+            inputs: simulation.inputs_taken().to_vec(),
+        }
+    }
+}
+
+/// Checks that the steps between two boundaries can repeat forever.
+fn check_repetition(
+    program: &Program,
+    [start, end]: [&Boundary; 2],
+    repeated: &[StepRecord],
+) -> Result<(), LassoError> {
+    for ((node, before), after) in program.node_ids().zip(&start.carried).zip(&end.carried) {
         if before != after {
             let gained = after.difference(before).cloned().collect();
             let lost = before.difference(after).cloned().collect();
             return Err(LassoError::StateDiffers { node, gained, lost });
         }
     }
-    let (_, repeated) = records.split_at(stem);
     if let Some(record) = repeated.iter().find(|record| !record.faults.is_empty()) {
         return Err(LassoError::FaultInLoop(record.node));
     }
-    let is_unordered = |message: &LocatedFact| program.connection(message.fact.relation).is_none();
-    for (message, &copies) in start.iter().filter(|(message, _)| is_unordered(message)) {
-        let left = simulation.in_flight(message);
+    let changes = [
+        (start.timers != end.timers, "which timers are set"),
+        (start.inputs != end.inputs, "how often a `may` rule can still be applied"),
+        (repeated.iter().any(|record| !record.recorded.is_empty()), "the history"),
+    ];
+    if let Some((_, what)) = changes.into_iter().find(|(differs, _)| *differs) {
+        return Err(LassoError::Changes(what));
+    }
+    for (message, &copies) in
+        start.buffer.iter().filter(|(message, _)| program.connection(message.fact.relation).is_none())
+    {
+        let left = end.buffer.get(message).copied().unwrap_or(0);
         if left < copies {
             return Err(LassoError::BufferShrinks { message: message.clone(), start: copies, end: left });
         }
     }
-    repeats_in_order(program, &before, &after, repeated)?;
-    let live: Vec<NodeId> = program.node_ids().filter(|&node| !simulation.has_crashed(node)).collect();
-    let steps = |node: NodeId| repeated.iter().filter(|record| record.node == node).count();
-    if let Some(&node) = live.iter().find(|&&node| steps(node) == 0) {
+    repeats_in_order(program, &start.channels, &end.channels, repeated)
+}
+
+/// Checks that a loop is fair to the running nodes, and to the messages and timers at its end.
+fn check_fairness(
+    program: &Program,
+    live: &[NodeId],
+    end: &Boundary,
+    repeated: &[StepRecord],
+) -> Result<(), LassoError> {
+    let steps = |node: NodeId| repeated.iter().filter(move |record| record.node == node);
+    if let Some(&node) = live.iter().find(|&&node| steps(node).count() == 0) {
         return Err(LassoError::NodeStarved(node));
     }
     if program.delivery.drift.is_some()
-        && let Some(&node) = live.iter().find(|&&node| steps(node) != steps(live[0]))
+        && let Some(&node) = live.iter().find(|&&node| steps(node).count() != steps(live[0]).count())
     {
         return Err(LassoError::Drifts(live[0], node));
     }
-    let delivered = |message: &LocatedFact| {
-        let is_it = |delivered: &Delivered| delivered.fact == message.fact;
-        repeated.iter().any(|record| record.node == message.node && record.delivered.iter().any(is_it))
-    };
     let draws = |&(from, to, connection): &Channel| {
         let is_on = |fact: &Fact| program.connection(fact.relation) == Some(connection);
         let is_from = |delivered: &Delivered| delivered.from == Some(from) && is_on(&delivered.fact);
-        repeated.iter().any(|record| record.node == to && record.delivered.iter().any(is_from))
+        steps(to).any(|record| record.delivered.iter().any(is_from))
     };
-    if let Some(&(from, to, _)) = after.keys().find(|channel| !draws(channel)) {
+    if let Some(&(from, to, _)) = end.channels.keys().find(|channel| !draws(channel)) {
         return Err(LassoError::ChannelStarved { from, to });
     }
-    if let Some(message) = end.keys().find(|message| is_unordered(message) && !delivered(message)) {
-        return Err(LassoError::MessageStarved(message.clone()));
-    }
-    let ultimate = program.node_ids().flat_map(|node| always_derived(program, node, repeated)).collect();
-    Ok(LassoRun { records, stem, ultimate, start, end })
+    let is_starved = |LocatedFact { node, fact }: &&LocatedFact| {
+        let ends = |record: &StepRecord| {
+            record.delivered.iter().any(|one| one.fact == *fact) || record.cancelled.contains(fact)
+        };
+        program.connection(fact.relation).is_none() && !steps(*node).any(ends)
+    };
+    end.buffer.keys().find(is_starved).map_or(Ok(()), |message| Err(LassoError::MessageStarved(message.clone())))
 }
 
 /// Checks that a loop over ordered channels can repeat forever. The documentation of this module has the proof.
@@ -461,117 +315,6 @@ fn still_true(program: &Program, fact: Fact, facts: &BTreeSet<Fact>) -> Option<F
     let other = facts.iter().find(same)?.values.last()?;
     let values = cell.iter().copied().chain([lattice.meet(*value, *other)?]).collect();
     Some(Fact { relation: fact.relation, values })
-}
-
-/// The reason why a run does not show what is claimed about it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ClaimError {
-    /// The schedule is not a fair run.
-    Lasso(LassoError),
-    /// The fact becomes permanently true although the claim says that it does not, or the reverse.
-    Otherwise {
-        /// The fact.
-        fact: LocatedFact,
-        /// Whether the claim says that it becomes permanently true.
-        claimed: bool,
-    },
-    /// A step of a finite schedule cannot be taken.
-    Impossible(ImpossibleStep),
-    /// The schedule of a violation has a loop.
-    NotFinite,
-    /// The schedule does not violate the property.
-    NotViolated(Property),
-    /// The fact is in the outcome although the claim says that it is not, or the reverse.
-    OtherOutcome {
-        /// The fact. Its first value is its location.
-        fact: Fact,
-        /// Whether the claim says that it is in the outcome.
-        claimed: bool,
-    },
-    /// An observer rule fails on the permanently true facts.
-    Observer(EvalError),
-    /// A step of this node has a fault that the limits do not allow.
-    FaultNotAllowed(NodeId, Fault),
-    /// The runs differ in this relation, but the program does not ask about its outcome.
-    NotCompared(RelationId),
-    /// The runs may differ only because this node crashes and has no outcome.
-    Crashed(NodeId),
-    /// Only one of the runs has this fact of a `choice` relation.
-    OtherChoice(LocatedFact),
-    /// The program does not declare the property.
-    NotDeclared(Property),
-}
-
-impl ClaimError {
-    /// Returns the limit that ended the replay, if that is the reason.
-    pub fn bound(&self) -> Option<Bound> {
-        match self {
-            ClaimError::Lasso(LassoError::Impossible(step)) | ClaimError::Impossible(step) => step.why.bound(),
-            _ => None,
-        }
-    }
-
-    /// Describes the problem in one sentence without a full stop.
-    pub fn describe(&self, program: &Program) -> String {
-        match self {
-            ClaimError::Lasso(error) => error.describe(program),
-            ClaimError::Otherwise { fact, claimed } => {
-                let fact = program.show_fact(fact.node, &fact.fact);
-                let (claim, truth) = if *claimed { ("does", "does not become") } else { ("does not", "becomes") };
-                format!("in this fair run, {fact} {truth} permanently true; the claim is that it {claim}")
-            }
-            ClaimError::Impossible(step) => step.describe(program),
-            ClaimError::NotFinite => "a schedule that violates an invariant must not have a loop".to_string(),
-            ClaimError::NotViolated(property) => {
-                let part = if property.kind.is_eventual() { "loop" } else { "last step" };
-                format!("the {part} of the schedule does not violate `{}`", program.show_property(property))
-            }
-            ClaimError::OtherOutcome { fact, claimed } => {
-                let fact = program.show_global_fact(fact);
-                let (claim, truth) = if *claimed { ("is", "is not") } else { ("is not", "is") };
-                format!("{fact} {truth} in the outcome of this fair run; the claim is that it {claim}")
-            }
-            ClaimError::Observer(error) => {
-                format!("the observer rules fail on the outcome of this run: {error}")
-            }
-            ClaimError::FaultNotAllowed(node, fault) => {
-                let (node, fault) = (program.show_node(*node), fault.show(program));
-                format!("the limits on faults do not allow `{fault}` in a step of {node}")
-            }
-            ClaimError::NotCompared(relation) => {
-                format!("the runs differ in `{}`, which is not an output", program.relation(*relation).name)
-            }
-            ClaimError::Crashed(node) => {
-                format!("the runs may differ only because {} crashes and has no outcome", program.show_node(*node))
-            }
-            ClaimError::OtherChoice(fact) => {
-                let fact = program.show_fact(fact.node, &fact.fact);
-                format!("the runs make different choices, which `choice` allows: only one of them has {fact}")
-            }
-            ClaimError::NotDeclared(property) => {
-                format!("the program does not declare `{}`", program.show_property(property))
-            }
-        }
-    }
-
-    /// Returns a diagnostic for the problem.
-    pub fn diagnostic(&self, program: &Program) -> Diagnostic {
-        match self {
-            ClaimError::Lasso(error) => error.diagnostic(program),
-            ClaimError::Impossible(step) => step.diagnostic(program),
-            ClaimError::NotCompared(_) => Diagnostic::new(codes::CLAIM_NOT_REPRODUCED, self.describe(program))
-                .help("if the runs were found with `--output`, replay them with the same option"),
-            _ => Diagnostic::new(codes::CLAIM_NOT_REPRODUCED, self.describe(program)),
-        }
-    }
-
-    /// Returns the step that cannot be taken, if that is the reason. Then the schedule is wrong, not the claim.
-    pub fn impossible(&self) -> Option<&ImpossibleStep> {
-        match self {
-            ClaimError::Impossible(step) | ClaimError::Lasso(LassoError::Impossible(step)) => Some(step),
-            _ => None,
-        }
-    }
 }
 
 /// Checks that a schedule is a fair run, and whether `fact` becomes permanently true in it as `holds` claims.

@@ -10,19 +10,22 @@
 //! With ordered channels, each copy in flight is known by its sender and the sender's step ([`super::channels`]). The
 //! simulation uses no abstraction: local steps and copies are counted exactly.
 
+mod environment;
+
 use super::channels::{Channels, Contents};
 use crate::budget::{Bound, Budget};
 use crate::eval::naive::Naive;
 use crate::eval::{EvalError, LocalStep, Outcome};
-use dedalus::program::{Fact, Fault, Kind, LocatedFact, NodeId, Order, Program, RelationId, Value, When};
+use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Order, Program, When};
 use dedalus::schedule::{Delivered, ScheduledStep};
+use environment::Sent;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The messages in flight, with the number of copies of each. No number is 0.
+/// The messages in flight and the timers that are set, with the number of copies of each. No number is 0.
 pub type Buffer = BTreeMap<LocatedFact, u64>;
 
 /// The result of one step.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct StepRecord {
     /// The node that took the step.
     pub node: NodeId,
@@ -32,8 +35,15 @@ pub struct StepRecord {
     pub delivered: Vec<Delivered>,
     /// All facts that hold in the step (D in semantics §2). This includes the delivered facts.
     pub derived: BTreeSet<Fact>,
-    /// The messages that were sent, one copy each. This includes messages that a fault loses or doubles.
+    /// The offer of a `may` rule that the step took.
+    pub input: Option<Fact>,
+    /// The messages that were sent, one copy each. This includes messages that a fault loses or doubles, and the timers
+    /// that are set after the step only because of it.
     pub sent: BTreeSet<LocatedFact>,
+    /// The timers that were set before the step, and that a `delete` rule or a restart cancels.
+    pub cancelled: BTreeSet<Fact>,
+    /// The facts that the step adds to the history. The first value of each is its location.
+    pub recorded: BTreeSet<Fact>,
     /// The faults of the step.
     pub faults: Vec<Fault>,
 }
@@ -41,15 +51,26 @@ pub struct StepRecord {
 impl StepRecord {
     /// Returns the node, the deliveries and the faults of the step, without its results.
     pub fn scheduled(&self) -> ScheduledStep {
-        ScheduledStep { node: self.node, deliver: self.delivered.clone(), faults: self.faults.clone() }
+        ScheduledStep {
+            node: self.node,
+            deliver: self.delivered.clone(),
+            input: self.input.clone(),
+            faults: self.faults.clone(),
+        }
     }
 
     /// Returns the number of copies of a sent message that are in flight after the step: usually 1, and 0 if a fault
     /// loses the message.
     pub fn copies(&self, message: &LocatedFact) -> u64 {
-        let has = |fault| self.faults.contains(&fault);
-        let is_lost = has(Fault::Omission(message.node)) || (message.node != self.node && has(Fault::Crash));
-        if is_lost { 0 } else { 1 + u64::from(has(Fault::Duplication(message.node))) }
+        let has = |affects: fn(&Fault, &LocatedFact) -> bool| {
+            message.node != self.node && self.faults.iter().any(|fault| affects(fault, message))
+        };
+        if has(Fault::loses) { 0 } else { 1 + u64::from(has(Fault::doubles)) }
+    }
+
+    /// Returns whether the node crashes in the step.
+    pub fn crashes(&self) -> bool {
+        self.faults.iter().any(Fault::is_crash)
     }
 }
 
@@ -81,6 +102,11 @@ pub enum Impossible {
         /// The message.
         fact: Fact,
     },
+    /// No `may` rule allows this input in the step.
+    NotOffered {
+        /// The input.
+        fact: Fact,
+    },
     /// The node has crashed in an earlier step.
     Crashed,
     /// The step delivers several messages to a node that receives one at a time.
@@ -92,7 +118,7 @@ pub enum Impossible {
     },
     /// The evaluation of the local step failed.
     Eval(EvalError),
-    /// The evaluation of the observer rules failed on the snapshot after the step. The rule is an index into
+    /// The evaluation of the history rules or the observer rules failed after the step. The rule is an index into
     /// [`Program::observers`].
     Observe(EvalError),
 }
@@ -113,7 +139,7 @@ struct NodeState {
     steps: u64,
     carried: BTreeSet<Fact>,
     latest: Option<BTreeSet<Fact>>,
-    /// Whether the next step is the first one after a restart.
+    /// Whether the next step is the first one after a restart, and has facts because of that.
     boots: bool,
     crashed: bool,
 }
@@ -125,9 +151,18 @@ struct Given {
     events: BTreeMap<u64, Vec<Fact>>,
 }
 
-/// Whether the `@1` facts of a relation hold again in the first step after a restart.
-pub fn boots(program: &Program, relation: RelationId) -> bool {
-    program.relation(relation).kind == Kind::Idb && !program.is_durable(relation)
+/// What a run remembers apart from its nodes and messages.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Past {
+    history: BTreeSet<Fact>,
+    /// How often each `may` rule was applied. Rules without a limit are not counted.
+    inputs: Vec<u32>,
+}
+
+impl Past {
+    fn new(program: &Program) -> Past {
+        Past { history: BTreeSet::new(), inputs: vec![0; program.environment.inputs.len()] }
+    }
 }
 
 /// A global state after the last event. It determines which steps can follow.
@@ -136,6 +171,7 @@ pub struct SettledState {
     carried: Vec<BTreeSet<Fact>>,
     buffer: Buffer,
     channels: Contents,
+    past: Past,
 }
 
 /// A run that is being simulated.
@@ -151,6 +187,7 @@ pub struct Simulation<'p> {
     buffer: Buffer,
     /// The copies in `buffer` one by one, with ordered channels. Empty otherwise.
     channels: Channels,
+    past: Past,
 }
 
 /// A saved state of a [`Simulation`].
@@ -159,6 +196,7 @@ pub struct Moment {
     nodes: Vec<NodeState>,
     buffer: Buffer,
     channels: Channels,
+    past: Past,
 }
 
 impl<'p> Simulation<'p> {
@@ -183,6 +221,7 @@ impl<'p> Simulation<'p> {
             nodes: vec![NodeState::default(); program.nodes.len()],
             buffer: Buffer::new(),
             channels: Channels::default(),
+            past: Past::new(program),
         }
     }
 
@@ -197,6 +236,7 @@ impl<'p> Simulation<'p> {
         self.nodes.fill(NodeState::default());
         self.buffer.clear();
         self.channels = Channels::default();
+        self.past = Past::new(self.program);
     }
 
     fn outcome(&mut self, node: NodeId, input: BTreeSet<Fact>) -> Result<Outcome, EvalError> {
@@ -221,6 +261,7 @@ impl<'p> Simulation<'p> {
         self.budget.check().map_err(|bound| Impossible::Eval(EvalError::Stopped(bound)))?;
         let (node, program) = (step.node, self.program);
         self.may_take(step)?;
+        self.may_take_input(step)?;
         let (rest, delivered) = match self.program.order {
             Order::Any => (Channels::default(), self.possible(step)?),
             Order::Fifo => {
@@ -234,17 +275,13 @@ impl<'p> Simulation<'p> {
                 (rest, delivered)
             }
         };
-        let given = &self.given[node.0 as usize];
-        let state = &self.nodes[node.0 as usize];
-        let number = state.steps + 1;
-        let mut input: BTreeSet<Fact> = given.always.union(&state.carried).cloned().collect();
-        input.extend(given.events.get(&number).into_iter().flatten().cloned());
-        if state.boots {
-            input.extend(self.boot_facts(node));
-        }
-        input.extend(delivered.iter().map(|delivered| delivered.fact.clone()));
-        let outcome = self.outcome(node, input).map_err(Impossible::Eval)?;
+        let mut input = self.idle_input(node);
+        input.extend(delivered.iter().map(|delivered| &delivered.fact).chain(&step.input).cloned());
+        let Outcome { derived, next, sent } = self.outcome(node, input).map_err(Impossible::Eval)?;
+        let sent = Sent::new(program, node, sent).map_err(Impossible::Eval)?;
+        let history = self.history_after(step, &derived).map_err(Impossible::Observe)?;
 
+        self.channels = rest;
         for Delivered { fact, copies, .. } in &delivered {
             let message = LocatedFact { node, fact: fact.clone() };
             let left = self.in_flight(&message) - copies;
@@ -254,32 +291,66 @@ impl<'p> Simulation<'p> {
                 self.buffer.insert(message, left);
             }
         }
-        let faults = step.faults.clone();
-        let (derived, sent) = (outcome.derived, outcome.sent);
-        let record = StepRecord { node, step: number, delivered, derived, sent, faults };
-        self.channels = rest;
+        let waiting = self.timers(node);
+        let timers = sent.timers_after(program, &waiting, step.faults.contains(&Fault::Restart));
+        let mut record = StepRecord {
+            node,
+            step: self.steps_taken(node) + 1,
+            delivered,
+            derived,
+            input: step.input.clone(),
+            sent: sent.messages,
+            cancelled: waiting.difference(&timers).cloned().collect(),
+            recorded: history.iter().flat_map(|history| history.difference(self.history())).cloned().collect(),
+            faults: step.faults.clone(),
+        };
+        record.sent.extend(timers.difference(&waiting).map(|timer| LocatedFact { node, fact: timer.clone() }));
+        if let Some(history) = history {
+            self.past.history = history;
+        }
+        self.finish_step(&record, next);
+        Ok(record)
+    }
+
+    /// Returns the input of the next step of a node if it receives nothing.
+    fn idle_input(&self, node: NodeId) -> BTreeSet<Fact> {
+        let (given, state) = (&self.given[node.0 as usize], &self.nodes[node.0 as usize]);
+        let mut input: BTreeSet<Fact> = given.always.union(&state.carried).cloned().collect();
+        input.extend(given.events.get(&(state.steps + 1)).into_iter().flatten().cloned());
+        if state.boots {
+            input.extend(self.program.boot_facts(node));
+        }
+        input
+    }
+
+    /// Sends the messages of a step, and applies its faults. `carried` is what its inductive rules derive.
+    fn finish_step(&mut self, record: &StepRecord, mut carried: BTreeSet<Fact>) {
+        let (node, program) = (record.node, self.program);
+        for timer in &record.cancelled {
+            self.buffer.remove(&LocatedFact { node, fact: timer.clone() });
+        }
         for message in record.sent.iter().filter(|message| !self.nodes[message.node.0 as usize].crashed) {
             let copies = record.copies(message);
             if copies > 0 {
                 *self.buffer.entry(message.clone()).or_insert(0) += copies;
             }
-            if let Some(connection) = self.program.connection(message.fact.relation) {
-                self.channels.send(node, number, connection, message, copies);
+            if let Some(connection) = program.connection(message.fact.relation) {
+                self.channels.send(node, record.step, connection, message, copies);
             }
         }
-        let mut carried = outcome.next;
-        let boots = step.faults.contains(&Fault::Restart);
-        if boots {
-            carried.retain(|fact| self.program.is_durable(fact.relation));
+        if let Some(rule) = record.input.as_ref().and_then(|offer| program.input_rule(offer.relation)) {
+            self.past.inputs[rule] += u32::from(program.environment.inputs[rule].limit.is_some());
         }
-        let crashed = step.faults.contains(&Fault::Crash);
+        let (restarts, crashed) = (record.faults.contains(&Fault::Restart), record.crashes());
+        if restarts {
+            carried.retain(|fact| program.is_durable(fact.relation));
+        }
         if crashed {
             self.buffer.retain(|message, _| message.node != node);
             self.channels.forget(node);
         }
-        let latest = Some(record.derived.clone());
-        self.nodes[node.0 as usize] = NodeState { steps: number, carried, latest, boots, crashed };
-        Ok(record)
+        let (latest, boots) = (Some(record.derived.clone()), restarts && !program.boot_facts(node).is_empty());
+        self.nodes[node.0 as usize] = NodeState { steps: record.step, carried, latest, boots, crashed };
     }
 
     /// Checks whether a node can take a step, apart from the messages that the step delivers.
@@ -301,10 +372,9 @@ impl<'p> Simulation<'p> {
         }
     }
 
-    /// Returns the facts that hold again in the first step of a node after a restart.
-    fn boot_facts(&self, node: NodeId) -> Vec<Fact> {
-        let first = self.given[node.0 as usize].events.get(&1).into_iter().flatten();
-        first.filter(|fact| boots(self.program, fact.relation)).cloned().collect()
+    /// Returns whether no further step of a node has an event, or the facts that hold after a restart.
+    pub fn is_past_events(&self, node: NodeId) -> bool {
+        self.steps_taken(node) >= self.last_event(node) && !self.boots(node)
     }
 
     /// Returns whether a node has crashed.
@@ -312,7 +382,7 @@ impl<'p> Simulation<'p> {
         self.nodes[node.0 as usize].crashed
     }
 
-    /// Returns whether the next step of a node is the first one after a restart.
+    /// Returns whether the next step of a node has facts because it is the first one after a restart.
     pub fn boots(&self, node: NodeId) -> bool {
         self.nodes[node.0 as usize].boots
     }
@@ -348,30 +418,6 @@ impl<'p> Simulation<'p> {
     /// Returns the facts that hold in the latest step of a node, if it has taken a step.
     pub fn latest(&self, node: NodeId) -> Option<&BTreeSet<Fact>> {
         self.nodes[node.0 as usize].latest.as_ref()
-    }
-
-    /// Returns the facts of a relation in the current global snapshot, which contains the facts of each node's latest
-    /// step and what the observer rules derive from them. Returns `None` if some node has not taken a step yet. The
-    /// first value of each fact is its location.
-    ///
-    /// # Errors
-    /// Fails if an observer rule fails. The rule in the error is an index into [`Program::observers`].
-    pub fn snapshot(&mut self, relation: RelationId) -> Result<Option<Vec<Fact>>, EvalError> {
-        let latest: Option<Vec<&BTreeSet<Fact>>> = self.nodes.iter().map(|state| state.latest.as_ref()).collect();
-        let Some(latest) = latest else { return Ok(None) };
-        if self.program.relation(relation).observer {
-            let snapshot: Vec<Option<&BTreeSet<Fact>>> = latest.into_iter().map(Some).collect();
-            let observed = self.evaluator.observe(&snapshot)?;
-            return Ok(Some(observed.into_iter().filter(|fact| fact.relation == relation).collect()));
-        }
-        let at = |(&node, facts): (&Value, &BTreeSet<Fact>)| {
-            let located = |fact: &Fact| {
-                let values = std::iter::once(node).chain(fact.values.iter().copied()).collect();
-                Fact { relation, values }
-            };
-            facts.iter().filter(|fact| fact.relation == relation).map(located).collect::<Vec<Fact>>()
-        };
-        Ok(Some(self.program.nodes.iter().zip(latest).flat_map(at).collect()))
     }
 
     /// Returns all messages in flight.
@@ -414,12 +460,12 @@ impl<'p> Simulation<'p> {
     /// Returns the carried facts and the messages in flight if every node is past its last event, and no node restarts.
     /// From equal states, equal choices lead to equal steps.
     pub fn settled(&self) -> Option<SettledState> {
-        let is_over = |node| self.steps_taken(node) >= self.last_event(node) && !self.boots(node);
-        let over = self.program.node_ids().all(|node| self.has_crashed(node) || is_over(node));
+        let over = self.program.node_ids().all(|node| self.has_crashed(node) || self.is_past_events(node));
         over.then(|| SettledState {
             carried: self.nodes.iter().map(|state| state.carried.clone()).collect(),
             buffer: self.buffer.clone(),
             channels: self.channels.contents(),
+            past: self.past.clone(),
         })
     }
 
@@ -436,7 +482,12 @@ impl<'p> Simulation<'p> {
 
     /// Saves the current state.
     pub fn moment(&self) -> Moment {
-        Moment { nodes: self.nodes.clone(), buffer: self.buffer.clone(), channels: self.channels.clone() }
+        Moment {
+            nodes: self.nodes.clone(),
+            buffer: self.buffer.clone(),
+            channels: self.channels.clone(),
+            past: self.past.clone(),
+        }
     }
 
     /// Returns to a saved state of this simulation.
@@ -444,5 +495,6 @@ impl<'p> Simulation<'p> {
         self.nodes = moment.nodes;
         self.buffer = moment.buffer;
         self.channels = moment.channels;
+        self.past = moment.past;
     }
 }

@@ -3,7 +3,7 @@
 use super::replay::{ClaimError, ImpossibleStep, LassoRun, lasso, take};
 use super::simulate::{Impossible, Simulation, StepRecord};
 use crate::budget::Budget;
-use dedalus::program::{Program, Property, PropertyKind, RelationId};
+use dedalus::program::{Program, Property, PropertyKind};
 use dedalus::schedule::Schedule;
 
 /// A run that violates a property.
@@ -25,7 +25,7 @@ pub struct Violation {
 ///
 /// For `never`, the schedule must be finite, and the relation must have a fact in its last step. For an observer
 /// relation, this must be true in the last global snapshot. For `finally` and `finally never`, the schedule must be a
-/// fair run, and some snapshot in its loop must contradict the property.
+/// fair run, and some snapshot in its loop must contradict the property. No single run violates `reachable`.
 ///
 /// # Errors
 /// Fails if the schedule has the wrong form, if a step cannot be taken, or if the schedule does not violate the
@@ -37,6 +37,21 @@ pub fn check_violation(
     budget: &Budget,
 ) -> Result<Violation, ClaimError> {
     violation(&mut Simulation::new(program, budget), schedule, property)
+}
+
+/// Returns the step of a finite schedule in which a rule fails with a runtime error. After the last step, this may also be
+/// an observer rule.
+pub fn failing_step(program: &Program, schedule: &Schedule) -> Option<ImpossibleStep> {
+    let simulation = &mut Simulation::new(program, &Budget::default());
+    let step = match take(simulation, schedule.steps(), 0) {
+        Err(step) => step,
+        Ok(records) => {
+            let mut global = program.properties.iter().filter(|property| program.is_global(property));
+            let error = global.find_map(|property| observed(simulation, property, records.last(), records.len()).err());
+            error?.impossible()?.clone()
+        }
+    };
+    matches!(step.why, Impossible::Eval(_) | Impossible::Observe(_)).then_some(step)
 }
 
 /// Returns `false` if the steps alone show that a run does not violate a property, which saves a replay.
@@ -64,12 +79,15 @@ pub fn violating_part(
         return eventual_violation(simulation, schedule, property)
             .map_or_else(unless_impossible, |_| Ok(Some(schedule.clone())));
     }
+    if property.kind == PropertyKind::Reachable {
+        return Ok(None);
+    }
     // The second iteration of a loop can have snapshots that the first one does not have.
     let steps = || schedule.steps().chain(&schedule.cycle);
     for (index, step) in steps().enumerate() {
         let record = take(simulation, std::iter::once(step), index)?.pop();
         let is_violated = if program.is_global(property) {
-            match observed(simulation, property.relation, record.as_ref(), index + 1) {
+            match observed(simulation, property, record.as_ref(), index + 1) {
                 Ok(facts) => facts.is_some_and(|facts| !facts.is_empty()),
                 Err(error) => return unless_impossible(error),
             }
@@ -99,7 +117,7 @@ pub fn violation(
     let program = simulation.program();
     let records = take(simulation, schedule.stem.iter(), 0).map_err(ClaimError::Impossible)?;
     let facts: Vec<String> = if program.relation(property.relation).observer {
-        observed(simulation, property.relation, records.last(), records.len())?.unwrap_or_default()
+        observed(simulation, property, records.last(), records.len())?.unwrap_or_default()
     } else {
         let last = records.last().into_iter();
         last.flat_map(|record| record.derived.iter().map(|fact| (record.node, fact)))
@@ -107,7 +125,7 @@ pub fn violation(
             .map(|(node, fact)| program.show_fact(node, fact))
             .collect()
     };
-    if facts.is_empty() {
+    if facts.is_empty() || property.kind == PropertyKind::Reachable {
         return Err(ClaimError::NotViolated(*property));
     }
     let (stem, at) = (records.len(), records.len() - 1);
@@ -129,7 +147,7 @@ fn eventual_violation(
     let mut contradicted: Option<(usize, Vec<String>)> = None;
     for (index, step) in schedule.cycle.iter().enumerate() {
         records.extend(take(simulation, std::iter::once(step), first + index).map_err(ClaimError::Impossible)?);
-        let facts = observed(simulation, property.relation, records.last(), first + index + 1)?.unwrap_or_default();
+        let facts = observed(simulation, property, records.last(), first + index + 1)?.unwrap_or_default();
         if contradicted.is_none() && facts.is_empty() == (property.kind == PropertyKind::Finally) {
             contradicted = Some((index, facts));
         }
@@ -138,7 +156,7 @@ fn eventual_violation(
     simulation.restart();
     let steps = schedule.steps().take(stem + index + 1);
     let before = take(simulation, steps, 0).map_err(ClaimError::Impossible)?;
-    let earlier = observed(simulation, property.relation, before.last(), before.len())?;
+    let earlier = observed(simulation, property, before.last(), before.len())?;
     if earlier.is_some_and(|earlier| earlier == facts) {
         records.truncate(first);
         return Ok(Violation { records, stem, at: stem + index, facts });
@@ -146,17 +164,17 @@ fn eventual_violation(
     Ok(Violation { records, stem: first, at: first + index, facts })
 }
 
-/// Returns the facts of a relation in the current global snapshot, or `None` if some node has not taken a step. `last`
+/// Returns the facts of a property in the current global snapshot, or `None` if there is no snapshot yet. `last`
 /// is the last step, and `steps` is the number of steps so far.
 fn observed(
     simulation: &mut Simulation<'_>,
-    relation: RelationId,
+    property: &Property,
     last: Option<&StepRecord>,
     steps: usize,
 ) -> Result<Option<Vec<String>>, ClaimError> {
     let program = simulation.program();
     let Some(last) = last else { return Ok(None) };
-    let snapshot = simulation.snapshot(relation).map_err(|error| {
+    let snapshot = simulation.snapshot(property.relation, property.kind.is_eventual()).map_err(|error| {
         let why = Impossible::Observe(error);
         ClaimError::Impossible(ImpossibleStep { index: steps - 1, node: last.node, step: last.step, why })
     })?;

@@ -147,6 +147,9 @@ pub struct Answer {
     pub witness: Option<Witness>,
     /// The violations found, in the order in which the properties are declared.
     pub violations: Vec<ReplayedViolation>,
+    /// A run for each `reachable` property that holds, in the same order. It ends with a fact of the relation. A
+    /// `reachable` property that does not hold has no run, neither here nor in `violations`.
+    pub examples: Vec<ReplayedViolation>,
     /// The goals that fail only in another case of a family than the one with these runs, each with the text of the case.
     pub elsewhere: Vec<(Goal, String)>,
 }
@@ -208,6 +211,7 @@ impl Answer {
             known,
             witness,
             violations,
+            examples: Vec::new(),
             elsewhere: Vec::new(),
         }
     }
@@ -280,11 +284,14 @@ pub(crate) fn judge(problem: &Problem<'_>, known: &Knowledge, budget: &Budget) -
         }
         _ if problem.inputs == Inputs::Any => inconclusive(Bound::Proof),
         _ if is_open => inconclusive(Bound::Copies),
+        _ if known.cut.is_some() && known.examples.len() == goals.count() => {
+            (verdict, Scope::ThisInstance, Basis::Runs)
+        }
         _ => (verdict, Scope::ThisInstance, Basis::Explored),
     }
 }
 
-/// Shortens and replays a run that violates the property with this index.
+/// Shortens and replays a run that violates the property with this index, or shows it if it is `reachable`.
 ///
 /// # Errors
 /// Returns the limit that ended the replay.
@@ -294,11 +301,11 @@ pub(crate) fn replay_violation(
     schedule: &Schedule,
     budget: &Budget,
 ) -> Result<ReplayedViolation, Bound> {
-    let property = program.properties[index];
+    let property = program.properties[index].as_searched();
     let schedule = shrink_loop(program, schedule, &Claim::Violation(property), &budget.half());
     let replay = |()| check_violation(program, &schedule, &property, &budget.with_grace_period());
     let violation = check_faults(program, &schedule).and_then(replay).map_err(|error| limit_of(program, &error))?;
-    Ok(ReplayedViolation { property, schedule, violation })
+    Ok(ReplayedViolation { property: program.properties[index], schedule, violation })
 }
 
 fn replay_divergence(program: &Program, divergence: &Divergence, budget: &Budget) -> Result<Witness, Bound> {

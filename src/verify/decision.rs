@@ -12,6 +12,7 @@ use crate::methods::{LARGE, Method, Request, Turn};
 use crate::plan::{Plan, Until};
 use crate::problem::{Goals, Inputs, Problem};
 use crate::simplify::Solver;
+use dedalus::program::PropertyKind;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use std::ops::ControlFlow;
@@ -90,6 +91,8 @@ struct Decision<'d> {
     known: Knowledge,
     /// The replayed runs of the violations in `known`.
     violations: Vec<ReplayedViolation>,
+    /// The replayed runs that show its `reachable` properties.
+    examples: Vec<ReplayedViolation>,
     /// The number of transitions at which the methods have their next turn.
     next_turn: usize,
     /// An alarm is ignored in searches with fewer transitions, because an earlier one was false.
@@ -106,6 +109,7 @@ impl<'d> Decision<'d> {
             methods: plan.methods.iter().filter_map(|method| method.start(problem)).collect(),
             known: Knowledge::open(&problem.program),
             violations: Vec::new(),
+            examples: Vec::new(),
             next_turn: FIRST_TURN,
             patience: 0,
         }
@@ -209,11 +213,30 @@ impl<'d> Decision<'d> {
         is_refuted || matches!(self.known.cut, Some(Cut::RuntimeError { .. } | Cut::Bound(Bound::Facts)))
     }
 
-    /// Adds what a method or a search has found. A violation counts only after its replay.
+    /// Adds what a method or a search has found. A run counts only after its replay.
     fn learn(&mut self, mut found: Knowledge) {
         let (program, replayed) = (&*self.problem.program, self.violations.len());
+        for (index, example) in std::mem::take(&mut found.examples) {
+            match self.known.properties[index]
+                .is_open()
+                .then(|| replay_violation(program, index, &example, self.budget))
+            {
+                Some(Ok(example)) => {
+                    self.known.examples.push((index, example.schedule.clone()));
+                    self.examples.push(example);
+                }
+                Some(Err(bound)) => {
+                    (found.properties[index], found.cut) =
+                        (Status::Open, Cut::worse(found.cut.take(), Some(Cut::Bound(bound))));
+                }
+                None => {}
+            }
+        }
         for (index, status) in found.properties.iter_mut().enumerate() {
             let Status::Fails(schedule) = status else { continue };
+            if program.properties[index].kind == PropertyKind::Reachable {
+                continue;
+            }
             if self.known.properties[index].fails() {
                 *status = Status::Open;
                 continue;
@@ -238,6 +261,7 @@ impl<'d> Decision<'d> {
 
     fn into_answer(mut self) -> Answer {
         self.known.limit_models(self.plan.search.max_models);
-        Answer::new(self.problem, self.known, self.violations, self.budget)
+        self.examples.sort_by_key(|example| example.property.span);
+        Answer { examples: self.examples, ..Answer::new(self.problem, self.known, self.violations, self.budget) }
     }
 }

@@ -26,9 +26,9 @@ use crate::instance::figures::Figures;
 use crate::instance::judge::Judge;
 use crate::instance::part::Part;
 use crate::instance::searcher::{Alone, Searcher, Task};
-use crate::knowledge::{Cut, Knowledge, Model};
+use crate::knowledge::{Cut, Ending, Knowledge, Model};
 use crate::simplify::{OF_RUNS, Solver, Subject, relaxation};
-use dedalus::program::{NodeId, Program};
+use dedalus::program::Program;
 use dedalus::schedule::Schedule;
 use engine::eval::ground::Ground;
 use engine::reduce::{Mutation, Reductions};
@@ -36,7 +36,6 @@ use engine::system::asynchronous::{Asynchronous, Counting};
 use search::explore::{Exploration, Progress, Stopped, explore_until};
 use search::system::{Stop, System};
 use semantics::budget::{Bound, Budget};
-use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::time::Instant;
 
@@ -127,15 +126,15 @@ pub fn run_with_model(
     found.map_err(|cut| if let Some(Cut::Bound(bound)) = cut { Some(bound) } else { None })
 }
 
-/// Like [`run_with_model`]. With `crashed`, exactly these nodes crash in the run.
+/// Like [`run_with_model`]. With `ending`, the run also has exactly its crashes and its inputs.
 pub(crate) fn run_ending_with(
     program: &Program,
     model: &Model,
-    crashed: Option<&BTreeSet<NodeId>>,
+    ending: Option<&Ending>,
     solver: &mut Solver<'_>,
 ) -> Result<Schedule, Option<Cut>> {
     let mut part = Part::whole(program, Ground::new(program, solver.budget));
-    (part.wants_divergence, part.wants_run, part.wants_crashed) = (false, Some(model.clone()), crashed.cloned());
+    (part.wants_divergence, part.wants_run, part.wants_ending) = (false, Some(model.clone()), ending.cloned());
     let options = Options { reductions: Reductions { symmetry: false, ..solver.options.reductions }, ..solver.options };
     // An earlier search may be complete, and the last one may have ended at this time.
     let end = solver.budget.search_share().deadline;

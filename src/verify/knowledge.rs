@@ -6,7 +6,7 @@
 use crate::instance::figures::Figures;
 use crate::problem::Goal;
 use analysis::Theorem;
-use dedalus::program::{LocatedFact, NodeId, Program};
+use dedalus::program::{LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::Schedule;
 use logic::semantic::Semantic;
 use search::system::Stop;
@@ -15,6 +15,17 @@ use std::collections::BTreeSet;
 
 /// An ultimate model: the output facts that become permanently true in a run.
 pub type Model = BTreeSet<LocatedFact>;
+
+/// How some fair runs end.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Ending {
+    /// The nodes that crash.
+    pub crashed: BTreeSet<NodeId>,
+    /// The inputs from `may` rules, as [`Schedule::inputs`] returns them.
+    pub inputs: Vec<LocatedFact>,
+    /// The ultimate model.
+    pub model: Model,
+}
 
 /// Why a goal holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -171,7 +182,8 @@ pub struct Knowledge {
     /// The facts that become permanently true in some fair runs but not in others, sorted. Runs with exact message
     /// counts show this for each of them. If not all runs are known, there may be more.
     pub contested: Vec<LocatedFact>,
-    /// The facts that differ between runs only because a race decides a `choice` relation, sorted.
+    /// The facts that differ between runs only because a race decides a `choice` relation, or because their inputs differ,
+    /// sorted.
     pub chosen: Vec<LocatedFact>,
     /// The facts that only runs with approximated message counts show to be contested, sorted.
     pub undecided: Vec<LocatedFact>,
@@ -181,8 +193,12 @@ pub struct Knowledge {
     pub models_found: usize,
     /// Whether `models` contains all ultimate models of the instance.
     pub models_complete: bool,
-    /// If nodes can crash: each of `models` with each set of nodes that crash in one of its runs.
-    pub crashes: BTreeSet<(BTreeSet<NodeId>, Model)>,
+    /// If nodes can crash, or if runs are compared by their inputs: each of `models` with each way in which it occurs.
+    pub endings: BTreeSet<Ending>,
+    /// The runs that show `reachable` properties, each with the index of its property.
+    pub examples: Vec<(usize, Schedule)>,
+    /// If the cut is [`Bound::Timely`]: the relations whose rules keep the system busy.
+    pub busy: BTreeSet<RelationId>,
     /// A run with the requested ultimate model ([`crate::instance::run_with_model`]).
     pub run: Option<Schedule>,
     /// The latest attempt at a proof, whether or not it succeeded.
@@ -233,7 +249,8 @@ impl Knowledge {
     /// Forgets everything about outcomes.
     #[must_use]
     pub fn without_outcome(self) -> Self {
-        Knowledge { properties: self.properties, cut: self.cut, figures: self.figures, ..Knowledge::default() }
+        let Knowledge { properties, examples, busy, cut, figures, .. } = self;
+        Knowledge { properties, examples, busy, cut, figures, ..Knowledge::default() }
     }
 
     /// Adds another result about the same problem.
@@ -287,7 +304,9 @@ impl Knowledge {
         }
         unite(&mut self.models, other.models);
         self.models_found = self.models_found.max(other.models_found).max(self.models.len());
-        self.crashes.append(&mut other.crashes);
+        self.endings.append(&mut other.endings);
+        self.examples.append(&mut other.examples);
+        self.busy.append(&mut other.busy);
         self.run = self.run.take().or(other.run);
         self.attempt = other.attempt.or(self.attempt.take());
         self.cut = Cut::worse(self.cut.take(), other.cut);

@@ -2,7 +2,8 @@
 
 use crate::knowledge::{Knowledge, Status};
 use analysis::Analysis;
-use dedalus::program::{Program, Promise, Property};
+use dedalus::program::{Feature, Program, Promise, Property, PropertyKind};
+use dedalus::schedule::Schedule;
 use std::borrow::Cow;
 
 /// One question about a program (semantics §3).
@@ -34,12 +35,13 @@ impl Goals {
         self.iter().count()
     }
 
-    /// Returns `program` with these goals and no others. It has no outputs unless the outcome is among them.
+    /// Returns `program` with these goals and no others. It has no outputs unless the outcome is among them. A
+    /// `reachable` property becomes a `never` property, so that searches know only one kind.
     pub(crate) fn program<'p>(&self, program: &'p Program) -> Cow<'p, Program> {
-        if self.outcome && self.properties.len() == program.properties.len() {
+        if self.outcome && self.properties.len() == program.properties.len() && !program.has(Feature::Reachable) {
             return Cow::Borrowed(program);
         }
-        let properties = self.properties.iter().map(|&index| program.properties[index]).collect();
+        let properties = self.properties.iter().map(|&index| program.properties[index].as_searched()).collect();
         let mut narrowed = Program { properties, ..program.clone() };
         if !self.outcome {
             (narrowed.outputs, narrowed.choices) = (Vec::new(), Vec::new());
@@ -51,7 +53,14 @@ impl Goals {
     pub(crate) fn widen(&self, program: &Program, mut found: Knowledge) -> Knowledge {
         let mut properties = vec![Status::Open; program.properties.len()];
         for (&index, status) in self.properties.iter().zip(found.properties.drain(..)) {
-            properties[index] = status;
+            properties[index] = match (program.properties[index].kind, status) {
+                (PropertyKind::Reachable, Status::Holds(_)) => Status::Fails(Schedule::default()),
+                (PropertyKind::Reachable, Status::Fails(example)) => {
+                    found.examples.push((index, example));
+                    Status::EXPLORED
+                }
+                (_, status) => status,
+            };
         }
         Knowledge { properties, ..if self.outcome { found } else { found.without_outcome() } }
     }

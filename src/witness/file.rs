@@ -11,8 +11,8 @@ pub mod restrictions;
 
 pub use reader::read;
 
-use dedalus::program::{Fact, LocatedFact, Order, Program, Property};
-use dedalus::schedule::{Schedule, critical};
+use dedalus::program::{Fact, LocatedFact, Order, Program, Property, PropertyKind};
+use dedalus::schedule::{Schedule, critical, show_input};
 use restrictions::FaultLimitsObject;
 use schemars::JsonSchema;
 use semantics::budget::Budget;
@@ -107,12 +107,12 @@ pub struct InvariantObject {
     /// The name of the relation.
     pub name: String,
     /// The words of the declaration.
-    #[schemars(extend("enum" = ["never", "finally", "finally never"]))]
+    #[schemars(extend("enum" = ["never", "finally", "finally never", "reachable"]))]
     pub kind: &'static str,
     /// Whether the property holds in every run. `null` if this is unknown.
     pub holds: Option<bool>,
     /// A run that violates the property: for `never`, a finite run whose last step violates it, and otherwise the steps
-    /// before the loop. Empty unless `holds` is false.
+    /// before the loop. For `reachable`, a run that has a fact in its last step. Empty if there is no such run.
     pub schedule: Vec<StepObject>,
     /// The steps that repeat forever, in a run that violates `finally` or `finally never`.
     #[serde(rename = "loop", skip_serializing_if = "Vec::is_empty")]
@@ -135,13 +135,23 @@ pub struct StepObject {
     /// The sender of each delivered message, or `null` if the message has no order. Only with ordered channels.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<Vec<Option<String>>>,
-    /// The faults of the step, such as `omission n2`, `duplication n2`, `restart` and `crash`.
+    /// The input that the step takes from a `may` rule, as in a schedule. Only if it takes one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub input: Option<String>,
+    /// The faults of the step, such as `omission n2`, `duplication n2`, `restart` and `crash`. A fault that affects only
+    /// some messages lists them: `omission n2{m(#n2, a)}`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<String>,
     /// All facts that hold in the step.
     pub derived: Vec<String>,
-    /// The messages that the step sends.
+    /// The messages that the step sends, and the timers that it sets.
     pub sent: Vec<String>,
+    /// The timers that the step cancels. Only if there are any.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub cancelled: Vec<String>,
+    /// The facts that the step adds to the history. Only if there are any.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub history: Vec<String>,
 }
 
 impl StepObject {
@@ -156,7 +166,10 @@ impl StepObject {
             from: (program.order == Order::Fifo)
                 .then(|| copies().map(|delivered| delivered.from.map(|from| program.show_node(from))).collect()),
             faults: record.faults.iter().map(|fault| fault.show(program)).collect(),
-            derived: record.derived.iter().map(show).collect(),
+            input: record.input.as_ref().map(|offer| show_input(program, record.node, offer)),
+            derived: record.derived.iter().filter(|&fact| Some(fact) != record.input.as_ref()).map(show).collect(),
+            cancelled: record.cancelled.iter().map(show).collect(),
+            history: record.recorded.iter().map(|fact| program.show_global_fact(fact)).collect(),
             sent: record.sent.iter().map(|message| program.show_fact(message.node, &message.fact)).collect(),
         }
     }
@@ -203,11 +216,11 @@ impl InvariantObject {
         InvariantObject { name, kind: property.kind.name(), holds, schedule: Vec::new(), cycle: Vec::new(), case: None }
     }
 
-    /// Describes a property with a checked violation.
+    /// Describes a property with a checked violation, or a `reachable` property with a run that shows it.
     pub fn violated(program: &Program, property: &Property, violation: &Violation) -> Self {
         let steps = |records: &[StepRecord]| records.iter().map(|record| StepObject::new(program, record)).collect();
         let (stem, cycle) = violation.records.split_at(violation.stem);
-        let object = InvariantObject::new(program, property, Some(false));
+        let object = InvariantObject::new(program, property, Some(property.kind == PropertyKind::Reachable));
         InvariantObject { schedule: steps(stem), cycle: steps(cycle), ..object }
     }
 }
@@ -254,7 +267,8 @@ impl WitnessFile {
 pub struct Claims {
     /// The contested fact and its runs.
     pub witness: Option<ClaimedWitness>,
-    /// The properties that are violated according to the file, each with a schedule.
+    /// The properties that are violated according to the file, and the `reachable` properties that hold, each with a
+    /// schedule.
     pub violations: Vec<(Property, Schedule)>,
     /// A claim about the outcome of a run.
     pub outcome: Option<(OutcomeClaim, Schedule)>,
@@ -292,7 +306,8 @@ impl ClaimedWitness {
     }
 }
 
-/// Checks that the program declares a property, and that a run within the limits on faults violates it.
+/// Checks that the program declares a property, and that a run within the limits on faults violates it. For
+/// `reachable`, the run must show that it holds.
 ///
 /// # Errors
 /// Returns the first part of this claim that is wrong.
@@ -306,7 +321,7 @@ pub fn check_claimed_violation(
         return Err(ClaimError::NotDeclared(*property));
     }
     check_faults(program, schedule)?;
-    check_violation(program, schedule, property, budget)
+    check_violation(program, schedule, &property.as_searched(), budget)
 }
 
 impl Claims {

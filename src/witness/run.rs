@@ -4,12 +4,15 @@
 //! in rounds. In each round, every node in order takes one step that delivers everything in flight to it, or several
 //! steps with one message each.
 //!
+//! Rounds take no inputs. With `timely`, they deliver no timers. Instead, after each round that leaves the system quiet,
+//! the timer fires that has waited longest.
+//!
 //! Rounds contain no choices. So once all events are over, two round boundaries with equal carried facts and messages
 //! in flight enclose a loop. The run is fair, because every node takes a step in the loop and no message survives two
 //! rounds. [`check_lasso`] confirms this. If a node has infinitely many states, the run may never repeat, and a limit
 //! ends it.
 
-use dedalus::program::{Fact, NodeId, Order, Program};
+use dedalus::program::{Fact, LocatedFact, NodeId, Order, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
@@ -73,6 +76,8 @@ pub struct NodeChoices {
     /// The messages on ordered channels, by sender and connection. Each channel has one set for each step that sent
     /// something, the oldest first.
     pub channels: Vec<(NodeId, Vec<BTreeSet<Fact>>)>,
+    /// The inputs that the node can take instead of messages, as offers of `may` rules.
+    pub inputs: Vec<Fact>,
     /// Whether the node receives at most one message in each step.
     pub serial: bool,
     /// Whether the node has crashed.
@@ -208,8 +213,13 @@ impl<'p> Progress<'p> {
         Progress { simulation, budget: budget.clone(), records: Vec::new(), moments: Vec::new() }
     }
 
-    fn choices(&self) -> Choices {
-        let nodes = self.simulation.program().node_ids().map(|node| self.choices_of(node)).collect();
+    fn choices(&mut self) -> Choices {
+        let mut nodes: Vec<NodeChoices> =
+            self.simulation.program().node_ids().map(|node| self.choices_of(node)).collect();
+        for of in &mut nodes {
+            // If the idle step fails, the run reports the error when it takes this step.
+            of.inputs = self.simulation.offers(of.node).unwrap_or_default();
+        }
         Choices { nodes, undo: !self.moments.is_empty() }
     }
 
@@ -222,6 +232,7 @@ impl<'p> Progress<'p> {
                 .filter(|&(&(_, to, _), _)| to == node)
                 .map(|(&(from, ..), sets)| (from, sets.clone()))
                 .collect(),
+            inputs: Vec::new(),
             serial: self.simulation.program().is_serial(node),
             crashed: self.simulation.has_crashed(node),
         }
@@ -288,9 +299,10 @@ impl<'p> Progress<'p> {
     /// a round; together they deliver everything in flight to it.
     fn finish(mut self, round: fn(&NodeChoices) -> Vec<ScheduledStep>) -> Run {
         let program = self.simulation.program();
-        let mut boundaries: BTreeMap<SettledState, usize> = BTreeMap::new();
+        let mut boundaries: BTreeMap<(SettledState, Vec<LocatedFact>), usize> = BTreeMap::new();
+        let mut timers = Vec::new();
         loop {
-            if let Some(state) = self.simulation.settled() {
+            if let Some(state) = self.simulation.settled().map(|state| (state, timers.clone())) {
                 if let Some(&stem) = boundaries.get(&state) {
                     let schedule = self.schedule(stem);
                     match check_lasso(program, &schedule, &self.budget) {
@@ -299,6 +311,7 @@ impl<'p> Progress<'p> {
                             let bound = step.why.bound().expect("internal error: a step that was taken is impossible");
                             return self.end(End::Stopped(bound));
                         }
+                        Err(LassoError::MessageStarved(_)) => return self.end(End::Stopped(Bound::Timely)),
                         // The network has no nodes, so the loop has no steps.
                         Err(_) => return self.end(End::Left),
                     }
@@ -308,18 +321,52 @@ impl<'p> Progress<'p> {
                 }
                 boundaries.insert(state, self.records.len());
             }
-            for node in program.node_ids() {
-                for step in round(&self.choices_of(node)) {
-                    match self.step(&step) {
-                        Ok(()) => {}
-                        Err(Stop::End(end)) => return self.end(end),
-                        // The node waits for the others, and takes the remaining steps in the next round.
-                        Err(Stop::Refused(Impossible::TooFarAhead { .. })) => break,
-                        Err(Stop::Refused(_)) => unreachable!("internal error: what is in flight cannot be delivered"),
-                    }
+            if let Err(end) = self.take_round(round).and_then(|()| self.fire_timely(&mut timers)) {
+                return self.end(end);
+            }
+        }
+    }
+
+    fn take_round(&mut self, round: fn(&NodeChoices) -> Vec<ScheduledStep>) -> Result<(), End> {
+        let program = self.simulation.program();
+        for node in program.node_ids() {
+            let mut of = self.choices_of(node);
+            of.in_flight.retain(|copies| !(program.environment.timely && program.is_timer(copies.fact.relation)));
+            for step in round(&of) {
+                match self.step(&step) {
+                    Ok(()) => {}
+                    Err(Stop::End(end)) => return Err(end),
+                    // The node waits for the others, and takes the remaining steps in the next round.
+                    Err(Stop::Refused(Impossible::TooFarAhead { .. })) => break,
+                    // An earlier step of the round has cancelled the timer.
+                    Err(Stop::Refused(Impossible::NotInFlight { fact, .. })) if program.is_timer(fact.relation) => {}
+                    Err(Stop::Refused(_)) => unreachable!("internal error: what is in flight cannot be delivered"),
                 }
             }
         }
+        Ok(())
+    }
+
+    /// With `timely`, fires the first of `timers` if the system is quiet. The list has the timers that are set, in the
+    /// order in which they were set.
+    fn fire_timely(&mut self, timers: &mut Vec<LocatedFact>) -> Result<(), End> {
+        let (program, set) = (self.simulation.program(), self.simulation.buffer());
+        if !program.environment.timely {
+            return Ok(());
+        }
+        timers.retain(|timer| set.contains_key(timer));
+        let new = set.keys().filter(|timer| program.is_timer(timer.fact.relation) && !timers.contains(timer));
+        timers.extend(new.cloned().collect::<Vec<_>>());
+        let Some(LocatedFact { node, fact }) = timers.first().cloned().filter(|_| self.simulation.is_quiet()) else {
+            return Ok(());
+        };
+        match self.step(&ScheduledStep::of(node, [Delivered { fact, from: None, copies: 1 }])) {
+            Ok(()) => drop(timers.remove(0)),
+            Err(Stop::End(end)) => return Err(end),
+            // The node must wait for the others.
+            Err(Stop::Refused(_)) => {}
+        }
+        Ok(())
     }
 }
 
@@ -401,6 +448,10 @@ impl Chooser for Random {
         }
         self.left -= 1;
         let of = &choices.nodes[self.generator.random_range(0..choices.nodes.len())];
+        if !of.inputs.is_empty() && self.generator.random_range(0..4) == 0 {
+            let input = of.inputs[self.generator.random_range(0..of.inputs.len())].clone();
+            return Choice::Step(ScheduledStep::of(of.node, []).with_input(Some(input)));
+        }
         let deliver = self.deliver(program.order, of);
         Choice::Step(ScheduledStep::of(of.node, deliver))
     }

@@ -67,8 +67,10 @@ const MOST_STEPS: usize = 200_000;
 /// pass replays O(n) schedules of n steps, and passes repeat as long as they remove something. After a fixed amount of
 /// work, the shortest schedule found so far is returned; it may not be minimal.
 pub fn shrink_loop(program: &Program, schedule: &Schedule, claim: &Claim, budget: &Budget) -> Schedule {
+    // Runs are compared only if they have the same inputs.
+    let inputs = (!matches!(claim, Claim::Violation(_))).then(|| schedule.inputs(program));
     let mut shrinker =
-        Shrinker { simulation: Simulation::remembering(program, budget), claim, budget, left: MOST_STEPS };
+        Shrinker { simulation: Simulation::remembering(program, budget), claim, inputs, budget, left: MOST_STEPS };
     let mut best = schedule.clone();
     if !shrinker.shows(&best) {
         return best;
@@ -101,6 +103,8 @@ fn part(schedule: &mut Schedule, which: Part) -> &mut Vec<ScheduledStep> {
 struct Shrinker<'a> {
     simulation: Simulation<'a>,
     claim: &'a Claim,
+    /// The inputs that a schedule must have.
+    inputs: Option<Vec<LocatedFact>>,
     budget: &'a Budget,
     left: usize,
 }
@@ -113,7 +117,8 @@ impl Shrinker<'_> {
             return false;
         }
         self.left -= cost;
-        self.claim.shown_in(&mut self.simulation, schedule)
+        self.inputs.as_ref().is_none_or(|inputs| *inputs == schedule.inputs(self.simulation.program()))
+            && self.claim.shown_in(&mut self.simulation, schedule)
     }
 
     fn drop_steps(&mut self, best: &mut Schedule, which: Part) {

@@ -26,7 +26,6 @@ use dedalus::program::{
 };
 use dedalus::source::Span;
 use semantics::budget::Budget;
-use semantics::simulate::boots;
 use semantics::{LassoRun, StepRecord};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -266,13 +265,7 @@ impl<'p> Explainer<'p> {
         let is_restarted = || self.before(step).is_some_and(|before| self.has_fault(before, Fault::Restart));
         self.program.relation(fact.relation).builtin
             || self.program.facts.iter().any(gives)
-            || is_restarted()
-                && boots(self.program, fact.relation)
-                && self
-                    .program
-                    .facts
-                    .iter()
-                    .any(|given| given.node == record.node && given.fact == *fact && given.when == When::Step(1))
+            || is_restarted() && self.program.boot_facts(record.node).contains(fact)
     }
 
     fn has_fault(&self, step: usize, fault: Fault) -> bool {
@@ -472,7 +465,7 @@ impl<'p> Explainer<'p> {
             for node in self.program.node_ids() {
                 if let Some(last) = self.last_of(node, step) {
                     let failing = self.failing_rules(Moments::Step(last), pattern, |kind| kind == RuleKind::Async);
-                    if self.has_fault(last, Fault::Crash) && !failing.is_empty() {
+                    if self.records[last].crashes() && !failing.is_empty() {
                         parts.push(Claim::Crashes(last));
                     }
                     parts.extend(failing);

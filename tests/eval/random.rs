@@ -84,6 +84,7 @@ pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
     let nodes = NODES.iter().filter_map(|name| symbols.get(name)).map(Value::Symbol).collect();
     let mut program = Program {
         files: Vec::new(),
+        environment: Default::default(),
         spelling: Spelling::Hash,
         symbols,
         relations: relations.collect(),

@@ -229,6 +229,7 @@ fn bound_name(bound: semantics::budget::Bound) -> &'static str {
         Bound::Value => "value",
         Bound::Law => "law",
         Bound::Copies => "copies",
+        Bound::Timely => "timely",
         Bound::Models => "models",
         Bound::Solver => "solver",
         Bound::Proof => "proof",

@@ -103,7 +103,7 @@ fn explained(program: &Program, log: &[LoggedStep], options: Options) -> Option<
                         delivered,
                         derived: outcome.derived,
                         sent: outcome.sent,
-                        faults: Vec::new(),
+                        ..StepRecord::default()
                     };
                     if logged.is_some_and(|logged| !log[logged].is_shown_by(program, &record)) {
                         continue;

@@ -106,7 +106,7 @@ fn is_true(
             let is_lost = record.sent.contains(&message) && record.copies(&message) == 0;
             check(is_lost || record.faults.contains(&Fault::Restart), "nothing loses it")
         }
-        Claim::Crashes(step) => check(records[*step].faults.contains(&Fault::Crash), "it does not crash"),
+        Claim::Crashes(step) => check(records[*step].crashes(), "it does not crash"),
         Claim::Instead(fact, Moments::Step(step)) => {
             let (node, local) = split(program, fact).ok_or("a fact at no node")?;
             let all = program.rules.iter().map(|rule| fires(program, rule, node, &records[*step].derived));

@@ -13,13 +13,15 @@ use crate::session::{Input, Loaded, Session, no_nodes};
 use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
+use dedalus::program::environment::Word;
+use dedalus::program::resolve::unsupported_word;
 use dedalus::schedule::Schedule;
 use questions::answer::Refusal;
 use questions::check::Case;
 use search::system::Stop;
 use semantics::budget::Budget;
 use semantics::eval::RuntimeError;
-use semantics::replay;
+use semantics::violation::failing_step;
 use show::{Decided, secure, show};
 use std::path::PathBuf;
 use verify::decision::{Context, decide_by_rules, decide_in};
@@ -180,6 +182,14 @@ impl<'a> Asking<'a> {
         analysis: &'p Analysis,
         session: &mut Session,
     ) -> Option<Problem<'p>> {
+        if let Some(refusal) =
+            unsupported_word(program, "`--points`", &[Word::Timer, Word::May]).filter(|_| self.question.points)
+        {
+            session.report_placeless(&[
+                Diagnostic { primary: None, help: Vec::new(), ..refusal }.help("`--why` explains the runs")
+            ]);
+            return None;
+        }
         let is_declared = |name: &str| program.properties.iter().any(|property| program.is_named(property, name));
         if let Some(name) = self.selected.iter().find(|name| !is_declared(name)) {
             let all: Vec<String> =
@@ -329,8 +339,7 @@ pub fn runtime_error_diagnostic(program: &Program, report: &RuntimeFailure) -> D
         unreachable!("internal error: a limit that is reported as the error of a rule")
     };
     // Observer rules have numbers of their own. The replay tells whether an observer rule failed.
-    let unlimited = semantics::budget::Budget::default();
-    let replayed = replay::replay(program, &report.schedule, &unlimited).err();
+    let replayed = failing_step(program, &report.schedule);
     let rule = replayed.as_ref().and_then(|step| step.failing_rule(program)).or(program.rules.get(rule.0 as usize));
     runtime_error_finding(program, error, rule.map(|rule| rule.span), &report.schedule)
 }
@@ -341,6 +350,7 @@ pub fn runtime_error_code(error: RuntimeError) -> codes::Code {
         RuntimeError::DivisionByZero => codes::DIVISION_BY_ZERO,
         RuntimeError::ArithmeticOnSymbol => codes::ARITHMETIC_MEETS_SYMBOL,
         RuntimeError::OrdersIntegerAndSymbol => codes::ORDERING_MEETS_SYMBOL,
+        RuntimeError::TimerElsewhere => codes::TIMER_ELSEWHERE,
         RuntimeError::NotASet
         | RuntimeError::NegativeElement
         | RuntimeError::KeyTwice

@@ -77,6 +77,13 @@ impl Semantics {
     }
 }
 
+impl Arguments {
+    /// Returns whether the command evaluates the program stratum by stratum, and not in steps.
+    pub fn is_stratified(&self) -> bool {
+        self.semantics == Semantics::Stratified
+    }
+}
+
 /// Runs `watershed run`.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
     let format = arguments.page.plain();

@@ -4,7 +4,8 @@ use crate::commands::check::show::{Decided, FamilyWatcher};
 use crate::commands::check::{Asking, runtime_error_diagnostic};
 use crate::session::{Loaded, Session, no_nodes};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::resolve::unsupported;
+use dedalus::program::environment::Word;
+use dedalus::program::resolve::{unsupported, unsupported_word};
 use dedalus::source::SourceMap;
 use verify::RuntimeFailure;
 use verify::read::Read;
@@ -25,7 +26,14 @@ pub(super) fn decide(asking: &Asking<'_>, open: Open, sources: SourceMap, sessio
         None
     };
     let compound = || Some(unsupported(&open.program)?.help("without unknown inputs, `check` supports them"));
-    if let Some(finding) = refusal.or_else(compound) {
+    let of_environment = || {
+        let words = [Word::Timer, Word::May, Word::History, Word::Restarted, Word::Crashed];
+        let found = unsupported_word(&open.program, "a search with unknown constants", &words);
+        found
+            .filter(|_| !open.unknowns.constants.is_empty())
+            .map(|found| found.help("give values with `--valuation`, or use `maybe`"))
+    };
+    if let Some(finding) = refusal.or_else(compound).or_else(of_environment) {
         session.report(&sources, &[finding]);
         return None;
     }

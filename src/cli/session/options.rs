@@ -72,16 +72,16 @@ pub struct ReadingOptions {
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Faults")]
 pub struct FaultOptions {
-    /// Maximum number of omissions. An omission loses all messages that one node sends another in one step [default: 0]
+    /// Maximum number of omissions. An omission loses some of the messages that one node sends another in one step [default: 0]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     omissions: Option<String>,
     /// Maximum number of crashes. A crashed node takes no further step [default: 0]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     crashes: Option<String>,
-    /// Maximum number of restarts. A node that restarts keeps only `durable` relations [default: 0]
+    /// Maximum number of restarts. A node that restarts keeps only `durable` relations and timers [default: 0]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     restarts: Option<String>,
-    /// Maximum number of duplications. A duplication doubles all messages that one node sends another in one step
+    /// Maximum number of duplications. A duplication doubles some of the messages that one node sends another in one step
     /// [default: 0]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     duplications: Option<String>,
@@ -200,6 +200,7 @@ impl ReadingOptions {
             faults: self.faults.clone(),
             synchronous: false,
             plain: false,
+            unsupported: &[],
         }
     }
 }

@@ -6,7 +6,7 @@
 //! - `05` facts and network, `06` usage and files, `07` schedules and witnesses, `08` runtime errors
 //! - `09` fault injection, `10` component graphs, `11` export, `12` unknown inputs
 //! - `13` points of order, `14` coordination, `15` artifacts, `16` pictures, `17` lattices, `18` shorthands
-//! - `19` logs, `20` the page in the browser
+//! - `19` logs, `20` the page in the browser, `21` timers, inputs and history
 
 use super::Severity;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -56,6 +56,10 @@ impl Code {
             UNREAD_FACTS,
             EMPTY_OUTCOME,
             VACUOUS_PROPERTY,
+            NO_TIMERS,
+            UNDECLARED_TIMER,
+            STAYS_BUSY,
+            RACING_INPUT,
             PROCESSES_LOST,
             CHECKPOINT_NOT_WRITTEN,
         ];
@@ -78,6 +82,7 @@ macro_rules! table {
 
 mod artifacts;
 mod coordination;
+mod environment;
 mod export;
 mod faults;
 mod files;
@@ -95,9 +100,9 @@ mod table;
 mod unknowns;
 
 pub use {
-    artifacts::*, coordination::*, export::*, faults::*, files::*, flow::*, large_searches::*, lattices::*, logs::*,
-    pictures::*, points::*, searching::*, serving::*, shorthands::*, surprises::*, table::Entry, table::TABLE,
-    unknowns::*,
+    artifacts::*, coordination::*, environment::*, export::*, faults::*, files::*, flow::*, large_searches::*,
+    lattices::*, logs::*, pictures::*, points::*, searching::*, serving::*, shorthands::*, surprises::*, table::Entry,
+    table::TABLE, unknowns::*,
 };
 
 table! {
@@ -258,7 +263,8 @@ table! {
          right:  never both;   both(#X) :- up(#X), up(#Y), X != Y;   was_reset(#X)@next :- reset(#X);";
     OPERATIONAL_CRASH = "E0306", "an operational rule that reads `crash`",
         "`crash(Observer, Node, Time)` says which nodes the fault injector stops. Nodes cannot know this. So only\n\
-         observer rules may read it, not the operational rules, which run at a node.\n\n\
+         observer rules may read it, not the operational rules, which run at a node. The same holds for `crashed` and\n\
+         for history.\n\n\
          wrong:  suspect(N, M)@next :- peer(N, M), crash(N, M, T);\n\
          right:  post(N, M) :- log(N, M), notin crash(N, N, _);";
     UNSAFE_VARIABLE = "E0401", "a variable that nothing binds",

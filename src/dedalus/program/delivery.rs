@@ -26,6 +26,7 @@ impl Program {
     pub fn connection(&self, relation: RelationId) -> Option<u32> {
         match (self.order, &self.delivery.connections[..]) {
             (Order::Any, _) => None,
+            _ if !self.is_message(relation) => None,
             (Order::Fifo, []) => Some(0),
             (Order::Fifo, all) => {
                 all.iter().position(|connection| connection.contains(&relation)).map(|index| index as u32)

@@ -5,7 +5,7 @@ use crate::source::Span;
 use serde::{Deserialize, Serialize};
 
 /// Identifies a node of the network: its index in [`super::Program::nodes`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct NodeId(pub u32);
 
 /// A fact without its location: a relation and columns. The context determines the node.

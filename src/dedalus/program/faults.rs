@@ -1,43 +1,89 @@
 //! The faults of a step, and limits on the faults of a run (semantics §5).
 
-use super::{NodeId, Program};
+use super::{LocatedFact, NodeId, Program};
 use serde::{Deserialize, Serialize};
 
 /// A fault of a step (semantics §5).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Fault {
-    /// What the step sends to this node is lost.
-    Omission(NodeId),
-    /// What the step sends to this node is doubled.
-    Duplication(NodeId),
-    /// The node loses what it carries to its next step, and starts again.
+    /// Messages that the step sends to this node are lost.
+    Omission(NodeId, Affected),
+    /// Messages that the step sends to this node are doubled.
+    Duplication(NodeId, Affected),
+    /// The node loses what it carries to its next step, and its timers, and starts again.
     Restart,
-    /// The node stops after the step, and what the step sends to other nodes is lost.
-    Crash,
+    /// The node stops after the step, and messages that the step sends to other nodes are lost.
+    Crash(Affected),
+}
+
+/// The messages that a fault loses or doubles.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Affected {
+    /// All that the fault can affect.
+    All,
+    /// Only these, sorted.
+    Only(Vec<LocatedFact>),
+}
+
+impl Affected {
+    fn contains(&self, message: &LocatedFact) -> bool {
+        match self {
+            Affected::All => true,
+            Affected::Only(messages) => messages.contains(message),
+        }
+    }
+
+    fn show(&self, program: &Program) -> String {
+        let Affected::Only(messages) = self else { return String::new() };
+        let messages: Vec<String> =
+            messages.iter().map(|message| program.show_fact(message.node, &message.fact)).collect();
+        format!("{{{}}}", messages.join(", "))
+    }
 }
 
 impl Fault {
     /// Formats the fault as in a schedule.
-    pub fn show(self, program: &Program) -> String {
+    pub fn show(&self, program: &Program) -> String {
         match self {
-            Fault::Omission(to) => format!("omission {}", program.show_node(to)),
-            Fault::Duplication(to) => format!("duplication {}", program.show_node(to)),
+            Fault::Omission(to, lost) => format!("omission {}{}", program.show_node(*to), lost.show(program)),
+            Fault::Duplication(to, doubled) => {
+                format!("duplication {}{}", program.show_node(*to), doubled.show(program))
+            }
             Fault::Restart => "restart".to_string(),
-            Fault::Crash => "crash".to_string(),
+            Fault::Crash(lost) => format!("crash{}", lost.show(program)),
         }
+    }
+
+    /// Returns whether this is a crash.
+    pub fn is_crash(&self) -> bool {
+        matches!(self, Fault::Crash(_))
+    }
+
+    /// Returns whether the fault loses a message that its step sends to another node.
+    pub fn loses(&self, message: &LocatedFact) -> bool {
+        match self {
+            Fault::Omission(to, lost) => *to == message.node && lost.contains(message),
+            Fault::Crash(lost) => lost.contains(message),
+            Fault::Duplication(..) | Fault::Restart => false,
+        }
+    }
+
+    /// Returns whether the fault doubles a message that its step sends to another node.
+    pub fn doubles(&self, message: &LocatedFact) -> bool {
+        matches!(self, Fault::Duplication(to, doubled) if *to == message.node && doubled.contains(message))
     }
 }
 
 /// The maximum number of faults of each kind in one run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct FaultLimits {
-    /// Messages that one node sends another in one step, and that are lost.
+    /// Each omission loses some of the messages that one node sends another in one step.
     pub omissions: u32,
     /// Nodes that stop.
     pub crashes: u32,
     /// Nodes that lose what they carry to their next step, and start again.
     pub restarts: u32,
-    /// Messages that one node sends another in one step, and that are doubled.
+    /// Each duplication doubles some of the messages that one node sends another in one step.
     pub duplications: u32,
     /// The nodes whose steps can have faults. `None` if all nodes can fail.
     pub nodes: Option<Vec<NodeId>>,

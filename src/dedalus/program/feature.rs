@@ -35,6 +35,18 @@ pub enum Feature {
     Finally,
     /// There are tuples, sets, maps, or columns that merge.
     Lattices,
+    /// There are timers.
+    Timers,
+    /// Only those fair runs count in which timeouts are eventually long enough.
+    Timely,
+    /// Inputs may come (`may`).
+    Inputs,
+    /// Rules record history.
+    History,
+    /// Nodes can crash, and history or a property about single snapshots can see it (`crashed`).
+    SeenCrashes,
+    /// There is a `reachable` property. It also counts as [`Feature::LocalNever`] or [`Feature::GlobalNever`].
+    Reachable,
 }
 
 /// Says whether the argument of a shortcut covers programs with a feature.
@@ -62,7 +74,13 @@ impl Feature {
         LocalNever,
         GlobalNever,
         Finally,
-        Lattices
+        Lattices,
+        Timers,
+        Timely,
+        Inputs,
+        History,
+        SeenCrashes,
+        Reachable
     ];
 }
 
@@ -70,7 +88,7 @@ impl Program {
     /// Returns whether the program has a feature.
     pub fn has(&self, feature: Feature) -> bool {
         let can_fail = |limit: u32| limit > 0 && self.faults.allow_any();
-        let nevers = || self.properties.iter().filter(|property| property.kind == PropertyKind::Never);
+        let nevers = || self.properties.iter().filter(|property| !property.kind.is_eventual());
         match feature {
             Feature::Serial => self.delivery.serial.contains(&true),
             Feature::Fifo => self.order == Order::Fifo,
@@ -85,6 +103,12 @@ impl Program {
             Feature::GlobalNever => nevers().any(|property| self.is_global(property)),
             Feature::Finally => self.properties.iter().any(|property| property.kind.is_eventual()),
             Feature::Lattices => self.first_compound().is_some(),
+            Feature::Timers => !self.environment.timers.is_empty(),
+            Feature::Timely => self.is_timely(),
+            Feature::Inputs => !self.environment.inputs.is_empty(),
+            Feature::History => !self.environment.history.is_empty(),
+            Feature::SeenCrashes => can_fail(self.faults.crashes) && self.watches_crashes(),
+            Feature::Reachable => self.properties.iter().any(|property| property.kind == PropertyKind::Reachable),
         }
     }
 

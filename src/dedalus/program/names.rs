@@ -35,6 +35,10 @@ impl Program {
     /// Formats a fact of a global snapshot. Its first value is its location.
     pub fn show_global_fact(&self, fact: &Fact) -> String {
         match fact.values.split_first() {
+            Some((_, rest)) if self.environment.unlocated.contains(&fact.relation) => {
+                let values: Vec<String> = rest.iter().map(|&value| self.show_value(value)).collect();
+                format!("{}({})", self.relation(fact.relation).name, values.join(", "))
+            }
             Some((&location, rest)) => self.show_at(fact.relation, location, rest),
             None => format!("{}()", self.relation(fact.relation).name),
         }

@@ -19,6 +19,13 @@ pub struct Property {
 }
 
 impl Property {
+    /// Returns the `never` property whose violations are the runs that a `reachable` property asks for. Other
+    /// properties stay as they are.
+    #[must_use]
+    pub fn as_searched(self) -> Property {
+        if self.kind == PropertyKind::Reachable { Property { kind: PropertyKind::Never, ..self } } else { self }
+    }
+
     /// Returns the relation that the declaration names.
     pub fn about(&self) -> RelationId {
         match self.promise {

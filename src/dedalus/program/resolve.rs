@@ -4,7 +4,8 @@
 //! which an earlier stage found errors, so that one mistake is reported once:
 //!
 //! 1. `constants` and `relations` number symbols and relations, and separate locations from columns.
-//! 2. `location` and `observers` find the location of each body, and distinguish rules of nodes from observer rules.
+//! 2. `environment` reads timers, inputs and history. `location`, `observers` and `unlocated` find the location of each
+//!    body, and distinguish rules of nodes from observer rules.
 //! 3. `body`, `occurrences`, `safety` and `head` number the variables, and check that each is bound before its use.
 //! 4. `persistence` removes repeated rules, and finds relations that only keep their first facts and so are static.
 //! 5. `lattices`, `integers`, `projection` and `strata` find rules that can fail, sums that lose values, and the order
@@ -20,6 +21,7 @@ mod constants;
 mod declarations;
 mod deliveries;
 mod derivable;
+mod environment;
 mod facts;
 mod head;
 mod integers;
@@ -41,14 +43,18 @@ mod sizes;
 mod strata;
 mod suggest;
 mod surprises;
+mod unlocated;
 
-use super::{Kind, Order, Program, Relation, Rule, Spelling};
+use super::environment::Word;
+use super::{Environment, Kind, Order, Program, Relation, RelationId, Rule, RuleKind, Spelling};
 use crate::diagnostic::{Diagnostic, any_error, codes};
 use crate::lattice::Lattice;
 use crate::source::SourceMap;
 use crate::syntax::ast::{Ast, TermKind};
 use crate::syntax::expand::Definitions;
+use crate::syntax::expand::helpers::{Helper, with_helpers};
 use constants::Constants;
+pub use environment::unsupported_word;
 use integers::IntegerColumns;
 pub use lattices::unsupported;
 use observers::{Role, Roles};
@@ -80,6 +86,8 @@ pub struct Options {
     pub synchronous: bool,
     /// Whether tuples, sets, maps and columns that merge are errors, because the command does not support them.
     pub plain: bool,
+    /// The words that are errors, because the command does not support them.
+    pub unsupported: &'static [Word],
 }
 
 /// The maximum number of faults of each kind in a run ([`crate::program::FaultLimits`]).
@@ -102,20 +110,28 @@ pub struct Faults {
 /// Returns no program if there is an error. Diagnostics are sorted by position; those without a position come first.
 pub fn resolve(sources: &SourceMap, trees: &[Ast], options: &Options) -> (Option<Program>, Vec<Diagnostic>) {
     let mut diagnostics = Vec::new();
-    let program = checked(sources, trees, options, &mut diagnostics);
+    let promises = Promises::read(trees, &mut diagnostics);
+    let with_checks = promises.with_checks(trees);
+    let trees = with_checks.as_deref().unwrap_or(trees);
+    let program = match with_helpers(trees) {
+        Some((trees, helpers)) => checked(sources, (&trees, &promises, &helpers), options, &mut diagnostics),
+        None => checked(sources, (trees, &promises, &[]), options, &mut diagnostics),
+    };
     diagnostics.sort_by_key(|d| d.primary.as_ref().map(|label| (label.span.file, label.span.start)));
     let program = if any_error(&diagnostics) { None } else { Some(program) };
     (program, diagnostics)
 }
 
 /// Resolves the program as far as possible, even if there are errors.
-fn checked(sources: &SourceMap, trees: &[Ast], options: &Options, diagnostics: &mut Vec<Diagnostic>) -> Program {
+fn checked(
+    sources: &SourceMap,
+    (trees, promises, of_rules): (&[Ast], &Promises, &[Helper]),
+    options: &Options,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> Program {
     let definitions = Definitions::of(trees);
     let given = options.nodes.as_ref().and_then(|names| network::read_names(names, &definitions, diagnostics));
     let more = options.symbols.iter().map(String::as_str);
-    let promises = Promises::read(trees, diagnostics);
-    let with_checks = promises.with_checks(trees);
-    let trees = with_checks.as_deref().unwrap_or(trees);
     let helpers = trees.iter().flat_map(|tree| &tree.helpers).map(String::as_str).collect();
     let constants = Constants::collect(trees, given.iter().flatten().filter_map(TermKind::symbol).chain(more));
     let mut own = Own::collect(trees, &constants, diagnostics);
@@ -123,32 +139,40 @@ fn checked(sources: &SourceMap, trees: &[Ast], options: &Options, diagnostics: &
     let mut suggestions = Suggestions::default();
     declarations::events(&mut drafts, &mut suggestions, diagnostics);
 
-    let places = location::locate(&mut drafts, diagnostics);
-    let roles = observers::assign(&mut drafts, &places, &constants.symbols, options.synchronous, diagnostics);
+    let mut environment = environment::read(&drafts, of_rules, &mut suggestions, diagnostics);
+    let (mut places, symbols) = (location::locate(&mut drafts, diagnostics), &constants.symbols);
+    let roles = observers::assign(&mut drafts, &places, (&environment, symbols), options.synchronous, diagnostics);
+    let anywhere = unlocated::assign(&mut drafts, &mut places, (&roles, symbols), &mut environment, diagnostics);
     let context = body::Context { constants: &constants, functions: &own.functions, spelling: drafts.spelling };
     own.define(&context, diagnostics);
     let mut rules = rules(&mut drafts, &places, &roles, &context, diagnostics);
 
     let normalised = persistence::normalised(&drafts, &rules.operational);
     rules.operational.retain(|rule| !normalised[rule.head.relation.0 as usize]);
-    let relations = relations(&drafts, &roles, &normalised);
+    let relations = relations(&drafts, &roles, &normalised, environment.restarted);
 
     let integers = IntegerColumns::infer(&relations, &rules);
     let Rules { mut operational, mut observers, mut synchronous } = rules;
     for (rules, skip) in [(&mut operational, 0), (&mut observers, 1), (&mut synchronous, 1)] {
         rules.iter_mut().for_each(|rule| check_values(rule, skip, &relations, &integers, diagnostics));
     }
+    operational.iter_mut().for_each(|rule| environment::finish_rule(&environment, rule));
     let strata = strata::strata(&drafts.relations, operational.iter().chain(&synchronous), diagnostics);
     let observer_strata = strata::strata(&drafts.relations, &observers, diagnostics);
 
-    let senders = network::Senders { operational: &operational, synchronous: &synchronous, observers: &observers };
+    let senders = network::Senders {
+        operational: &operational,
+        synchronous: &synchronous,
+        observers: &observers,
+        history: &environment.history,
+    };
     let replaced = options.nodes.is_some();
     let network::Network { nodes, inferred } =
         network::network(&drafts, given.as_deref(), replaced, senders, &constants, diagnostics);
     let (spelling, in_rounds) = (drafts.spelling, options.synchronous);
     let instance = facts::Instance { nodes: &nodes, relations: &relations, integers: &integers, spelling, in_rounds };
     let facts = facts::facts(&drafts, &instance, &constants, diagnostics);
-    underived(&drafts, &normalised, &mut suggestions, diagnostics);
+    underived(&drafts, &normalised, &environment, &mut suggestions, diagnostics);
     let mut declared =
         declarations::read(&drafts, &relations, (options.outputs.as_deref(), &helpers), &mut suggestions, diagnostics);
     lattices::outputs(&relations, &mut declared, diagnostics);
@@ -157,8 +181,8 @@ fn checked(sources: &SourceMap, trees: &[Ast], options: &Options, diagnostics: &
     let restricted = deliveries::read(&drafts, &nodes, &constants, options, &mut suggestions, diagnostics);
     let faults = deliveries::limits(&options.faults, &nodes, &constants, &definitions, diagnostics);
 
-    let helpers = (0..).zip(&relations).filter(|(_, one)| helpers.contains(one.name.as_str()));
-    let helpers = helpers.map(|(id, _)| super::RelationId(id)).collect();
+    let helpers = (0..relations.len() as u32).map(RelationId).filter(|id| helpers.contains(drafts.entry(*id).name));
+    let helpers = helpers.collect();
     let program = Program {
         files: sources.files().map(|(_, file)| file.name.clone()).collect(),
         spelling,
@@ -173,6 +197,7 @@ fn checked(sources: &SourceMap, trees: &[Ast], options: &Options, diagnostics: &
         order: restricted.order,
         delivery: restricted.delivery,
         durable: restricted.durable,
+        environment,
         helpers,
         faults,
         facts,
@@ -185,6 +210,7 @@ fn checked(sources: &SourceMap, trees: &[Ast], options: &Options, diagnostics: &
         observer_strata,
         integers: integers.columns(),
     };
+    diagnostics.extend(unlocated::ambiguous(&program, &anywhere));
     check_whole(&program, &drafts, options, diagnostics);
     program
 }
@@ -219,6 +245,12 @@ fn check_whole(program: &Program, drafts: &Drafts<'_>, options: &Options, diagno
     if options.plain {
         diagnostics.extend(lattices::unsupported(program));
     }
+    diagnostics.extend(unsupported_word(
+        program,
+        "this command",
+        if options.synchronous { Word::ALL } else { options.unsupported },
+    ));
+    diagnostics.extend(environment::unlimited_inputs(program).chain(unlocated::unequal_conditions(program)));
     if any_error(diagnostics) {
         diagnostics.retain(|finding| finding.code != codes::SMALL_VALUES_ONLY);
     } else {
@@ -247,6 +279,7 @@ fn rules<'a>(
         match role {
             Role::Operational => rules.operational.push(rule),
             Role::Observer => rules.observers.push(rule),
+            Role::History => rules.observers.push(Rule { kind: RuleKind::Inductive, ..rule }),
             Role::Synchronous => rules.synchronous.push(rule),
         }
     }
@@ -257,14 +290,18 @@ fn rules<'a>(
     }
 }
 
-fn relations(drafts: &Drafts<'_>, roles: &Roles, normalised: &[bool]) -> Vec<Relation> {
+fn relations(drafts: &Drafts<'_>, roles: &Roles, normalised: &[bool], restarted: Option<RelationId>) -> Vec<Relation> {
     let kind = |i: usize| {
         let entry = &drafts.relations[i];
         if entry.builtin || normalised[i] {
             Kind::Static
         } else if entry.derived.is_some() {
             Kind::Idb
-        } else if entry.event.is_some() || entry.first_step_fact || entry.declared_event.is_some() {
+        } else if entry.event.is_some()
+            || entry.first_step_fact
+            || entry.declared_event.is_some()
+            || restarted == Some(RelationId(i as u32))
+        {
             Kind::Event
         } else {
             Kind::Static
@@ -275,7 +312,7 @@ fn relations(drafts: &Drafts<'_>, roles: &Roles, normalised: &[bool]) -> Vec<Rel
         .iter()
         .enumerate()
         .map(|(i, entry)| Relation {
-            name: entry.name.to_string(),
+            name: entry.name.split('#').next().unwrap_or_default().to_string(),
             arity: entry.arity,
             kind: kind(i),
             lattice: entry.lattice.as_ref().map(|(lattice, _)| lattice.clone()),
@@ -291,15 +328,16 @@ fn relations(drafts: &Drafts<'_>, roles: &Roles, normalised: &[bool]) -> Vec<Rel
 fn underived(
     drafts: &Drafts<'_>,
     normalised: &[bool],
+    environment: &Environment,
     suggestions: &mut Suggestions,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
-    let crash = observers::crash(drafts).map(|id| id.0 as usize);
+    let built_in = [observers::crash(drafts), environment.crashed, environment.restarted];
     for (i, entry) in drafts.relations.iter().enumerate() {
         let Some(read) = entry.read else { continue };
         let given = entry.fact.or(entry.declared_input).or(entry.declared_event).is_some();
         let derived = entry.derived.is_some() && !normalised[i];
-        if given || derived || entry.builtin || crash == Some(i) {
+        if given || derived || entry.builtin || built_in.contains(&Some(RelationId(i as u32))) {
             continue;
         }
         if entry.name == "node" && entry.arity <= 1 && drafts.spelling == Spelling::Hash {
@@ -314,6 +352,9 @@ fn underived(
             .help(format!("if its facts come from elsewhere, declare it: `input {}(…);` or `event {0};`", entry.name));
         if entry.name == "crash" && drafts.spelling == Spelling::Hash {
             diagnostic = diagnostic.help("Molly's `crash(Observer, Node, Time)` exists only in programs without `#`");
+        }
+        if ["crashed", "restarted"].contains(&entry.name) {
+            diagnostic = diagnostic.help("the built-in `crashed(#N)` and `restarted()` have a location, but no column");
         }
         diagnostics.push(suggestions.unknown(drafts, entry.name, diagnostic));
     }

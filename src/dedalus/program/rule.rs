@@ -40,7 +40,8 @@ pub struct Rule {
     /// The location that the body names. A variable is bound to the node that evaluates the rule. With a constant, the
     /// rule fires at that node only. With `None`, it fires at every node.
     ///
-    /// Always `None` for observer rules and synchronous rules, whose atoms have their location as first argument.
+    /// Always `None` for deductive observer rules and synchronous rules, whose atoms have their location as first
+    /// argument. In a history rule, it is the node that has taken the step.
     pub location: Option<Term>,
     /// The positive atoms, in source order.
     pub positive: Vec<Atom>,

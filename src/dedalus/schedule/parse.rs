@@ -3,12 +3,13 @@
 use super::{Delivered, Fault, Schedule, ScheduledStep};
 use crate::diagnostic::{Code, Diagnostic, any_error, codes};
 use crate::function::Function;
-use crate::program::{Fact, LocatedFact, NodeId, Program, RelationId, Spelling, Value};
+use crate::program::environment::NOWHERE;
+use crate::program::{Affected, Fact, LocatedFact, NodeId, Program, RelationId, Spelling, Value};
 use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{self, Argument, Atom, Expr, ExprKind, Term};
 use crate::syntax::parser;
-use crate::syntax::schedule_tree::{CopyPhrase, StepPhrase};
-use std::collections::BTreeMap;
+use crate::syntax::schedule_tree::{CopyPhrase, FaultPhrase, StepPhrase};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Parses a schedule for `program`. `name` is the name of the text in diagnostics.
 ///
@@ -67,7 +68,18 @@ pub fn parse_global_fact(program: &Program, name: &str, text: &str) -> Result<Fa
     let file = sources.add(name, text);
     let (atom, diagnostics) = parser::parse_fact(&sources, file);
     let mut reader = Reader { program, diagnostics };
+    let is_unlocated = |atom: &Atom| {
+        program
+            .relation_named(&atom.name.text)
+            .is_some_and(|relation| program.environment.unlocated.contains(&relation))
+    };
     let fact = atom.and_then(|atom| match program.spelling {
+        Spelling::Hash if is_unlocated(&atom) => {
+            reader.fact(&atom, Some(NodeId(0))).map(|LocatedFact { fact, .. }| Fact {
+                values: std::iter::once(NOWHERE).chain(fact.values).collect(),
+                ..fact
+            })
+        }
         Spelling::Hash => reader.fact(&atom, None).map(|located| {
             let values = std::iter::once(program.node_value(located.node)).chain(located.fact.values);
             Fact { relation: located.fact.relation, values: values.collect() }
@@ -126,22 +138,50 @@ impl Reader<'_> {
     fn step(&mut self, step: &StepPhrase) -> Option<ScheduledStep> {
         let node = self.node(&step.node)?;
         let copies: Vec<Delivered> = step.deliver.iter().filter_map(|copy| self.copy(copy, node)).collect();
-        let mut faults = Vec::new();
-        for (word, to) in &step.faults {
-            let to = match to {
-                Some(term) => Some(self.node(term)?),
-                None => None,
-            };
-            faults.extend(match (word.text.as_str(), to) {
-                ("omission", Some(to)) => Some(Fault::Omission(to)),
-                ("duplication", Some(to)) => Some(Fault::Duplication(to)),
-                ("restart", _) => Some(Fault::Restart),
-                _ => Some(Fault::Crash),
-            });
-        }
+        let input = match &step.input {
+            Some((atom, number)) => Some(self.input(atom, number.as_ref(), node)?),
+            None => None,
+        };
+        let mut faults: Vec<Fault> = step.faults.iter().map(|fault| self.fault(fault)).collect::<Option<_>>()?;
         faults.sort_unstable();
         faults.dedup();
-        Some(ScheduledStep::of(node, copies).with_faults(faults))
+        Some(ScheduledStep::of(node, copies).with_input(input).with_faults(faults))
+    }
+
+    /// Reads an input as the offer of a `may` rule. `number` says which rule of its relation that is.
+    fn input(&mut self, atom: &Atom, number: Option<&Term>, here: NodeId) -> Option<Fact> {
+        let LocatedFact { fact, .. } = self.fact(atom, Some(here))?;
+        let index =
+            number.map_or(Some(0), |number| usize::try_from(number.kind.constant()?.integer()?).ok()?.checked_sub(1));
+        let mut rules = self.program.environment.inputs.iter().filter(|rule| rule.relation == fact.relation);
+        match index.and_then(|index| rules.nth(index)) {
+            Some(rule) => Some(Fact { relation: rule.offer, ..fact }),
+            None => {
+                let message = format!("the program has no such `may` rule for `{}`", atom.name);
+                self.fail(codes::UNKNOWN_FACT_IN_SCHEDULE, atom.span, message, "not an input")
+            }
+        }
+    }
+
+    fn fault(&mut self, FaultPhrase { word, to, only }: &FaultPhrase) -> Option<Fault> {
+        let to = match to {
+            Some(term) => Some(self.node(term)?),
+            None => None,
+        };
+        let affected = match only {
+            None => Affected::All,
+            Some(atoms) => {
+                let messages: BTreeSet<LocatedFact> =
+                    atoms.iter().map(|atom| self.fact(atom, to)).collect::<Option<_>>()?;
+                Affected::Only(messages.into_iter().collect())
+            }
+        };
+        Some(match (word.text.as_str(), to) {
+            ("omission", Some(to)) => Fault::Omission(to, affected),
+            ("duplication", Some(to)) => Fault::Duplication(to, affected),
+            ("restart", _) => Fault::Restart,
+            _ => Fault::Crash(affected),
+        })
     }
 
     /// Reads one copy of a message. If the message is not on an ordered channel, the sender does not matter and is

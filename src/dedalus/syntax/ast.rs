@@ -120,6 +120,12 @@ pub enum Declaration {
     Fifo(Vec<Name>),
     /// `drift 2;`: no node takes more than this number of steps more than another.
     Drift(Term),
+    /// `timer r, s;`: messages of a node to itself that do not use the network.
+    Timer(Vec<Name>),
+    /// `timely;`: timeouts are eventually long enough. Contains the position of the word.
+    Timely(Span),
+    /// `history r, s;`: relations that remember what has happened.
+    History(Vec<Name>),
     /// `assume ?t1 != ?t2, ?v > 0;`: conditions on the unknown constants.
     Assume(Vec<Assumption>),
     /// `key r(K, _);`: facts of r that agree in the named columns are equal.
@@ -225,7 +231,7 @@ pub struct Table {
 
 /// What a property says about its relation r (semantics §3).
 ///
-/// `Never` is about every reachable step. If r is an observer relation, it is about every reachable global snapshot.
+/// `Never` and `Reachable` are about reachable steps. If r is an observer relation, they are about global snapshots.
 /// The other properties are about all global snapshots from some point on, in every fair run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum PropertyKind {
@@ -235,11 +241,14 @@ pub enum PropertyKind {
     Finally,
     /// `finally never r;`: from some point on, r has no fact.
     FinallyNever,
+    /// `reachable r;`: in some run, r has a fact at some time.
+    Reachable,
 }
 
 impl PropertyKind {
     /// All kinds.
-    pub const ALL: [PropertyKind; 3] = [PropertyKind::Never, PropertyKind::Finally, PropertyKind::FinallyNever];
+    pub const ALL: [PropertyKind; 4] =
+        [PropertyKind::Never, PropertyKind::Finally, PropertyKind::FinallyNever, PropertyKind::Reachable];
 
     /// The words of the declaration.
     pub fn name(self) -> &'static str {
@@ -247,12 +256,13 @@ impl PropertyKind {
             PropertyKind::Never => "never",
             PropertyKind::Finally => "finally",
             PropertyKind::FinallyNever => "finally never",
+            PropertyKind::Reachable => "reachable",
         }
     }
 
     /// Returns whether the property is about what holds from some point on. Only an infinite run can contradict it.
     pub fn is_eventual(self) -> bool {
-        self != PropertyKind::Never
+        matches!(self, PropertyKind::Finally | PropertyKind::FinallyNever)
     }
 }
 
@@ -281,8 +291,10 @@ pub struct Fact {
 pub enum Shorthand {
     /// `once m(X)@async :- …`: sends a fact when the body derives it and did not in the step before.
     Once,
-    /// `delete r(K)@next :- …`: removes a row of a table.
+    /// `delete r(K)@next :- …`: removes a row of a table, or cancels a timer.
     Delete,
+    /// `may 2 r(X) :- …`: an input that may come, with the limit on how often.
+    May(Option<Term>),
     /// `r(K, column: X)@next :- …`: changes the named columns of a row.
     Change(Vec<(Name, Argument)>),
 }

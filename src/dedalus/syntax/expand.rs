@@ -7,11 +7,14 @@
 //! write anywhere, so nothing in the program can capture it or refer to it.
 
 mod constants;
+pub mod helpers;
 mod once;
 pub mod promises;
 mod table;
 
-use super::ast::{Argument, Ast, Declaration, ExprKind, Item, ItemKind, LiteralKind, Name, Rule, Shorthand, TermKind};
+use super::ast::{
+    Argument, Ast, Declaration, ExprKind, Item, ItemKind, LiteralKind, Name, Rule, Shorthand, TermKind, Time,
+};
 use super::parser;
 use super::visit::read::{Part, parts};
 use crate::diagnostic::{Diagnostic, codes};
@@ -35,12 +38,20 @@ pub fn expand(trees: &mut [Ast], ranks: &[Rank]) -> Vec<Diagnostic> {
     trees.iter_mut().for_each(|tree| definitions.apply(tree));
     let mut relations = Relations::of(trees);
     let mut tables = Tables::declared(trees, &mut relations, &mut diagnostics);
+    let timers = timers(trees);
     // Rules are read before tables are written, because a table's rules depend on how it is changed.
     for tree in trees.iter_mut() {
         let items = std::mem::take(&mut tree.items);
         tree.items.reserve(items.len());
         for item in items {
             let generated = match &item.kind {
+                ItemKind::Rule(rule)
+                    if rule.shorthand == Some(Shorthand::Delete) && timers.contains(&rule.head.name.text) =>
+                {
+                    diagnostics.extend(misplaced_cancellation(rule));
+                    tree.items.push(item);
+                    continue;
+                }
                 ItemKind::Rule(rule) if tables.has(&rule.head.name.text) || is_change(rule) => {
                     tables.rules(rule, &mut diagnostics)
                 }
@@ -77,6 +88,24 @@ pub fn expand(trees: &mut [Ast], ranks: &[Rank]) -> Vec<Diagnostic> {
         (first.helpers, first.definitions) = (relations.added, definitions);
     }
     diagnostics
+}
+
+/// Returns the names of the timers.
+fn timers(trees: &[Ast]) -> BTreeSet<String> {
+    let declared = trees.iter().flat_map(|tree| &tree.items).flat_map(|item| match &item.kind {
+        ItemKind::Declaration(Declaration::Timer(names)) => &names[..],
+        _ => &[],
+    });
+    declared.map(|name| name.text.clone()).collect()
+}
+
+/// Returns an error if a `delete` rule of a timer has no `@next`.
+fn misplaced_cancellation(rule: &Rule) -> Option<Diagnostic> {
+    (!matches!(rule.head.time, Some((Time::Next, _)))).then(|| {
+        let message = format!("this rule cancels the timer `{}`, but has no `@next`", rule.head.name);
+        Diagnostic::at(codes::WRONG_TIMER, rule.head.span, message, "expected `@next`")
+            .help("write `@next` after the head")
+    })
 }
 
 fn reported(items: Result<Vec<Item>, Box<Diagnostic>>, diagnostics: &mut Vec<Diagnostic>) -> Vec<Item> {

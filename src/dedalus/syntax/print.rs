@@ -80,7 +80,7 @@ impl Page {
     fn rule(&mut self, rule: &Rule) {
         let commented = !rule.closing_comments.is_empty() || rule.body.iter().any(|l| !l.leading.is_empty());
         let line = if commented { String::new() } else { format!("{rule};") };
-        if !commented && line.chars().count() <= WIDTH {
+        if !commented && (line.chars().count() <= WIDTH || rule.body.is_empty()) {
             self.text.push_str(&line);
             return;
         }
@@ -108,6 +108,12 @@ fn separated<T: Display>(f: &mut Formatter<'_>, elements: impl IntoIterator<Item
     Ok(())
 }
 
+/// Writes the word of a declaration, and its list.
+fn declared<T: Display>(f: &mut Formatter<'_>, word: &str, elements: &[T]) -> fmt::Result {
+    write!(f, "{word} ")?;
+    separated(f, elements)
+}
+
 impl Display for Name {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text)
@@ -118,26 +124,14 @@ impl Display for Name {
 impl Display for Declaration {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
-            Declaration::Nodes(nodes) => {
-                f.write_str("nodes ")?;
-                separated(f, nodes)
-            }
-            Declaration::Output(names) => {
-                f.write_str("output ")?;
-                separated(f, names)
-            }
-            Declaration::Event(names) => {
-                f.write_str("event ")?;
-                separated(f, names)
-            }
-            Declaration::Choice(names) => {
-                f.write_str("choice ")?;
-                separated(f, names)
-            }
-            Declaration::Durable(names) => {
-                f.write_str("durable ")?;
-                separated(f, names)
-            }
+            Declaration::Nodes(nodes) => declared(f, "nodes", nodes),
+            Declaration::Output(names) => declared(f, "output", names),
+            Declaration::Event(names) => declared(f, "event", names),
+            Declaration::Choice(names) => declared(f, "choice", names),
+            Declaration::Durable(names) => declared(f, "durable", names),
+            Declaration::Timer(names) => declared(f, "timer", names),
+            Declaration::Timely(_) => f.write_str("timely"),
+            Declaration::History(names) => declared(f, "history", names),
             Declaration::Serial(nodes) => {
                 f.write_str(if nodes.is_empty() { "serial" } else { "serial " })?;
                 separated(f, nodes)
@@ -151,10 +145,7 @@ impl Display for Declaration {
                 write!(f, "{} ", kind.name())?;
                 separated(f, names)
             }
-            Declaration::Assume(assumptions) => {
-                f.write_str("assume ")?;
-                separated(f, assumptions)
-            }
+            Declaration::Assume(assumptions) => declared(f, "assume", assumptions),
             Declaration::Input(relations) => {
                 f.write_str("input ")?;
                 for (i, (relation, columns)) in relations.iter().enumerate() {
@@ -164,19 +155,13 @@ impl Display for Declaration {
                 }
                 Ok(())
             }
-            Declaration::Key(atoms) => {
-                f.write_str("key ")?;
-                separated(f, atoms)
-            }
+            Declaration::Key(atoms) => declared(f, "key", atoms),
             Declaration::Seal(left, right) => write!(f, "seal {left} :- {right}"),
             Declaration::Const(list) => {
                 f.write_str("const ")?;
                 separated(f, list.iter().map(|(name, value)| format!("{name} = {value}")))
             }
-            Declaration::Keep(names) => {
-                f.write_str("keep ")?;
-                separated(f, names)
-            }
+            Declaration::Keep(names) => declared(f, "keep", names),
             Declaration::Table(table) => table.fmt(f),
             Declaration::Order(name, chains) => {
                 let chain = |chain: &Vec<Term>| chain.iter().map(Term::to_string).collect::<Vec<_>>().join(" < ");
@@ -250,7 +235,7 @@ impl Display for Assumption {
 /// Prints the rule on one line, without comments and end mark.
 impl Display for Rule {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "{} :- ", RuleHead(self))?;
+        write!(f, "{}{}", RuleHead(self), if self.body.is_empty() { "" } else { " :- " })?;
         separated(f, &self.body)
     }
 }
@@ -265,6 +250,8 @@ impl Display for RuleHead<'_> {
             None => write!(f, "{head}"),
             Some(Shorthand::Once) => write!(f, "once {head}"),
             Some(Shorthand::Delete) => write!(f, "delete {head}"),
+            Some(Shorthand::May(None)) => write!(f, "may {head}"),
+            Some(Shorthand::May(Some(limit))) => write!(f, "may {limit} {head}"),
             Some(Shorthand::Change(changes)) => atom(f, head, changes),
         }
     }

@@ -20,10 +20,23 @@ pub struct StepPhrase {
     /// The delivered messages. Several copies of a message are listed several times. All arguments are constants, and
     /// there is no `@`.
     pub deliver: Vec<CopyPhrase>,
-    /// The faults after the step: the word, and the node after it if there is one.
-    pub faults: Vec<(Name, Option<Term>)>,
+    /// The fact after `may`, and the number after `by`.
+    pub input: Option<(Atom, Option<Term>)>,
+    /// The faults after the step.
+    pub faults: Vec<FaultPhrase>,
     /// The position of the step in the source.
     pub span: Span,
+}
+
+/// A fault, such as `restart` or `omission s{m(#s, a)}`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FaultPhrase {
+    /// The kind of fault.
+    pub word: Name,
+    /// The node whose messages are lost or doubled.
+    pub to: Option<Term>,
+    /// The affected messages, if they are listed.
+    pub only: Option<Vec<Atom>>,
 }
 
 /// A delivered message, such as `m(#s, a)` or `m(#s, a) from n1`.

@@ -55,6 +55,7 @@ macro_rules! traversal {
                     self.atom(head);
                     match shorthand {
                         None | Some(Shorthand::Once | Shorthand::Delete) => {}
+                        Some(Shorthand::May(limit)) => self.each(limit, Self::term),
                         Some(Shorthand::Change(changes)) => {
                             for (column, value) in changes {
                                 self.name(column);
@@ -105,6 +106,7 @@ macro_rules! traversal {
                     match declaration {
                         Declaration::Nodes(nodes) | Declaration::Serial(nodes) => self.each(nodes, Self::term),
                         Declaration::Drift(steps) => self.term(steps),
+                        Declaration::Timely(span) => self.span(span),
                         Declaration::Assume(assumptions) => {
                             for Assumption { left, comparator: _, right } in assumptions {
                                 self.expr(left);
@@ -117,6 +119,8 @@ macro_rules! traversal {
                         | Declaration::Fifo(relations)
                         | Declaration::Event(relations)
                         | Declaration::Keep(relations)
+                        | Declaration::Timer(relations)
+                        | Declaration::History(relations)
                         | Declaration::Property(_, relations) => self.each(relations, Self::relation),
                         Declaration::Input(relations) => {
                             for (relation, columns) in relations {

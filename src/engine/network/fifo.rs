@@ -211,6 +211,18 @@ impl FifoBuffers {
         &words[1..1 + words[0] as usize]
     }
 
+    /// Returns the number of a set of delivered facts that has only this fact, from no lane.
+    pub fn inbox_with(&mut self, fact: u32) -> u32 {
+        self.inboxes.intern(&[1, fact])
+    }
+
+    /// Returns a buffer with only the lanes that have no other facts than those for which `stays` is true.
+    pub fn retain(&mut self, buffer: u32, stays: impl Fn(u32) -> bool) -> u32 {
+        let (eager, mut channels) = self.parts(buffer);
+        channels.retain(|(_, runs)| runs.iter().flat_map(|run| self.sets.get(run.0)).all(|&fact| stays(fact)));
+        if buffer == OVERFLOW { OVERFLOW } else { self.intern(eager, &channels) }
+    }
+
     /// Returns the delivered facts that are not eager, with their senders: pairs of sender and fact, sorted.
     pub fn drawn(&self, inbox: u32) -> impl Iterator<Item = (u32, u32)> + '_ {
         let words = self.inboxes.get(inbox);

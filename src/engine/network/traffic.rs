@@ -89,6 +89,25 @@ impl Traffic {
         }
     }
 
+    /// Returns the number of a set of delivered facts that has only this fact, which does not come from a buffer.
+    pub fn inbox_with(&mut self, fact: u32) -> u32 {
+        match self {
+            Traffic::Any(buffers) => buffers.inbox_of(&[fact]),
+            Traffic::Fifo(buffers, _) => buffers.inbox_with(fact),
+        }
+    }
+
+    /// Returns a buffer with only the facts for which `stays` is true. The others must not be on an ordered channel.
+    pub fn retain(&mut self, buffer: u32, stays: impl Fn(u32) -> bool) -> u32 {
+        match self {
+            Traffic::Any(buffers) => {
+                let contents = buffers.marked_contents(buffer).filter(|&(fact, _)| stays(fact));
+                buffers.number_of(&contents.flat_map(<[u32; 2]>::from).collect::<Vec<u32>>())
+            }
+            Traffic::Fifo(buffers, _) => buffers.retain(buffer, stays),
+        }
+    }
+
     /// The limit at which [`Self::deliveries`] fails instead of listing new ones.
     pub(crate) fn max_deliveries(&mut self) -> &mut u64 {
         match self {

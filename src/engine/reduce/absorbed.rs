@@ -33,6 +33,10 @@ pub fn supports(feature: Feature) -> bool {
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
         // An absorbed copy would still hold up the messages behind it.
         Fifo => false,
+        // Each step has the same facts, so history rules and observers see no difference.
+        History | SeenCrashes | Reachable => true,
+        // The argument is about messages that must arrive. A timer can be cancelled, and an input need not come.
+        Timers | Timely | Inputs => false,
     }
 }
 

@@ -109,6 +109,11 @@ pub fn supports(feature: Feature) -> bool {
         // A fault has an effect only in its step. If a message is delivered earlier, its consequences may be sent in a
         // step with a fault, or forgotten in a restart.
         Omissions | Crashes | Restarts | Duplications => false,
+        SeenCrashes | Reachable => true,
+        // The argument is about messages that must arrive. A timer can be cancelled, and an input need not come.
+        Timers | Timely | Inputs => false,
+        // A history rule can notice in which step a message arrives.
+        History => false,
     }
 }
 

@@ -17,6 +17,8 @@ pub fn supports(feature: Feature) -> bool {
         Drift => false,
         // On ordered channels, the parts of a batch cannot be delivered in every order.
         Fifo => false,
+        // Only finitely many steps of a run change, and the choices with inputs are kept.
+        Timers | Timely | Inputs | History | SeenCrashes | Reachable => true,
     }
 }
 
@@ -34,7 +36,7 @@ pub fn without_idle_steps(
         |choice: Choice| choice.inbox == 0 && system.step(state, choice, next) == Ok(false) && next == state;
     let before = choices.len();
     // A run need not have any fault, so a fault is not another choice.
-    if choices.iter().any(|&choice| choice.faults == 0 && !idles(choice)) {
+    if choices.iter().any(|&choice| choice.incidents == 0 && !idles(choice)) {
         choices.retain(|&choice| !idles(choice));
     }
     Ok(choices.len() < before)

@@ -79,6 +79,11 @@ pub fn supports(feature: Feature) -> bool {
         Fifo => false,
         // After a restart, a further copy has an effect again.
         Restarts => false,
+        SeenCrashes | Reachable => true,
+        // The argument is about messages that must arrive. A timer can be cancelled, and an input need not come.
+        Timers | Timely | Inputs => false,
+        // A history rule can notice in which step a message arrives.
+        History => false,
     }
 }
 

@@ -35,6 +35,12 @@
 //! message, or that has an effect without the silent messages. It is moved to the front as above, without the silent
 //! messages that have arrived. The next step of the same node delivers them, which makes no difference.
 //!
+//! **Timers, inputs and history.** Only a node itself sets and cancels its timers, and a timer that is set makes it take a
+//! step with an effect. An input is a choice of its node, like a fault, and each node keeps the order of its inputs. The
+//! timers and inputs of other nodes count as messages that they may send to themselves. No history rule may apply in any
+//! step that X can take in s, whatever the history is. So the history grows in the same order. `timely` is about the end
+//! of a run, which stays as it is.
+//!
 //! **What other nodes can send** is over-approximated. A node may send everything that follows from its atoms,
 //! ignoring negation. These are the atoms that it carries, the messages that are in flight or can be sent to it, and
 //! the events still due. There is one exception: a rule is dead if it contains a negated atom that is guarded and
@@ -57,6 +63,9 @@ pub fn supports(feature: Feature) -> bool {
         Drift => false,
         // After a restart, a node may send what the argument rules out, because guarded atoms become false.
         Restarts => false,
+        Timers | Timely | Inputs | History | Reachable => true,
+        // A crash that is moved to the front changes what `crashed` says meanwhile.
+        SeenCrashes => false,
     }
 }
 

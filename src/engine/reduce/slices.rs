@@ -55,6 +55,11 @@ pub fn supports(feature: Feature) -> bool {
         Omissions | Crashes | Restarts | Duplications => false,
         // A snapshot combines the steps of all nodes.
         GlobalNever | Finally => false,
+        SeenCrashes | Reachable => true,
+        // The argument is about messages that must arrive. A timer can be cancelled, and an input need not come.
+        Timers | Timely | Inputs => false,
+        // A history rule can notice in which step a message arrives.
+        History => false,
     }
 }
 

@@ -58,6 +58,11 @@ pub fn supports(feature: Feature) -> bool {
         Fifo => false,
         // The argument does not cover these. After a restart, a message is no longer stale.
         Drift | Omissions | Crashes | Restarts | Duplications => false,
+        SeenCrashes | Reachable => true,
+        // The argument is about messages that must arrive. A timer can be cancelled, and an input need not come.
+        Timers | Timely | Inputs => false,
+        // A history rule can notice in which step a message arrives.
+        History => false,
     }
 }
 

@@ -41,6 +41,10 @@ pub fn supports(feature: Feature) -> bool {
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
         // Restrictions, channels and the counts of faults are not renamed.
         Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => false,
+        // A renaming keeps the relation of each fact, so it maps timers to timers, and quiet states to quiet states.
+        Timers | Timely | SeenCrashes | Reachable => true,
+        // Inputs and history are not renamed.
+        Inputs | History => false,
     }
 }
 

@@ -1,11 +1,13 @@
 //! The transition system of one program on its network (semantics §2), as an implementation of [`System`].
 //!
 //! A state contains, for each node, the number of its local state and the number of its buffer. If a property is about
-//! global snapshots ([`snapshots`]), the state also contains what observers last saw of each node. If there can be
-//! faults, or if nodes must not drift apart, it also contains an entry of the [`ledger`]. Two global states are equal
+//! global snapshots ([`snapshots`]), the state also contains what observers last saw of each node, and the
+//! [`history`] if there is one. With faults, `may` or `drift`, it ends with an entry of the [`ledger`]. Two global states are equal
 //! exactly if these numbers are equal, because the future of a node depends on nothing else.
 
 mod batches;
+mod history;
+mod incidents;
 mod ledger;
 mod persistent;
 mod portable;
@@ -13,6 +15,7 @@ pub mod probe;
 mod reduced;
 mod snapshots;
 pub mod symmetric;
+mod timers;
 mod transitions;
 
 use super::local::{LocalSteps, Moved};
@@ -23,7 +26,8 @@ use crate::network::traffic::{Lanes, Traffic};
 use crate::network::{Buffers, Delivery, EMPTY, MOST_DELIVERIES, Pairs};
 use crate::reduce::Reductions;
 use batches::Needed;
-use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Order, Program};
+use dedalus::program::{Fact, LocatedFact, NodeId, Order, Program};
+use history::Histories;
 use ledger::Ledger;
 use reduced::Reduced;
 use rustc_hash::FxHashSet;
@@ -60,6 +64,7 @@ pub struct Asynchronous<'p> {
     shown: Vec<FactId>,
     pumped: FxHashSet<(u32, u32)>,
     observers: bool,
+    histories: Option<Histories>,
     ledger: Option<Ledger>,
     contradictions: Contradictions,
     reduced: Reduced,
@@ -88,7 +93,8 @@ impl<'p> Asynchronous<'p> {
         reductions: Reductions,
     ) -> Self {
         let observers = program.properties.iter().any(|property| program.is_global(property));
-        let observed = if observers { snapshots::relations(program) } else { Vec::new() };
+        let read = |with_history| if observers { snapshots::relations(program, with_history) } else { Vec::new() };
+        let (observed, histories) = (read(true), Histories::new(program, &read(false), budget));
         let mut steps = LocalSteps::new(program, ground, budget, observed);
         let reduced = Reduced::new(program, steps.ground(), reductions);
         let lanes = Lanes::new(program);
@@ -124,6 +130,7 @@ impl<'p> Asynchronous<'p> {
             shown: Vec::new(),
             pumped,
             observers,
+            histories,
             ledger,
             contradictions: Contradictions::default(),
             reduced,
@@ -175,9 +182,10 @@ impl<'p> Asynchronous<'p> {
         self.program.node_ids().any(|node| self.traffic.is_overflow(buffer(state, node.0)))
     }
 
-    /// Returns the faults of a choice.
-    pub fn faults(&self, choice: Choice) -> Vec<Fault> {
-        self.ledger.as_ref().map_or_else(Vec::new, |ledger| ledger.faults(choice.faults))
+    /// Takes the local step of a choice.
+    #[inline(always)]
+    fn moved(&mut self, state: &[u32], Choice { node, inbox, .. }: Choice) -> Result<Moved, Stop> {
+        self.steps.moved(node, local(state, node), inbox, self.traffic.inbox(inbox))
     }
 
     /// The number of eager messages: those that are delivered as soon as their addressee takes a step.
@@ -224,7 +232,7 @@ impl<'p> Asynchronous<'p> {
                 continue;
             }
             self.step(state, choice, &mut next)?;
-            let moved = self.steps.moved(node, local(state, node), inbox, self.traffic.inbox(inbox))?;
+            let moved = self.moved(state, choice)?;
             let sent = self.steps.sent(moved.sent);
             if next != state
                 && self.reduced.is_extra(self.steps.ground(), node, local(state, node), moved.next, sent)
@@ -271,6 +279,7 @@ impl System for Asynchronous<'_> {
             outputs: Pairs::default(),
             shown: Vec::new(),
             pumped: self.pumped.clone(),
+            histories: self.histories.clone(),
             ledger: self.ledger.clone(),
             contradictions: self.contradictions.clone(),
             reduced: self.reduced.clone(),
@@ -285,7 +294,9 @@ impl System for Asynchronous<'_> {
     }
 
     fn width(&self) -> usize {
-        self.nodes() * if self.observers { 3 } else { 2 } + usize::from(self.ledger.is_some())
+        self.nodes() * if self.observers { 3 } else { 2 }
+            + usize::from(self.histories.is_some())
+            + usize::from(self.ledger.is_some())
     }
 
     fn has_stopped(&self, state: &[u32], node: u32) -> bool {
@@ -304,7 +315,18 @@ impl System for Asynchronous<'_> {
         for node in self.program.node_ids() {
             state.extend([self.steps.initial(node.0), EMPTY]);
         }
+        if self.histories.is_some() {
+            state.extend(self.program.node_ids().map(|node| self.static_snapshot(node)));
+        }
         state.resize(self.width(), 0);
+    }
+
+    fn may_repeat(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
+        Ok(!(self.program.environment.timely && self.is_untimely(state, choice)?))
+    }
+
+    fn inputs(&mut self, state: &[u32]) -> Option<u32> {
+        self.ledger.as_mut()?.inputs(*state.last()?)
     }
 
     fn enabled(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<(), Stop> {
@@ -323,9 +345,11 @@ impl System for Asynchronous<'_> {
                 break;
             }
             let first = choices.len();
-            listed.iter().for_each(|d| choices.push(Choice { node: node.0, inbox: d.inbox, rest: d.rest, faults: 0 }));
+            listed
+                .iter()
+                .for_each(|d| choices.push(Choice { node: node.0, inbox: d.inbox, rest: d.rest, incidents: 0 }));
             if self.ledger.is_some() {
-                self.add_faults(state, first, choices);
+                self.add_incidents(state, first, choices)?;
             }
         }
         Ok(())
@@ -357,8 +381,7 @@ impl System for Asynchronous<'_> {
     }
 
     fn step(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<bool, Stop> {
-        let Choice { node, inbox, .. } = choice;
-        let moved = self.steps.moved(node, local(state, node), inbox, self.traffic.inbox(inbox))?;
+        let moved = self.moved(state, choice)?;
         self.lead(state, choice, moved, next)
     }
 
@@ -412,7 +435,7 @@ impl System for Asynchronous<'_> {
         if self.observers {
             let mut next = Vec::new();
             self.step(state, choice, &mut next)?;
-            held.extend(self.observed_violations(&next[2 * self.nodes()..3 * self.nodes()])?);
+            held.extend(self.observed_violations(&next)?);
             held.sort_unstable();
         }
         Ok(held)
@@ -424,8 +447,7 @@ impl System for Asynchronous<'_> {
             return Ok(Vec::new());
         }
         let is_eventual = |&&index: &&u32| program.properties[index as usize].kind.is_eventual();
-        let nodes = program.nodes.len();
-        Ok(self.contradictions(&state[2 * nodes..3 * nodes])?.iter().filter(is_eventual).copied().collect())
+        Ok(self.contradictions(state)?.iter().filter(is_eventual).copied().collect())
     }
 
     fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(Message, Copies)>) {
@@ -514,18 +536,22 @@ impl System for Asynchronous<'_> {
     }
 
     fn growth(&self) -> usize {
-        self.steps.growth() + self.traffic.growth()
+        self.steps.growth()
+            + self.traffic.growth()
+            + self.histories.as_ref().map_or(0, |histories| histories.table.growth())
     }
 
     fn save(&self, to: &mut Writer) -> io::Result<()> {
         self.steps.save(to)?;
         self.traffic.save(to)?;
+        self.histories.iter().try_for_each(|histories| histories.table.save(to))?;
         self.ledger.iter().try_for_each(|ledger| ledger.entries().save(to))
     }
 
     fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
         self.steps.restore(from)?;
         self.traffic.restore(from)?;
+        self.histories.iter().try_for_each(|histories| histories.table.restore(from))?;
         self.ledger.iter().try_for_each(|ledger| ledger.entries().restore(from))
     }
 
@@ -549,7 +575,7 @@ impl System for Asynchronous<'_> {
         for node in self.program.node_ids() {
             let (before, after) = (buffer(earlier, node.0), buffer(later, node.0));
             let grown = self.traffic.covered(before, after, node.0)?;
-            more.extend(grown.into_iter().filter(|pair| !self.pumped.contains(pair)));
+            more.extend(grown.into_iter().filter(|pair| !self.pumped.contains(pair) && !self.is_timer(pair.1)));
         }
         (!more.is_empty()).then_some(more)
     }

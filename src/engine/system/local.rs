@@ -19,7 +19,7 @@ mod relational;
 
 use crate::eval::ground::Ground;
 use crate::eval::store::FactId;
-use dedalus::program::{Fact, InitialFact, Kind, NodeId, Program, RelationId, When};
+use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId};
 pub use ground::GroundSteps;
 use memo::Memo;
 use relational::RelationalSteps;
@@ -27,6 +27,7 @@ use search::checkpoint::{Reader, Writer};
 use search::system::{OutputBounds, OutputSet, Stop};
 use search::words::{SharedSlices, Slices};
 use semantics::budget::Budget;
+use semantics::eval::RuntimeError;
 use std::io;
 
 /// The effects of a local step on the rest of the system.
@@ -51,13 +52,9 @@ struct Watched {
     durable: Vec<bool>,
 }
 
-/// The facts that hold again in the first step after a restart, with their nodes.
-fn boot_facts(program: &Program) -> impl Iterator<Item = (NodeId, &Fact)> {
-    let boots = |given: &&InitialFact| {
-        let relation = given.fact.relation;
-        given.when == When::Step(1) && program.relation(relation).kind == Kind::Idb && !program.is_durable(relation)
-    };
-    program.facts.iter().filter(boots).map(|given| (given.node, &given.fact))
+/// The facts that hold in the first step of a node after a restart. Empty if no node can restart.
+fn boot_facts(program: &Program, node: NodeId) -> Vec<Fact> {
+    if program.faults.restarts > 0 { program.boot_facts(node) } else { Vec::new() }
 }
 
 /// The result of a step, as an evaluator reports it.
@@ -137,6 +134,8 @@ pub struct LocalSteps {
     observes: bool,
     memo: Memo,
     nodes: usize,
+    /// The timers that a rule may set at another node, each with this rule.
+    misplaced: Vec<(RelationId, RuleId)>,
     taken: Taken,
     /// The number of local steps evaluated.
     pub evaluated: u64,
@@ -173,6 +172,9 @@ impl LocalSteps {
             observes,
             memo: Memo::new(program.nodes.len()),
             nodes: program.nodes.len(),
+            misplaced: (program.environment.timers.iter())
+                .filter_map(|&timer| Some((timer, program.misplacing_rule(timer)?)))
+                .collect(),
             taken: Taken::default(),
             evaluated: 0,
         }
@@ -188,6 +190,7 @@ impl LocalSteps {
             sends: self.sends.clone(),
             snapshots: self.snapshots.clone(),
             memo: Memo::new(self.nodes),
+            misplaced: self.misplaced.clone(),
             taken: Taken::default(),
             ..*self
         })
@@ -296,7 +299,23 @@ impl LocalSteps {
     #[inline(always)]
     pub fn moved_anew(&mut self, node: u32, local: u32, delivered: &[u32]) -> Result<Moved, Stop> {
         self.steps.take(node, local, delivered, &mut self.taken)?;
+        if !self.misplaced.is_empty() {
+            self.check_timers(node)?;
+        }
         Ok(self.number_taken())
+    }
+
+    /// Fails if the step in `self.taken` sets a timer at another node.
+    fn check_timers(&self, node: u32) -> Result<(), Stop> {
+        let to_others = self.taken.sent.as_chunks().0.iter().filter(|&&[to, _]| to != node);
+        let mut relations = to_others.map(|&[_, fact]| self.fact(FactId(fact)).relation);
+        let found = relations.find_map(|relation| self.misplaced.iter().find(|(timer, _)| *timer == relation));
+        found.map_or(Ok(()), |&(_, rule)| Err(Stop::RuntimeError { rule, error: RuntimeError::TimerElsewhere }))
+    }
+
+    /// Returns the number of a set of sent facts. They must be as [`Self::sent`] returns them.
+    pub fn number_sent(&mut self, sent: &[u32]) -> u32 {
+        self.sends.intern(sent)
     }
 
     #[inline(always)]
@@ -308,7 +327,7 @@ impl LocalSteps {
 
     /// Whether [`Self::prepare`] probably saves time for a node.
     pub(super) fn wants_preparation(&self, node: u32) -> bool {
-        self.memo.wants_prepared(node) && self.ground().is_some()
+        self.memo.wants_prepared(node) && self.ground().is_some() && self.misplaced.is_empty()
     }
 
     /// Evaluates steps of a node that [`Self::moved`] is asked for next, in this order.

@@ -115,6 +115,9 @@ pub fn relevant(program: &Program) -> Vec<bool> {
                 rule.positive.iter().map(|atom| atom.relation).chain(rule.negative.iter().map(|atom| atom.relation));
             read.for_each(|relation| relevant[relation.0 as usize] = true);
         }
+        for rule in &program.environment.cancellations {
+            relevant[rule.helper.0 as usize] |= relevant[rule.timer.0 as usize];
+        }
         if relevant == before {
             return relevant;
         }

@@ -5,6 +5,7 @@ pub mod valuations;
 
 use crate::answer::Statistics;
 use crate::check::Case;
+use crate::check::environment::is_untimely;
 use crate::check::explained::Explained;
 use crate::check::minimize::Least;
 use crate::view;
@@ -525,6 +526,12 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
             steps.push("`watershed prove` looks for a proof for every network and every input".to_string());
         }
         _ => {}
+    }
+    if answer.violations.iter().any(|found| is_untimely(program, found)) {
+        steps.push(
+            "a timer overtakes a message forever: if timeouts are eventually long enough, declare `timely;`"
+                .to_string(),
+        );
     }
     let has_open = answer.goals.iter().any(|goal| answer.ruling(goal) == Ruling::Open);
     if answer.verdict == Verdict::Violated && case.command == "check" && has_open && answer.known.bound().is_none() {

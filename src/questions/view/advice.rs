@@ -18,6 +18,7 @@ pub fn meaning(bound: Bound) -> &'static str {
         Bound::Value => "a rule makes a tuple, set or map that is too large",
         Bound::Law => "the join of a declared type breaks a law for the values of this program",
         Bound::Copies => "some messages are sent forever, and counting their copies up to a cap decides nothing",
+        Bound::Timely => "the system can stay busy forever, and then no timer can fire as `timely` requires",
         Bound::Models => "there are more outcomes than `--max-models` allows, and each has to be examined",
         Bound::Solver => "the solver could not decide a condition on unknown inputs",
         Bound::Proof => "no proof was found",
@@ -92,6 +93,9 @@ pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, figures: &Fi
             advice.push("`watershed run --seed N` with several numbers N, which counts all copies".to_string());
             advice.push("messages that are sent once, from an event fact, instead of at every step".to_string());
         }
+        Bound::Timely => {
+            advice.push("rules that send when a timer fires or a message arrives, and not in every step".to_string())
+        }
         Bound::Models => advice.push("a larger `--max-models`".to_string()),
         Bound::Solver => {
             advice.push("`assume` with what is known about the inputs, or values for them (`--valuation`)".to_string());
@@ -100,7 +104,8 @@ pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, figures: &Fi
         Bound::Process => advice.push("the same command again, in all processes".to_string()),
         Bound::Interrupt => advice.push("the same command again".to_string()),
     }
-    if !matches!(bound, Bound::Interrupt | Bound::Process | Bound::Integer | Bound::Value | Bound::Law) {
+    if !matches!(bound, Bound::Interrupt | Bound::Process | Bound::Integer | Bound::Value | Bound::Law | Bound::Timely)
+    {
         advice.push("a smaller network (`--nodes`), fewer facts, or fewer outputs (`--output`)".to_string());
     }
     advice

@@ -3,7 +3,7 @@
 use crate::document::{Piece, Target, Text};
 use crate::reasons::{Reasons, nothing_derives, show_pattern};
 use crate::run::MAX_STEPS;
-use dedalus::program::{Fault, Program};
+use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use semantics::StepRecord;
 use witness::why::{Claim, How, Moments, Reason, Why};
@@ -89,7 +89,7 @@ pub fn sentence(
             let is_own = fact.values.first() == Some(&program.node_value(records[*at].node));
             let how = match () {
                 () if is_own => " is forgotten in the restart after ",
-                () if records[*at].faults.contains(&Fault::Crash) => " is lost, because its sender crashes in ",
+                () if records[*at].crashes() => " is lost, because its sender crashes in ",
                 () => " is lost, sent in ",
             };
             Text::from(format!("{shown}{how}")).and(step(*at))

@@ -5,7 +5,7 @@
 
 use crate::reasons::brief;
 use crate::run::{Changes, Dot, Item, Kind, MAX_STEPS, Message, Run, Step, index, max_facts, names};
-use dedalus::program::{Fact, Fault, Kind as FactKind, LocatedFact, NodeId, Program, When};
+use dedalus::program::{Fact, Kind as FactKind, LocatedFact, NodeId, Program, When};
 use dedalus::schedule::Delivered;
 use dedalus::source::SourceMap;
 use semantics::StepRecord;
@@ -138,7 +138,7 @@ impl Recorded<'_> {
                 Changes::new(Kind::Violated, violated, max),
             ];
             let watched = self.fact.filter(|fact| fact.node == record.node);
-            let dot = if record.faults.contains(&Fault::Crash) {
+            let dot = if record.crashes() {
                 Dot::Crash
             } else {
                 let is_true = |fact: &LocatedFact| record.derived.contains(&fact.fact);
@@ -232,11 +232,9 @@ mod tests {
     use super::{Recorded, local_step};
     use dedalus::program::NodeId;
     use semantics::StepRecord;
-    use std::collections::BTreeSet;
 
     fn record(node: u32, step: u64) -> StepRecord {
-        let (derived, sent) = (BTreeSet::new(), BTreeSet::new());
-        StepRecord { node: NodeId(node), step, delivered: Vec::new(), derived, sent, faults: Vec::new() }
+        StepRecord { node: NodeId(node), step, ..StepRecord::default() }
     }
 
     #[test]

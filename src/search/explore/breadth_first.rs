@@ -252,7 +252,7 @@ mod tests {
         }
         fn enabled(&mut self, _: &[u32], choices: &mut Vec<Choice>) -> Result<(), Stop> {
             choices.clear();
-            choices.extend([0, 1].map(|node| Choice { node, inbox: 0, rest: 0, faults: 0 }));
+            choices.extend([0, 1].map(|node| Choice { node, inbox: 0, rest: 0, incidents: 0 }));
             Ok(())
         }
         fn ample(&mut self, _: &[u32], choices: &mut Vec<Choice>) -> Result<Option<&'static str>, Stop> {

@@ -38,8 +38,8 @@ impl Label {
         } else if !system.at_rest(state) {
             // A run that stays here never delivers the messages in flight.
             LOOPS
-        } else if choices.iter().any(|choice| choice.faults > 0) {
-            // A run need not have the faults that are still possible.
+        } else if choices.iter().any(|choice| choice.incidents > 0) {
+            // A run need not have the faults and inputs that are still possible.
             LOOPS | MAY_STAY
         } else if count < choices.len() {
             // Each node has one choice, so some node cannot take a step without leaving the state.

@@ -7,6 +7,7 @@
 //! - If a message is in flight in all states of E, some transition of E delivers it. Otherwise, a copy of it would
 //!   never be delivered. If a message is absent from some state of E, all its copies have been delivered whenever the
 //!   run reaches that state.
+//! - The system lets each transition of E repeat ([`System::may_repeat`]). The others are left out at the start.
 //! - Copies drawn from ω are sent at least as fast as they are delivered ([`super::rates`]).
 //!
 //! **Sufficient conditions.** Conversely, let E be strongly connected, with these properties and without ω. Repeat
@@ -127,7 +128,7 @@ impl<'a> Region<'a> {
         components(graph.expanded(), roots, |state| graph.successors(state), keep, found);
     }
 
-    /// Returns the component with the given states and all transitions between them. `states` must be sorted.
+    /// Returns the component with the given states and all transitions between them that can repeat. `states` must be sorted.
     ///
     /// # Errors
     /// Returns an error if a limit is reached or a local step fails.
@@ -142,6 +143,9 @@ impl<'a> Region<'a> {
             self.graph.choices(self.system, state, &mut choices)?;
             for (&choice, target) in choices.iter().zip(self.graph.successors(state)) {
                 let Ok(to) = states.binary_search(target) else { continue };
+                if !self.system.may_repeat(words, choice)? {
+                    continue;
+                }
                 self.system.effect(words, choice, &mut effect)?;
                 edges.push(Edge {
                     from,

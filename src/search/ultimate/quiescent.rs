@@ -58,15 +58,18 @@ impl Part {
     fn examine(&mut self, system: &mut dyn System, graph: &Graph, states: &[u32]) -> Result<(), Stop> {
         let (nodes, rows): (_, Vec<&[u32]>) =
             (system.nodes(), states.iter().map(|&state| graph.states.get(state)).collect());
-        let mut models = vec![NO_OUTPUTS; nodes * rows.len()];
+        let width = nodes + usize::from(rows.first().is_some_and(|row| system.inputs(row).is_some()));
+        let mut models = vec![NO_OUTPUTS; width * rows.len()];
         for node in 0..nodes {
             let live: Vec<usize> = (0..rows.len()).filter(|&at| !system.has_stopped(rows[at], node as u32)).collect();
             let sets = system.idle_outputs(&live.iter().map(|&at| rows[at]).collect::<Vec<_>>(), node as u32)?;
-            live.into_iter().zip(sets).for_each(|(at, set)| models[at * nodes + node] = set);
+            live.into_iter().zip(sets).for_each(|(at, set)| models[at * width + node] = set);
         }
-        self.models.clear(nodes);
+        self.models.clear(width);
         for (at, (&state, words)) in states.iter().zip(rows).enumerate() {
-            self.models.push(&models[at * nodes..][..nodes]);
+            let model = &mut models[at * width..][..width];
+            model[nodes..].fill_with(|| system.inputs(words).unwrap_or_default());
+            self.models.push(model);
             for property in system.contradicted(words)? {
                 self.contradicted.entry(property).or_insert(state);
             }

@@ -11,6 +11,7 @@
 
 use super::{EvalError, LocalStep, Outcome, RuntimeError, scalar};
 use crate::budget::Budget;
+use crate::snapshot::located;
 use dedalus::program::binding::value_of;
 use dedalus::program::{
     Atom, Destination, Fact, HeadTerm, LocatedFact, NegatedAtom, NegatedTerm, NodeId, Program, RelationId, Rule,
@@ -73,16 +74,41 @@ impl<'p> Naive<'p> {
     pub fn observe(&mut self, snapshot: &[Option<&BTreeSet<Fact>>]) -> Result<BTreeSet<Fact>, EvalError> {
         let program = self.program;
         let mut facts = BTreeSet::new();
-        for (&node, latest) in program.nodes.iter().zip(snapshot) {
-            for fact in latest.iter().copied().flatten() {
-                let values = std::iter::once(node).chain(fact.values.iter().copied()).collect();
-                facts.insert(Fact { relation: fact.relation, values });
-            }
+        for (node, latest) in program.node_ids().zip(snapshot) {
+            facts.extend(latest.iter().copied().flatten().map(|fact| located(program, node, fact)));
         }
-        self.fixpoint(&program.observers, &program.observer_strata, None, &mut facts)?;
+        self.add_observed(&mut facts)?;
         let observed: BTreeSet<RelationId> = program.observers.iter().map(|rule| rule.head.relation).collect();
         facts.retain(|fact| observed.contains(&fact.relation));
         Ok(facts)
+    }
+
+    /// Adds what the observer rules derive to the facts of a snapshot.
+    pub(crate) fn add_observed(&mut self, facts: &mut BTreeSet<Fact>) -> Result<(), EvalError> {
+        self.fixpoint(&self.program.observers, &self.program.observer_strata, None, facts)
+    }
+
+    /// Applies the history rules once to `facts`, after a step of `node`, and adds what they derive to `history`.
+    pub(crate) fn add_history(
+        &mut self,
+        node: NodeId,
+        facts: &BTreeSet<Fact>,
+        history: &mut BTreeSet<Fact>,
+    ) -> Result<(), EvalError> {
+        let (program, limit, mut errors) = (self.program, self.budget.max_facts, RuntimeErrors::new());
+        for (id, rule) in (0..).map(RuleId).zip(&program.observers).filter(|(_, rule)| rule.kind == RuleKind::Inductive)
+        {
+            for (_, values) in self.rows(id, rule, Some(node), facts, &mut errors)? {
+                let added = add(program, history, Fact { relation: rule.head.relation, values: values.into() });
+                errors.extend(added.err().map(|error| (id, error)));
+            }
+        }
+        if history.len() > limit { Err(EvalError::TooManyFacts { limit }) } else { least(&errors) }
+    }
+
+    /// Returns the program that is evaluated.
+    pub fn program(&self) -> &'p Program {
+        self.program
     }
 
     /// Adds everything to `facts` that follows by the deductive rules among `rules`, stratum by stratum.

@@ -5,7 +5,7 @@ use crate::instance::figures::Figures;
 use crate::instance::orbits;
 use crate::instance::part::Part;
 use crate::instance::recheck::{Rechecked, recheck, scheduled};
-use crate::knowledge::{Cut, Divergence, Knowledge, Model, Status};
+use crate::knowledge::{Cut, Divergence, Ending, Knowledge, Model, Status};
 use crate::methods::LARGE;
 use bitvec::vec::BitVec;
 use dedalus::program::{LocatedFact, NodeId, Property, PropertyKind};
@@ -16,10 +16,9 @@ use search::system::{Choice, Output, Stop, System};
 use search::ultimate::fairness::{Component, Region};
 use search::ultimate::lasso;
 use search::ultimate::lasso::{Claim, Path};
-use search::ultimate::{Analysis, Models, analyse, common, keeping, with_model};
+use search::ultimate::{Analysis, Models, analyse, common, keeping, trap, with_model};
 use semantics::budget::{Bound, Budget};
-use semantics::replay::replay;
-use semantics::simulate::Impossible;
+use semantics::violation::failing_step;
 use std::collections::BTreeSet;
 
 /// A finished search, and what is needed to evaluate it.
@@ -44,7 +43,7 @@ impl Judge<'_> {
         if is_urgent || matches!(known.cut, Some(Cut::RuntimeError { .. } | Cut::Bound(Bound::Interrupt))) {
             return known;
         }
-        let (under, over) = match self.readings(exact.as_ref(), complete) {
+        let (under, over) = match self.find_trap(&mut known).and_then(|()| self.readings(exact.as_ref(), complete)) {
             Ok(readings) => readings,
             Err(stop) => {
                 let cut = match stop {
@@ -56,13 +55,29 @@ impl Judge<'_> {
         };
         let whole = over.as_ref().unwrap_or(&under);
         known.figures.components = whole.components + self.found.omitted.components;
-        self.eventual(&mut known.properties, exact.as_ref(), [&under, whole], complete);
+        self.eventual(&mut known.properties, exact.as_ref(), [&under, whole], known.cut.is_none());
         self.add_outcomes(&mut known, &under, over.as_ref());
         if let Some(model) = &self.part.wants_run {
             known.run = self.run_of(&under, exact.as_ref(), model).ok().flatten();
         }
         let wanted = self.part.wants_divergence;
         known.with_divergence(if wanted { self.divergence(&under, exact.as_ref()).ok().flatten() } else { None })
+    }
+
+    /// Cuts the answer if `timely` leaves no fair run after some state. Then nothing is known about all fair runs.
+    fn find_trap(&mut self, known: &mut Knowledge) -> Result<(), Stop> {
+        if known.cut.is_some() || !self.part.program().is_timely() {
+            return Ok(());
+        }
+        let (graph, mut choices) = (&self.found.graph, Vec::new());
+        for state in trap(&mut Region::new(graph, &mut self.system, None, self.budget))?.into_iter().flatten() {
+            known.cut = Some(Cut::Bound(Bound::Timely));
+            graph.choices(&mut self.system, state, &mut choices)?;
+            choices
+                .iter()
+                .try_for_each(|&choice| self.system.add_busy(graph.states.get(state), choice, &mut known.busy))?;
+        }
+        Ok(())
     }
 
     /// Adds the certain and contested facts and the models. `under` describes runs with exact counts, and `over` all runs
@@ -88,8 +103,8 @@ impl Judge<'_> {
         for model in 0..listed.len().min(self.options.max_models) {
             let facts = listed.facts(&mut self.system, model);
             models.push(facts.into_iter().map(|output| self.system.output(output)).collect());
-            if self.part.program().faults.crashes > 0 {
-                known.crashes.insert((self.crashed(listed, model), models[model].clone()));
+            if self.part.program().faults.crashes > 0 || self.part.program().compares_inputs() {
+                known.endings.insert(self.ending(listed, model));
             }
         }
         if let Some(symmetric) = self.system.symmetric() {
@@ -107,15 +122,19 @@ impl Judge<'_> {
         }
         known.models = models.into_iter().map(|model| self.located(model).into_iter().collect()).collect();
         known.models.sort();
-        // Models that differ only in which nodes have crashed have the same facts.
+        // Models that differ only in their inputs, or in which nodes have crashed, have the same facts.
         let count = known.models.len();
         known.models.dedup();
         known.models_found -= count - known.models.len();
     }
 
-    /// Returns the nodes that have crashed in the runs with a model.
-    fn crashed(&self, models: &Models, model: usize) -> BTreeSet<NodeId> {
-        self.part.program().node_ids().filter(|node| models.has_stopped(model, node.0)).collect()
+    /// Returns how the runs with a model end.
+    fn ending(&mut self, models: &Models, model: usize) -> Ending {
+        Ending {
+            crashed: self.part.program().node_ids().filter(|node| models.has_stopped(model, node.0)).collect(),
+            inputs: models.inputs(model).map(|number| self.system.inputs_of(number)).unwrap_or_default(),
+            model: models.facts(&mut self.system, model).into_iter().map(|output| self.output(output)).collect(),
+        }
     }
 
     /// Tests the choices that reductions left out.
@@ -131,7 +150,8 @@ impl Judge<'_> {
         let path = lasso::path_to(graph, &mut self.system, |state| graph.parent(state), wrong.state);
         let schedule = self.schedule(&path, &[], None).unwrap_or_default();
         let program = self.part.program();
-        let show = |choice| scheduled(&self.system, self.found.graph.states.get(wrong.state), choice).show(program);
+        let mut show =
+            |choice| scheduled(&mut self.system, self.found.graph.states.get(wrong.state), choice).show(program);
         panic!(
             "internal error: the reduction `{}` leaves out a necessary choice. After \"{}\", it leaves out {} and keeps {}: {}",
             wrong.reduction,
@@ -188,8 +208,7 @@ impl Judge<'_> {
                 path.extend(choices.into_iter().find(fails).map(|choice| (state, choice)));
                 let schedule = self.schedule(&path, &[], None).unwrap_or_default();
                 // If the path has approximated message counts, the error may not occur in any real run.
-                let replayed = replay(self.part.program(), &schedule, &Budget::default());
-                let real = replayed.is_err_and(|error| matches!(error.why, Impossible::Eval(_)));
+                let real = failing_step(self.part.program(), &schedule).is_some();
                 Some(if real { Cut::RuntimeError { error: stop, schedule } } else { Cut::Bound(Bound::Copies) })
             }
         }
@@ -406,10 +425,8 @@ impl Judge<'_> {
         model: &BTreeSet<LocatedFact>,
     ) -> Result<Option<Schedule>, Stop> {
         for found in 0..under.models.len() {
-            let facts = under.models.facts(&mut self.system, found);
-            let is_wanted =
-                self.part.wants_crashed.as_ref().is_none_or(|nodes| *nodes == self.crashed(&under.models, found));
-            if is_wanted && facts.iter().map(|&output| self.output(output)).collect::<BTreeSet<_>>() == *model {
+            let ending = self.ending(&under.models, found);
+            if ending.model == *model && self.part.wants_ending.as_ref().is_none_or(|wanted| *wanted == ending) {
                 return self.run_to(under, exact, found);
             }
         }
@@ -482,9 +499,9 @@ impl Judge<'_> {
             Some(last) => self.system.renamings(path, |state| graph.states.get(state), last).ok()?,
             None => Vec::new(),
         };
-        let system = &self.system;
+        let system = &mut self.system;
         let step = |(at, &(state, choice)): (usize, &(u32, Choice))| {
-            let node = NodeId(choice.node);
+            let (node, (input, faults)) = (NodeId(choice.node), system.incidents(graph.states.get(state), choice));
             let copies = system.delivered_copies(graph.states.get(state), choice).into_iter();
             let renamed = |fact| match (system.symmetric(), renamings.get(at)) {
                 (Some(symmetric), Some(renaming)) => {
@@ -494,7 +511,7 @@ impl Judge<'_> {
             };
             let none = dedalus::program::Fact { relation: dedalus::program::RelationId(0), values: [].into() };
             let copies = copies.map(|(fact, from, copies)| Delivered { fact: renamed(fact).fact, from, copies });
-            ScheduledStep::of(renamed(none).node, copies).with_faults(system.faults(choice))
+            ScheduledStep::of(renamed(none).node, copies).with_input(input).with_faults(faults)
         };
         Some(path.iter().enumerate().map(step).collect())
     }

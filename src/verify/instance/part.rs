@@ -6,6 +6,7 @@
 
 use crate::instance::extend::extend;
 use crate::instance::recount::{Timing, recount};
+use crate::knowledge::Ending;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::{Schedule, ScheduledStep};
 use engine::eval::ground::Ground;
@@ -67,8 +68,8 @@ pub struct Part<'p> {
     pub wants_divergence: bool,
     /// The ultimate model of the run to return.
     pub wants_run: Option<BTreeSet<LocatedFact>>,
-    /// The nodes that crash in that run. `None` if any may.
-    pub wants_crashed: Option<BTreeSet<NodeId>>,
+    /// The crashed nodes and the inputs of that run. `None` if it may have any.
+    pub wants_ending: Option<Ending>,
 }
 
 impl<'p> Part<'p> {
@@ -81,7 +82,7 @@ impl<'p> Part<'p> {
             slice: None,
             wants_divergence: true,
             wants_run: None,
-            wants_crashed: None,
+            wants_ending: None,
         }
     }
 
@@ -101,7 +102,7 @@ impl<'p> Part<'p> {
             slice: Some(piece),
             wants_divergence,
             wants_run: None,
-            wants_crashed: None,
+            wants_ending: None,
         }
     }
 

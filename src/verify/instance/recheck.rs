@@ -148,7 +148,7 @@ impl Recheck<'_, '_> {
             self.done.states_left += 1;
             return Ok(());
         }
-        if all.iter().any(|choice| choice.faults > 0) {
+        if all.iter().any(|choice| choice.incidents > 0) {
             // The steps of the tests have no faults.
             self.done.states_left += 1;
             return Ok(());
@@ -376,9 +376,10 @@ fn delayed(facts: &[u32], ordered: bool) -> (Vec<Vec<Vec<u32>>>, bool) {
 }
 
 /// Converts a choice to a schedule with a single step.
-pub fn scheduled(system: &Asynchronous<'_>, state: &[u32], choice: Choice) -> Schedule {
+pub fn scheduled(system: &mut Asynchronous<'_>, state: &[u32], choice: Choice) -> Schedule {
     let copies = system.delivered_copies(state, choice).into_iter();
     let copies = copies.map(|(fact, from, copies)| Delivered { fact, from, copies });
-    let step = ScheduledStep::of(dedalus::program::NodeId(choice.node), copies).with_faults(system.faults(choice));
+    let (input, faults) = system.incidents(state, choice);
+    let step = ScheduledStep::of(dedalus::program::NodeId(choice.node), copies).with_input(input).with_faults(faults);
     Schedule { stem: vec![step], cycle: Vec::new() }
 }

@@ -82,7 +82,9 @@ impl<'p, F: Fn(NodeId, &Fact) -> Timing> Completion<'p, F> {
         let open: Vec<_> = in_flight.filter(|copies| !self.is_scheduled(node, &copies.fact)).collect();
         let is_open = |fact: &Fact| open.iter().any(|copies| copies.fact == *fact);
         let scheduled = scheduled.into_iter().filter(|copies| !is_open(&copies.fact));
-        let step = ScheduledStep::of(node, scheduled.chain(open.iter().cloned())).with_faults(step.faults.clone());
+        let step = ScheduledStep::of(node, scheduled.chain(open.iter().cloned()))
+            .with_input(step.input.clone())
+            .with_faults(step.faults.clone());
         self.simulation.deliver(&step)?;
         Ok(step)
     }

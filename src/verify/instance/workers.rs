@@ -3,7 +3,7 @@
 //! The searched program is often a slice or a variant of the user's program. So the workers receive it for each search.
 
 use crate::instance::searcher::{Searcher, Task};
-use dedalus::program::Program;
+use dedalus::program::{Feature, Program};
 use engine::eval::ground::Ground;
 use engine::reduce::Reductions;
 use engine::system::asynchronous::{Asynchronous, Counting};
@@ -50,7 +50,10 @@ impl Searcher for Workers {
             return explore_until(system, budget, None, supervisor);
         }
         let encode = |ground| postcard::to_stdvec(&(program, ground, counting, options.reductions)).ok();
-        let Some(bytes) = ground.and_then(encode) else {
+        // Workers exchange neither history nor inputs, and with `timely` the answer needs more than their excerpt.
+        let is_portable =
+            [Feature::History, Feature::Inputs, Feature::Timely].iter().all(|&feature| !program.has(feature));
+        let Some(bytes) = ground.filter(|_| is_portable).and_then(encode) else {
             self.searched_alone = true;
             return explore_until(system, budget, None, supervisor);
         };

@@ -82,7 +82,13 @@ pub fn universes(subjects: &[Subject<'_>], bounds: Bounds) -> Result<Vec<Univers
     for (number, program) in programs.iter().enumerate() {
         for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
             let is_new = given.iter().all(|known| known.name != relation.name);
-            if relation.is_edb() && !relation.builtin && is_new && programs.iter().any(|of| reads(of, &relation.name)) {
+            let is_built_in = program.relation_named(&relation.name).is_none_or(|id| program.is_built_in(id));
+            if relation.is_edb()
+                && !relation.builtin
+                && !is_built_in
+                && is_new
+                && programs.iter().any(|of| reads(of, &relation.name))
+            {
                 let event = relation.kind == Kind::Event;
                 given.push(Given { name: &relation.name, arity: relation.arity, event, of: (number, id) });
             }

@@ -5,7 +5,6 @@ use super::{Method, Request, Technique, Turn};
 use crate::knowledge::{Knowledge, Status};
 use crate::problem::Goals;
 use crate::simplify::relevant::relevant;
-use dedalus::program::PropertyKind;
 use dedalus::schedule::Schedule;
 use engine::directed::{reach, supports};
 use semantics::violation::check_violation;
@@ -27,7 +26,7 @@ struct Directed {
 }
 
 fn open_nevers(request: &Request<'_>) -> Goals {
-    let is_never = |&index: &usize| request.problem.program.properties[index].kind == PropertyKind::Never;
+    let is_never = |&index: &usize| !request.problem.program.properties[index].kind.is_eventual();
     Goals { outcome: false, properties: request.open_goals().properties.into_iter().filter(is_never).collect() }
 }
 

@@ -41,6 +41,7 @@ fn supports(feature: Feature) -> bool {
     match feature {
         Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
+        Timers | Timely | Inputs | History | SeenCrashes | Reachable => true,
     }
 }
 
@@ -193,7 +194,9 @@ impl RunSampler {
                 *status = part.ok().flatten().map_or(Status::Open, Status::Fails);
             }
         }
-        if let End::Closed(lasso) = taken.end {
+        // Only runs with the same inputs are compared.
+        let has_inputs = taken.schedule.steps().any(|step| step.input.is_some());
+        if let (End::Closed(lasso), false) = (taken.end, has_inputs) {
             let known =
                 self.models.entry(lasso.ultimate_model(&self.program)).or_insert_with(|| taken.schedule.clone());
             if taken.schedule.length() < known.length() {

@@ -195,7 +195,11 @@ fn not_covered() -> Diagnostic {
 pub(super) fn declarations(program: &Program, lacks: impl Fn(&str) -> bool) -> String {
     let mut text = String::new();
     // A normalized relation has a rule, which names it.
-    let is_given = |relation: &&Relation| relation.is_edb() && !relation.builtin && !relation.normalised;
+    let is_given = |relation: &&Relation| {
+        let is_built_in =
+            relation.builtin || program.relation_named(&relation.name).is_some_and(|id| program.is_built_in(id));
+        relation.is_edb() && !is_built_in && !relation.normalised
+    };
     for relation in program.relations.iter().filter(is_given) {
         let location = usize::from(program.spelling == Spelling::FirstColumn);
         let columns: Vec<String> = (0..relation.arity + location).map(|column| format!("c{column}")).collect();

@@ -1,15 +1,18 @@
-//! Confluence given a choice (semantics §3 and §5).
+//! Confluence given a choice, and given the inputs (semantics §3 and §5).
 //!
 //! Runs without faults that agree on the `choice` relations must agree on every output. A fault is no race: for each run
 //! with faults, some run without must have the same outputs and choices, apart from crashed nodes.
+//!
+//! Inputs from `may` rules are no race either. All of this is about runs in which each node gets the same inputs. Runs with
+//! inputs that only a fault enables are not compared.
 //!
 //! The search compares outputs and choices together, and finds their ultimate models. The answer follows from the list of
 //! all models, so it is open unless this list is complete. Results about properties carry over as they are.
 
 use super::{Simplification, Solver, Subject};
 use crate::instance::{Options, run_ending_with};
-use crate::knowledge::{Cut, Divergence, Knowledge, Model, Status};
-use dedalus::program::{FaultLimits, Feature, LocatedFact, NodeId, Program};
+use crate::knowledge::{Cut, Divergence, Ending, Knowledge, Model, Status};
+use dedalus::program::{FaultLimits, Feature, LocatedFact, Program};
 use engine::reduce::Reductions;
 use semantics::budget::Bound;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,6 +30,7 @@ fn supports(feature: Feature) -> bool {
     match feature {
         Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
+        Timers | Timely | Inputs | History | SeenCrashes | Reachable => true,
     }
 }
 
@@ -63,7 +67,7 @@ pub fn differences<'m>(
 
 fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     let program = subject.program;
-    if program.choices.is_empty() {
+    if program.choices.is_empty() && !program.compares_inputs() {
         return None;
     }
     // Slices do not say which of their models occur in the same run.
@@ -100,28 +104,40 @@ fn judge(
     known: &Knowledge,
     solver: &mut Solver<'_>,
 ) -> (Vec<LocatedFact>, Judged) {
-    let nobody = BTreeSet::new();
-    let mut endings: Vec<(&BTreeSet<NodeId>, &Model)> =
-        known.crashes.iter().map(|(crashed, model)| (crashed, model)).collect();
-    if endings.is_empty() {
-        endings.extend(known.models.iter().map(|model| (&nobody, model)));
+    let calm = Program { faults: FaultLimits::default(), ..searched.clone() };
+    let solve_calm = |solver: &mut Solver<'_>| {
+        let without = solver.solve(&calm);
+        has_all_models(&without).map(|()| endings(&without))
+    };
+    let mut groups = endings(known);
+    let mut without: Option<Result<Endings, Option<Cut>>> = None;
+    if program.faults.allow_any() && program.compares_inputs() {
+        match without.insert(solve_calm(solver)) {
+            Ok(without) => groups.retain(|inputs, _| without.contains_key(inputs)),
+            Err(cut) => return (Vec::new(), Err(cut.clone())),
+        }
     }
-    let without_crash = endings.iter().filter(|(crashed, _)| crashed.is_empty()).map(|&(_, model)| model);
     let uncrashed = Program { faults: FaultLimits { crashes: 0, ..searched.faults.clone() }, ..searched.clone() };
-    if let (contested, Some((fact, holds, lacks))) = differences(program, without_crash) {
-        let runs = [holds, lacks].map(|model| (&uncrashed, &nobody, model));
-        return (contested, divergence(fact, runs, solver));
+    let (mut contested, mut runs) = (BTreeSet::new(), None::<(LocatedFact, _)>);
+    for group in groups.values() {
+        let running = || group.iter().filter(|ending| ending.crashed.is_empty());
+        let (facts, pair) = differences(program, running().map(|ending| &ending.model));
+        contested.extend(facts);
+        let ending = |model: &Model| running().find(|ending| ending.model == *model).map(|ending| (&uncrashed, ending));
+        runs = runs.or(pair.and_then(|(fact, holds, lacks)| Some((fact, [ending(holds)?, ending(lacks)?]))));
+    }
+    if let Some((fact, runs)) = runs {
+        return (contested.into_iter().collect(), divergence(fact, runs, solver));
     }
     if program.faults.allow_any() {
-        let calm = Program { faults: FaultLimits::default(), ..searched.clone() };
-        let without = solver.solve(&calm);
-        if let Err(cut) = has_all_models(&without) {
-            return (Vec::new(), Err(cut));
-        }
-        for (crashed, model) in endings {
-            if let Some((fact, nearest)) = unmatched(model, crashed, &without.models) {
-                let mut runs = [(searched, crashed, model), (&calm, &nobody, nearest)];
-                if nearest.contains(&fact) {
+        let without = match without.unwrap_or_else(|| solve_calm(solver)) {
+            Ok(without) => without,
+            Err(cut) => return (Vec::new(), Err(cut)),
+        };
+        for ending in groups.values().flatten() {
+            if let Some((fact, nearest)) = without.get(&ending.inputs).and_then(|others| unmatched(ending, others)) {
+                let mut runs = [(searched, ending), (&calm, nearest)];
+                if nearest.model.contains(&fact) {
                     runs.reverse();
                 }
                 return (vec![fact.clone()], divergence(fact, runs, solver));
@@ -131,26 +147,47 @@ fn judge(
     (Vec::new(), has_all_models(known).map(|()| Status::EXPLORED))
 }
 
+/// The endings of runs, by their inputs. Each list is sorted.
+type Endings = BTreeMap<Vec<LocatedFact>, Vec<Ending>>;
+
+fn endings(known: &Knowledge) -> Endings {
+    let plain = |model: &Model| Ending { crashed: BTreeSet::new(), inputs: Vec::new(), model: model.clone() };
+    let plain = known.models.iter().filter(|_| known.endings.is_empty()).map(plain);
+    let mut groups = Endings::new();
+    known
+        .endings
+        .iter()
+        .cloned()
+        .chain(plain)
+        .for_each(|ending| groups.entry(ending.inputs.clone()).or_default().push(ending));
+    groups
+}
+
 /// Returns why some models may be missing. Without a cut, this is because message counts were approximated.
 fn has_all_models(known: &Knowledge) -> Result<(), Option<Cut>> {
     let too_many = || known.undecided.is_empty().then_some(Cut::Bound(Bound::Models));
     if known.models_complete { Ok(()) } else { Err(known.cut.clone().or_else(too_many)) }
 }
 
-/// If none of `others` agrees with `model` apart from crashed nodes, returns the nearest one and a fact that differs.
-fn unmatched<'m>(model: &Model, crashed: &BTreeSet<NodeId>, others: &'m [Model]) -> Option<(LocatedFact, &'m Model)> {
-    if others.binary_search(model).is_ok() {
+/// If none of `others` agrees with `ending` apart from crashed nodes, returns the nearest one and a fact that differs.
+fn unmatched<'e>(ending: &Ending, others: &'e [Ending]) -> Option<(LocatedFact, &'e Ending)> {
+    if others.binary_search_by(|other| other.model.cmp(&ending.model)).is_ok() {
         return None;
     }
-    let differing = |other: &Model| -> Vec<LocatedFact> {
-        model.symmetric_difference(other).filter(|fact| !crashed.contains(&fact.node)).cloned().collect()
+    let differing = |other: &Ending| -> Vec<LocatedFact> {
+        ending
+            .model
+            .symmetric_difference(&other.model)
+            .filter(|fact| !ending.crashed.contains(&fact.node))
+            .cloned()
+            .collect()
     };
     let (facts, nearest) = others.iter().map(|other| (differing(other), other)).min_by_key(|(facts, _)| facts.len())?;
     Some((facts.into_iter().next()?, nearest))
 }
 
-/// Finds two runs, each of a program, with given crashed nodes and a given model.
-fn divergence(fact: LocatedFact, runs: [(&Program, &BTreeSet<NodeId>, &Model); 2], solver: &mut Solver<'_>) -> Judged {
-    let [holds, lacks] = runs.map(|(program, crashed, model)| run_ending_with(program, model, Some(crashed), solver));
+/// Finds two runs, each of a program, with a given ending.
+fn divergence(fact: LocatedFact, runs: [(&Program, &Ending); 2], solver: &mut Solver<'_>) -> Judged {
+    let [holds, lacks] = runs.map(|(program, ending)| run_ending_with(program, &ending.model, Some(ending), solver));
     Ok(Status::Fails(Divergence { fact, holds: holds?, lacks: lacks? }))
 }

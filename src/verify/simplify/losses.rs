@@ -33,6 +33,9 @@ fn supports(feature: Feature) -> bool {
         Outcome | LocalNever | GlobalNever | Finally | Lattices => true,
         // Runs with equal choices may be in different searches. [`super::choice`] removes the declaration first.
         Choice => false,
+        Timers | History | SeenCrashes | Reachable => true,
+        // These compare or restrict runs of different searches.
+        Timely | Inputs => false,
     }
 }
 

@@ -22,6 +22,11 @@ fn supports(feature: Feature) -> bool {
         Outcome | LocalNever | GlobalNever | Finally | Lattices => true,
         // The argument is about a single model. [`super::choice`] removes the declaration first.
         Choice => false,
+        Timers | History | SeenCrashes | Reachable => true,
+        // With `timely`, no fair run may remain.
+        Timely => false,
+        // Runs with different inputs have different models.
+        Inputs => false,
     }
 }
 

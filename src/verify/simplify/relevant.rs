@@ -31,6 +31,8 @@ fn supports(feature: Feature) -> bool {
         Outcome | Choice | Finally => false,
         // A message in flight holds up others.
         Fifo => false,
+        // History rules are observer rules, and the `delete` rules of a timer remain with it.
+        Timers | Timely | Inputs | History | SeenCrashes | Reachable => true,
     }
 }
 
@@ -52,6 +54,8 @@ pub fn relevant(program: &Program) -> Option<Program> {
     let mut open: Vec<RelationId> = program.nevers().chain(failing).collect();
     while let Some(relation) = open.pop() {
         if !std::mem::replace(&mut remains[relation.0 as usize], true) {
+            let cancelling = program.environment.cancellations.iter().filter(|rule| rule.timer == relation);
+            open.extend(cancelling.map(|rule| rule.helper));
             let deriving = rules().filter(|rule| rule.head.relation == relation);
             open.extend(deriving.flat_map(|rule| {
                 let positive = rule.positive.iter().map(|atom| atom.relation);

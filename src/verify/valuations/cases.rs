@@ -5,6 +5,7 @@ use crate::read::Read;
 use crate::read::open::Open;
 use analysis::Analysis;
 use dedalus::program::Program;
+use dedalus::program::environment::Word;
 use dedalus::syntax::unknowns::{Unknowns, Valuation};
 use logic::symbolic::condition::{Line, show};
 use logic::symbolic::meet::meet;
@@ -204,10 +205,18 @@ impl<'a> Cases<'a> {
     }
 }
 
+type Way = fn(&Program, &mut Oracle<'_>) -> Result<Vec<Output>, Halt>;
+
 /// Settles the oracle's case with one of two methods, and tries the other if the first reaches a limit. If a program
 /// has counters, the method that takes steps comes first, because the other one would not end.
 fn settle_one(analysis: &Analysis, program: &Program, oracle: &mut Oracle<'_>) -> Result<Vec<Output>, Halt> {
-    type Way = fn(&Program, &mut Oracle<'_>) -> Result<Vec<Output>, Halt>;
+    if program.environment.words.iter().any(|(word, _)| *word != Word::Reachable) {
+        return Err(Halt::Stopped(Bound::Solver));
+    }
+    // The method that takes steps takes no restarts.
+    if program.faults.restarts > 0 {
+        return possible::settle(program, oracle);
+    }
     let [first, second]: [Way; 2] = if analysis.counters.is_empty() {
         [possible::settle, reach::settle]
     } else {

@@ -79,6 +79,8 @@ struct RawStep<'a> {
     #[serde(borrow, default)]
     from: Option<Vec<Raw<'a>>>,
     #[serde(borrow, default)]
+    input: Option<Raw<'a>>,
+    #[serde(borrow, default)]
     faults: Vec<Raw<'a>>,
 }
 
@@ -110,7 +112,8 @@ pub fn read(program: &Program, name: &str, text: &str) -> Result<Claims, (Source
     let violations: Vec<_> = raw
         .invariants
         .iter()
-        .filter(|i| i.holds == Some(false) && i.case.is_none())
+        .filter(|i| i.holds == Some(i.kind.is_some_and(|kind| kind.get() == "\"reachable\"")) && i.case.is_none())
+        .filter(|i| i.holds == Some(false) || !i.schedule.is_empty())
         .filter_map(|invariant| reader.invariant(invariant))
         .collect();
     let outcome = raw.outcome.as_ref().and_then(|outcome| reader.outcome(outcome));
@@ -188,7 +191,7 @@ impl<'a> Reader<'a> {
         let kind = match raw.kind {
             None => PropertyKind::Never,
             Some(kind) => {
-                let words: String = self.value(kind, "`never`, `finally` or `finally never`")?;
+                let words: String = self.value(kind, "`never`, `finally`, `finally never` or `reachable`")?;
                 match PropertyKind::ALL.into_iter().find(|kind| kind.name() == words) {
                     Some(kind) => kind,
                     None => return self.fail(codes::WITNESS_NO_JSON, kind, "there is no such kind of property"),
@@ -223,7 +226,18 @@ impl<'a> Reader<'a> {
         let faults: Option<Vec<Vec<Fault>>> = raw.faults.iter().map(|&fault| self.faults(fault, &name)).collect();
         let mut faults = faults?.concat();
         faults.sort_unstable();
-        Some(ScheduledStep::of(node, copies).with_faults(faults))
+        let input = match raw.input {
+            Some(input) => self.input(input, &name)?,
+            None => None,
+        };
+        Some(ScheduledStep::of(node, copies).with_input(input).with_faults(faults))
+    }
+
+    /// Reads the input of a step of the node `name`.
+    fn input(&mut self, raw: Raw<'a>, name: &str) -> Option<Option<Fact>> {
+        let text: String = self.value(raw, "a fact in quotes")?;
+        let read = parse::parse(self.program, "", &format!("{name} may {text}"));
+        Some(self.as_read(raw, read)?.stem.into_iter().find_map(|step| step.input))
     }
 
     /// Reads a fault of a step of the node `name`.

@@ -16,7 +16,7 @@ use questions::check::explained::explained;
 use questions::check::minimize::minimize;
 use questions::check::points::{first_race, points, unsearched};
 use questions::check::vacuous::{idle, vacuous};
-use questions::check::{Case, view};
+use questions::check::{Case, environment, view};
 use questions::sarif;
 use questions::view::runs;
 use report::formats::Drawable;
@@ -201,11 +201,13 @@ fn warn(case: &Case<'_>, session: &mut Session) {
     match (case.answer.verdict, case.answer.basis) {
         // These warnings guess why a search does not end, but this one was not allowed to.
         (Verdict::Inconclusive, Basis::Bound(Bound::Interrupt)) | (Verdict::Confluent | Verdict::Holds, _) => {}
+        (Verdict::Inconclusive, Basis::Bound(Bound::Timely)) => {}
         (Verdict::Inconclusive, _) => session.report(case.sources, &case.analysis.warnings(case.program)),
         (Verdict::Diffluent | Verdict::Violated, _) => {
             session.report(case.sources, &distributive::warnings(case.program))
         }
     }
+    session.report(case.sources, &environment::warnings(case));
     // A warning that is already reported may name the cause.
     let mut causes =
         session.diagnostics.iter().map(|finding| codes::Code(finding.code)).filter(|code| code.questions_answer());

@@ -43,7 +43,7 @@ pub fn rule<'a>(
         context,
         place,
         located: role != Role::Operational,
-        observes: role == Role::Observer,
+        observes: matches!(role, Role::Observer | Role::History),
         occurrences: Occurrences::read(draft, place, role != Role::Operational),
         names: Vec::new(),
         made_up: 0,
@@ -54,7 +54,7 @@ pub fn rule<'a>(
         sound: true,
         diagnostics,
     };
-    let location = body.location(draft);
+    let location = body.location(draft, role);
     let (positive, negative) = body.literals(draft);
     let head = body.head(draft);
     let (conditions, destination) = body.bind(draft, location)?;
@@ -135,18 +135,20 @@ impl<'a> Body<'_, '_, 'a> {
     }
 
     /// Returns the location of the body. Also creates a variable for the location of the rule if it needs one.
-    fn location(&mut self, draft: &Draft<'a>) -> Option<Term> {
+    fn location(&mut self, draft: &Draft<'a>, role: Role) -> Option<Term> {
         if self.located {
             let shared = draft.atoms().chain([&draft.head]).any(|atom| matches!(atom.place, Place::Unwritten));
             if shared && matches!(self.place.own, Place::Unwritten | Place::Anonymous) {
                 self.own = Some(self.make_up());
             }
-            return None;
+            if role != Role::History {
+                return None;
+            }
         }
         match self.place.own {
             Place::Variable(name) => Some(Term::Variable(self.variable(name))),
             Place::Constant(value) => Some(Term::Constant(value)),
-            Place::Unwritten | Place::Anonymous | Place::Computed(_) => None,
+            Place::Unwritten | Place::Anonymous | Place::Computed(_) => self.own.map(Term::Variable),
         }
     }
 

@@ -36,7 +36,9 @@ pub fn warnings(
     }
     for property in properties {
         let entry = drafts.entry(property.relation);
-        if (entry.derived.is_some() || entry.fact.is_some()) && derivable[property.relation.0 as usize] {
+        if (entry.derived.or(entry.fact).is_some() || ["crashed", "restarted"].contains(&entry.name))
+            && derivable[property.relation.0 as usize]
+        {
             continue;
         }
         let message = format!("nothing can derive `{}`, so it is always empty", entry.name);
@@ -44,6 +46,7 @@ pub fn warnings(
             PropertyKind::Never | PropertyKind::FinallyNever => {
                 ("always satisfied", "write a rule that derives it when something happens that must not happen")
             }
+            PropertyKind::Reachable => ("never satisfied", "write a rule that derives it when this has happened"),
             PropertyKind::Finally => ("never satisfied", "write a rule that derives it when the program is done"),
         };
         let finding = Diagnostic::at(codes::NEVER_UNDERIVABLE, property.span, message, label);

@@ -74,6 +74,8 @@ pub struct Senders<'r> {
     pub synchronous: &'r [Rule],
     /// Observer rules send nothing, but they may name nodes.
     pub observers: &'r [Rule],
+    /// The history relations, whose first column need not be a node.
+    pub history: &'r [crate::program::RelationId],
 }
 
 pub struct Network {
@@ -256,7 +258,8 @@ fn unreachable_places(
     let mut reported = FxHashSet::default();
     let operational = senders.operational.iter().map(|rule| (rule, rule.location));
     let observers = senders.observers.iter().flat_map(|rule| {
-        let places = rule.positive.iter().map(|atom| atom.terms.first().copied());
+        let atoms = rule.positive.iter().filter(|atom| !senders.history.contains(&atom.relation));
+        let places = atoms.map(|atom| atom.terms.first().copied());
         places.map(move |place| (rule, place))
     });
     for (rule, place) in operational.chain(observers) {

@@ -16,7 +16,7 @@
 use super::location::{Across, BodyLocation, FIRST_COLUMN, show};
 use super::relations::{Draft, Drafts, Place};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Program, Property, RelationId, RuleKind, Spelling, Symbols};
+use crate::program::{Environment, Program, Property, RelationId, RuleKind, Spelling, Symbols};
 use crate::source::Span;
 use crate::syntax::ast::{Declaration, Time};
 use std::collections::{BTreeSet, VecDeque};
@@ -28,6 +28,8 @@ pub enum Role {
     Operational,
     /// Reads a global snapshot of all nodes.
     Observer,
+    /// Derives history.
+    History,
     /// Joins across nodes or reads a given round. Allowed only with synchronous rounds.
     Synchronous,
 }
@@ -45,13 +47,15 @@ enum Reach<'a> {
     Across(Across<'a>),
     Crash(Span),
     Round(Span),
+    /// The rule reads history or `crashed`, which has this name.
+    Global(Span, &'a str),
 }
 
 /// Assigns a role to each rule. Marks a rule as unsound if no role is allowed.
 pub fn assign<'a>(
     drafts: &mut Drafts<'a>,
     places: &[BodyLocation<'a>],
-    symbols: &Symbols,
+    (environment, symbols): (&Environment, &Symbols),
     synchronous: bool,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Roles {
@@ -68,16 +72,21 @@ pub fn assign<'a>(
     let crash = crash(drafts);
     let observed = observed(drafts, &derivers);
     let mut roles = Roles { rules: vec![Role::Operational; drafts.rules.len()], relations: vec![false; relations] };
-    if let Some(crash) = crash {
-        roles.relations[index(crash)] = true;
-    }
+    let global: Vec<RelationId> = environment.history.iter().copied().chain(environment.crashed).collect();
+    global.iter().chain(&crash).for_each(|&relation| roles.relations[index(relation)] = true);
 
     // The rules of a misspelled invariant are probably observer rules.
     let is_misspelled = asserted(drafts).any(|name| drafts.named(name).is_none());
     let mut queue = VecDeque::new();
     for (i, place) in places.iter().enumerate() {
         let draft = &drafts.rules[i];
-        let Some(reach) = reach(draft, place, crash) else { continue };
+        if environment.history.contains(&draft.head.relation) {
+            roles.rules[i] = Role::History;
+            continue;
+        }
+        let seen = draft.atoms().find(|atom| global.contains(&atom.relation));
+        let seen = seen.map(|atom| Reach::Global(atom.span, drafts.entry(atom.relation).name));
+        let Some(reach) = seen.or_else(|| reach(draft, place, crash)) else { continue };
         let head = index(draft.head.relation);
         if draft.kind == RuleKind::Deductive
             && needed[head].is_none()
@@ -198,7 +207,7 @@ pub fn unknown_to_searches(program: &Program, crash: Option<RelationId>) -> Vec<
                     let message = format!("`{property_shown}` depends on `crash`");
                     found.push(
                         Diagnostic::at(codes::ROUND_IN_BODY, span, message, "only `watershed faults` knows this")
-                            .help("a crashed node keeps the facts of its last step, so write the property about these"),
+                            .help("write `crashed(N)`, which is true once the node N has crashed"),
                     );
                 }
                 open.push((relation, property));
@@ -266,6 +275,11 @@ fn refusal(
             "a node cannot know this",
         )
         .help("only observer rules, such as those for `pre` and `post`, can read `crash`"),
+        Reach::Global(at, read) => {
+            let message = format!("a rule of the protocol, for `{name}`, reads `{read}`");
+            Diagnostic::at(codes::OPERATIONAL_CRASH, at, message, "a node cannot know this")
+                .help("only the rules of properties, and history rules, can read history and `crashed`")
+        }
         Reach::Round(at) => Diagnostic::at(
             codes::ROUND_IN_BODY,
             at,
@@ -291,7 +305,7 @@ fn refusal(
 fn tolerated(place: &BodyLocation<'_>, reach: Reach<'_>, symbols: &Symbols) -> Option<Diagnostic> {
     let label = "works only with synchronous rounds";
     match reach {
-        Reach::Crash(_) => None,
+        Reach::Crash(_) | Reach::Global(..) => None,
         Reach::Round(at) => {
             let message = "an operational rule reads the facts of a numbered round";
             Some(Diagnostic::at(codes::SYNCHRONOUS_RULE, at, message, label))
@@ -317,7 +331,7 @@ fn check_mixtures(drafts: &mut Drafts<'_>, roles: &Roles, derivers: &[Vec<u32>],
         let observer = rules.iter().find(|&&rule| roles.rules[rule as usize] == Role::Observer);
         for &rule in rules {
             let draft = &drafts.rules[rule as usize];
-            if roles.rules[rule as usize] == Role::Observer || !draft.sound {
+            if matches!(roles.rules[rule as usize], Role::Observer | Role::History) || !draft.sound {
                 continue;
             }
             let name = drafts.relations[relation].name;

@@ -1,10 +1,11 @@
-//! Warns about messages to nodes at which no rule can read them.
+//! Warns about messages to nodes at which no rule can read them, and about messages that are probably timers.
 //!
 //! For each relation, it computes the nodes at which the relation may have a fact. A set of nodes is a bit mask, so
 //! larger networks get no warning.
 
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Destination, Expr, Program, RelationId, Rule, RuleKind, Term, Value};
+use crate::program::{Destination, Expr, Feature, Program, RelationId, Rule, RuleKind, Term, Value};
+use std::collections::BTreeMap;
 
 /// A set of nodes, with one bit for each.
 type Nodes = u64;
@@ -44,6 +45,39 @@ pub fn warnings(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
         let finding = Diagnostic::at(codes::NO_RECEIVER, rule.head.span, message, "expected a reader at the receiver");
         let help = format!("rules read `{name}` at {}: send it there, or read it at {to}", places.show(read_at));
         diagnostics.push(finding.with(reader.span, "this rule reads it").help(help));
+    }
+}
+
+/// Reports each relation whose messages all go to their sender, if a restart or `fifo` would treat a timer differently.
+pub fn undeclared_timers(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+    let restarts = program.has(Feature::Restarts);
+    if !(restarts || program.has(Feature::Fifo)) || program.nodes.len() > Nodes::BITS as usize {
+        return;
+    }
+    let places = Places::of(program);
+    let stays = |rule: &&Rule| {
+        let from = places.fires(rule, None);
+        matches!(rule.head.destination, Destination::Here) || from.count_ones() == 1 && places.derives(rule) == from
+    };
+    let mut senders: BTreeMap<RelationId, Vec<&Rule>> = BTreeMap::new();
+    for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Async) {
+        senders.entry(rule.head.relation).or_default().push(rule);
+    }
+    senders.retain(|&relation, rules| program.is_message(relation) && rules.iter().all(stays));
+    for (relation, rules) in senders {
+        let at = rules.iter().fold(0, |nodes, rule| nodes | places.fires(rule, None));
+        let can_fail = program.node_ids().any(|node| at >> node.0 & 1 == 1 && program.faults.allow(node));
+        let difference = if restarts && can_fail && !program.is_durable(relation) {
+            "survives a restart"
+        } else if program.connection(relation).is_some() && at != 0 {
+            "arrives in order"
+        } else {
+            continue;
+        };
+        let name = &program.relation(relation).name;
+        let message = format!("`{name}` is only sent to its sender, and as a message it {difference}");
+        let finding = Diagnostic::at(codes::UNDECLARED_TIMER, rules[0].head.span, message, "a timer would not");
+        diagnostics.push(finding.help(format!("if it is a timer, declare it: `timer {name};`")));
     }
 }
 

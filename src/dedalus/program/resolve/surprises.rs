@@ -27,6 +27,7 @@ pub fn warnings(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
         Some(finding) => diagnostics.push(finding),
         None => super::receivers::warnings(program, diagnostics),
     }
+    super::receivers::undeclared_timers(program, diagnostics);
     static_state(program, diagnostics);
     count_is_zero(program, diagnostics);
     let declared = program.properties.iter().filter(|property| property.promise.is_none());
@@ -165,7 +166,8 @@ fn counts_itself(rule: &Rule) -> Option<Diagnostic> {
 
 /// Warns if the program has several nodes and sends messages, but each node sends only to itself.
 fn nothing_leaves(program: &Program) -> Option<Diagnostic> {
-    let mut sends = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
+    let mut sends =
+        program.rules.iter().filter(|rule| rule.kind == RuleKind::Async && program.is_message(rule.head.relation));
     let first = sends.next()?;
     let stays = |rule: &Rule| matches!(rule.head.destination, Destination::Here);
     let names_a_node = first.head.terms.iter().any(|term| matches!(term, HeadTerm::Expr(Expr::Variable(_))));

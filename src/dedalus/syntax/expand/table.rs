@@ -79,9 +79,17 @@ impl Tables {
             let message = format!("{what} changes a table, but `{}` is not a table", head.name.text);
             let finding = Diagnostic::at(codes::NOT_DECLARED, head.name.span, message, "not a table");
             let help = format!("declare it with its columns, such as `table {}(name -> value);`", head.name.text);
-            diagnostics.push(finding.help(help));
+            let finding = finding.help(help);
+            let timer = format!("if it is a timer, declare it: `timer {};`", head.name.text);
+            diagnostics.push(if rule.shorthand == Some(Shorthand::Delete) { finding.help(timer) } else { finding });
             return Vec::new();
         };
+        if matches!(rule.shorthand, Some(Shorthand::May(_))) {
+            let message = format!("`may` gives an input, but `{}` is a table", head.name.text);
+            let finding = Diagnostic::at(codes::MISPLACED_SHORTHAND, head.span, message, "expected a plain relation");
+            diagnostics.push(finding.help("let another relation be the input, and change the table when it comes"));
+            return Vec::new();
+        }
         if rule.shorthand == Some(Shorthand::Once) {
             let message = format!("`once` sends a message, but `{}` is a table", head.name.text);
             let finding = Diagnostic::at(codes::MISPLACED_SHORTHAND, head.span, message, "expected a message");

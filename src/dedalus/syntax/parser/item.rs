@@ -12,10 +12,38 @@ use crate::syntax::token::TokenKind;
 
 const ITEM: &str = "an include, a declaration, a fact or a rule";
 /// The words that start an item other than a fact or a rule.
-pub const DECLARATIONS: [&str; 26] = [
-    "include", "nodes", "output", "input", "event", "choice", "never", "finally", "durable", "serial", "fifo", "drift",
-    "assume", "maybe", "key", "seal", "const", "keep", "table", "once", "delete", "lattice", "join", "function",
-    "monotone", "morphism",
+pub const DECLARATIONS: [&str; 31] = [
+    "include",
+    "nodes",
+    "output",
+    "input",
+    "event",
+    "choice",
+    "never",
+    "finally",
+    "durable",
+    "serial",
+    "fifo",
+    "drift",
+    "assume",
+    "maybe",
+    "key",
+    "seal",
+    "const",
+    "keep",
+    "table",
+    "once",
+    "delete",
+    "lattice",
+    "join",
+    "function",
+    "monotone",
+    "morphism",
+    "timer",
+    "timely",
+    "history",
+    "reachable",
+    "may",
 ];
 
 const END_HELP: &str = "each item ends with `;` or `.`";
@@ -34,11 +62,15 @@ impl Parser<'_> {
                 "event" => self.names().map(Declaration::Event).map(ItemKind::Declaration),
                 "choice" => self.names().map(Declaration::Choice).map(ItemKind::Declaration),
                 "durable" => self.names().map(Declaration::Durable).map(ItemKind::Declaration),
+                "timer" => self.names().map(Declaration::Timer).map(ItemKind::Declaration),
+                "timely" => self.timely().map(ItemKind::Declaration),
+                "history" => self.names().map(Declaration::History).map(ItemKind::Declaration),
+                "may" => self.input_rule(),
                 "serial" => self.serial().map(ItemKind::Declaration),
                 "fifo" if self.ends_after_word() => Ok(ItemKind::Declaration(Declaration::Fifo(Vec::new()))),
                 "fifo" => self.names().map(Declaration::Fifo).map(ItemKind::Declaration),
                 "drift" => self.drift().map(ItemKind::Declaration),
-                "never" | "finally" => self.property().map(ItemKind::Declaration),
+                "never" | "finally" | "reachable" => self.property().map(ItemKind::Declaration),
                 "assume" => self.assumptions().map(ItemKind::Declaration),
                 "key" => self.keys().map(ItemKind::Declaration),
                 "seal" => self.seal().map(ItemKind::Declaration),
@@ -83,6 +115,36 @@ impl Parser<'_> {
         self.advance();
         let (body, closing_comments) = self.body()?;
         Ok(ItemKind::Rule(Box::new(Rule { shorthand: Some(shorthand), head, body, closing_comments })))
+    }
+
+    /// Parses a rule after `may`. Its limit and its body can be left out.
+    fn input_rule(&mut self) -> Parsed<ItemKind> {
+        self.advance();
+        let has_limit = self.kind() != TokenKind::Identifier || self.kind_ahead(1) == TokenKind::Identifier;
+        let limit = if has_limit { Some(self.constant("a limit")?) } else { None };
+        let head = self.atom()?;
+        if let Some((_, span)) = head.time {
+            let finding = Diagnostic::at(
+                codes::MISPLACED_SHORTHAND,
+                span,
+                "the head of a `may` rule has a suffix",
+                "expected no `@`",
+            );
+            return Err(
+                self.report(finding.help("an input holds in the step that takes it: `may 2 put(X) :- item(X);`"))
+            );
+        }
+        let has_body = self.accept(TokenKind::Arrow) || self.accept(TokenKind::LeftArrow);
+        let (body, closing_comments) = if has_body { self.body()? } else { Default::default() };
+        Ok(ItemKind::Rule(Box::new(Rule { shorthand: Some(Shorthand::May(limit)), head, body, closing_comments })))
+    }
+
+    fn timely(&mut self) -> Parsed<Declaration> {
+        if self.ends_after_word() {
+            return Ok(Declaration::Timely(self.previous_span()));
+        }
+        self.advance();
+        Err(self.unexpected("`;`", "`timely;` applies to all timers, and names none"))
     }
 
     /// Whether `assume (` starts an `assume` declaration. This is so if an operator follows the closing parenthesis,
@@ -169,7 +231,9 @@ impl Parser<'_> {
 
     /// Parses `never r`, `finally r` or `finally never r`. In `finally never;`, `never` is the name of a relation.
     fn property(&mut self) -> Parsed<Declaration> {
-        let kind = if self.word() == "never" {
+        let kind = if self.word() == "reachable" {
+            PropertyKind::Reachable
+        } else if self.word() == "never" {
             if self.kind_ahead(2) == TokenKind::Identifier {
                 self.advance();
                 let help = "write `finally never r;` if `r` may have facts for some time, and `never r;` otherwise";

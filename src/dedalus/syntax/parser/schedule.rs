@@ -3,7 +3,7 @@
 use super::{Parsed, Parser, Reported};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{Argument, Atom};
-use crate::syntax::schedule_tree::{CopyPhrase, SchedulePhrase, StepPhrase};
+use crate::syntax::schedule_tree::{CopyPhrase, FaultPhrase, SchedulePhrase, StepPhrase};
 use crate::syntax::token::{Token, TokenKind};
 
 const STEP_HELP: &str =
@@ -78,40 +78,60 @@ impl Parser<'_> {
 
     fn step(&mut self) -> Parsed<StepPhrase> {
         let node = self.constant("a node")?;
-        let mut deliver = Vec::new();
-        if self.accept(TokenKind::LeftBrace) {
-            if self.kind() != TokenKind::RightBrace {
-                deliver = self.list(|parser| parser.copy())?;
-            }
-            self.expect(TokenKind::RightBrace, "`,` or `}`", STEP_HELP)?;
+        let (mut deliver, mut input) = (Vec::new(), None);
+        if self.accept_word("may") {
+            let fact = self.ground_atom()?;
+            input =
+                Some((fact, if self.accept_word("by") { Some(self.constant("the number of a rule")?) } else { None }));
+        } else {
+            deliver = self.in_braces(Self::copy)?.unwrap_or_default();
         }
         let mut faults = Vec::new();
         while self.kind() == TokenKind::Identifier && !self.at_loop_mark() {
-            let word = self.name("a fault", STEP_HELP)?;
-            match word.text.as_str() {
-                "restart" | "crash" => faults.push((word, None)),
-                "omission" | "duplication" => faults.push((word, Some(self.constant("the node that it is sent to")?))),
-                _ => {
-                    let message = format!("expected `;` or a fault, found `{}`", word.text);
-                    let finding = Diagnostic::at(codes::UNEXPECTED_TOKEN, word.span, message, "not a fault");
-                    return Err(self.report(finding.help(FAULT_HELP)));
-                }
-            }
+            faults.push(self.fault()?);
         }
         if !matches!(self.kind(), TokenKind::Semicolon | TokenKind::End) && !self.at_loop_mark() {
             return Err(self.unexpected("`{`, `;`, `loop:` or the end of the schedule", STEP_HELP));
         }
         let span = node.span.to(self.previous_span());
-        Ok(StepPhrase { node, deliver, faults, span })
+        Ok(StepPhrase { node, deliver, input, faults, span })
+    }
+
+    fn accept_word(&mut self, word: &str) -> bool {
+        self.kind() == TokenKind::Identifier && self.word() == word && self.accept(TokenKind::Identifier)
+    }
+
+    /// Parses a list in braces, if there is one.
+    fn in_braces<T>(&mut self, element: impl FnMut(&mut Self) -> Parsed<T>) -> Parsed<Option<Vec<T>>> {
+        if !self.accept(TokenKind::LeftBrace) {
+            return Ok(None);
+        }
+        let list = if self.kind() == TokenKind::RightBrace { Vec::new() } else { self.list(element)? };
+        self.expect(TokenKind::RightBrace, "`,` or `}`", STEP_HELP)?;
+        Ok(Some(list))
+    }
+
+    fn fault(&mut self) -> Parsed<FaultPhrase> {
+        let word = self.name("a fault", STEP_HELP)?;
+        let to = match word.text.as_str() {
+            "restart" => return Ok(FaultPhrase { word, to: None, only: None }),
+            "crash" => None,
+            "omission" | "duplication" => Some(self.constant("the node that it is sent to")?),
+            _ => {
+                let message = format!("expected `;` or a fault, found `{}`", word.text);
+                let finding = Diagnostic::at(codes::UNEXPECTED_TOKEN, word.span, message, "not a fault");
+                return Err(self.report(finding.help(FAULT_HELP)));
+            }
+        };
+        Ok(FaultPhrase { word, to, only: self.in_braces(Self::ground_atom)? })
     }
 
     /// Parses a fact, and the sender if `from` follows.
     fn copy(&mut self) -> Parsed<CopyPhrase> {
         let fact = self.ground_atom()?;
-        if self.kind() != TokenKind::Identifier || self.word() != "from" {
+        if !self.accept_word("from") {
             return Ok(CopyPhrase { fact, from: None });
         }
-        self.advance();
         Ok(CopyPhrase { fact, from: Some(self.constant("the node that sent it")?) })
     }
 

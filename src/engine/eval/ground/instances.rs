@@ -56,7 +56,7 @@ pub struct Instances {
     pub rules: Vec<Instance>,
     /// The facts that are given at every step.
     pub always: Vec<AtomId>,
-    /// The facts that are given at one step, with that step.
+    /// The facts that are given at one step, with that step. `restarted()` has step 0, which never comes.
     pub events: Vec<(AtomId, u64)>,
     /// For each group that an aggregate can have, what is aggregated and which heads can result.
     pub aggregations: Vec<Aggregation>,
@@ -133,6 +133,8 @@ pub fn instances(program: &Program, budget: &Budget) -> Option<Instances> {
     for (atom, (_, fact)) in (0..).zip(&instances.atoms) {
         if program.relation(fact.relation).builtin {
             instances.always.push(atom);
+        } else if Some(fact.relation) == program.environment.restarted {
+            instances.events.push((atom, 0));
         }
     }
     instances.always.sort_unstable();
@@ -392,7 +394,7 @@ fn positive_program(program: &Program, drafts: &[Draft], aggregated: &[Aggregate
 fn unchanging(program: &Program, aggregated: &[Aggregated]) -> Vec<bool> {
     let mut unchanging = vec![true; program.relations.len()];
     let heads = program.rules.iter().map(|rule| rule.head.relation);
-    for head in heads.chain(aggregated.iter().map(Aggregated::derives)) {
+    for head in heads.chain(aggregated.iter().map(Aggregated::derives)).chain(program.environment.restarted) {
         unchanging[head.0 as usize] = false;
     }
     for fact in program.facts.iter().filter(|fact| fact.when != When::Always) {
@@ -414,6 +416,9 @@ fn given(program: &Program) -> Vec<Fact> {
         for node in program.node_ids() {
             given.extend(program.nodes.iter().map(|&n| Fact { relation, values: located(node, &[n]) }));
         }
+    }
+    if let Some(relation) = program.environment.restarted.filter(|_| program.faults.restarts > 0) {
+        given.extend(program.node_ids().map(|node| Fact { relation, values: located(node, &[]) }));
     }
     let nodes = RelationId(program.relations.len() as u32);
     given.extend(program.nodes.iter().map(|&node| Fact { relation: nodes, values: [node].into() }));

@@ -18,7 +18,9 @@
 //! remembered like other local steps. To save time at nodes where every batch matters, pairs of messages are checked
 //! first. A larger batch is checked only if one of its messages can be delivered before each of the others.
 //!
-//! Nothing is left out on ordered channels. Choices with faults are never left out. A node that receives one message at
+//! No history rule may apply in any of the three steps. c₁ sends nothing to x, so it neither sets nor cancels a timer.
+//!
+//! Nothing is left out on ordered channels. Choices with faults or inputs are never left out. A node that receives one message at
 //! a time has no batches.
 
 use super::{Asynchronous, Choice, Stop, buffer, local};
@@ -67,7 +69,7 @@ impl Asynchronous<'_> {
         kept.clear();
         for of_node in choices.chunk_by(|a, b| a.node == b.node) {
             let node = of_node[0].node;
-            let (of_node, with_faults) = of_node.split_at(of_node.partition_point(|choice| choice.faults == 0));
+            let (of_node, with_faults) = of_node.split_at(of_node.partition_point(|choice| choice.incidents == 0));
             if of_node.len() <= 2 || self.program.is_serial(NodeId(node)) {
                 kept.extend_from_slice(of_node);
                 kept.extend_from_slice(with_faults);
@@ -169,6 +171,9 @@ impl Asynchronous<'_> {
         let (Ok(whole), Ok(start)) = (whole, start) else { return false };
         let Ok(end) = self.steps.moved(node, start.next, left, buffers.inbox(left)) else { return false };
         if whole.alarm || (end.next, end.snapshot) != (whole.next, whole.snapshot) {
+            return false;
+        }
+        if self.histories.is_some() && [whole, start, end].iter().any(|step| self.may_record(node, step.snapshot)) {
             return false;
         }
         if self.reduced.mutation() == Some(Mutation::Batches) {

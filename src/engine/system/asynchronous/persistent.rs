@@ -25,9 +25,9 @@ struct StepsOfNode {
     count: usize,
     /// Whether the first choice has no effect.
     idles: bool,
-    /// Whether the node takes a step with an effect in every fair run. Faults need not happen.
+    /// Whether the node takes a step with an effect in every fair run. Faults and inputs need not happen.
     moves: bool,
-    /// Whether observers may notice if one of the steps is taken before those of other nodes.
+    /// Whether observers or history rules may notice if one of the steps is taken before those of other nodes.
     is_seen: bool,
 }
 
@@ -46,7 +46,7 @@ impl Asynchronous<'_> {
 
     fn steps_of_node(&mut self, state: &[u32], choices: &[Choice], next: &mut Vec<u32>) -> Result<StepsOfNode, Stop> {
         let idles = !self.step(state, choices[0], next)? && next == state && choices[0].inbox == 0;
-        let moves = choices.partition_point(|choice| choice.faults == 0) > usize::from(idles);
+        let moves = choices.partition_point(|choice| choice.incidents == 0) > usize::from(idles);
         let mut steps = StepsOfNode { count: choices.len() - usize::from(idles), idles, moves, is_seen: false };
         if self.observers && self.reduced.observed().is_some() {
             for &choice in choices {
@@ -55,6 +55,12 @@ impl Asynchronous<'_> {
                     steps.is_seen = true;
                     break;
                 }
+            }
+        }
+        if self.histories.is_some() {
+            for &choice in choices {
+                let shown = self.moved(state, choice)?.snapshot;
+                steps.is_seen |= self.may_record(choice.node, shown);
             }
         }
         Ok(steps)

@@ -70,9 +70,9 @@ impl Asynchronous<'_> {
         if !self.observers {
             return Ok(Vec::new());
         }
-        let mut snapshots = self.snapshots(state).to_vec();
-        snapshots[node as usize] = shown;
-        self.observed_violations(&snapshots)
+        let mut changed = state.to_vec();
+        changed[2 * self.program.nodes.len() + node as usize] = shown;
+        self.observed_violations(&changed)
     }
 
     /// For each node, what observers last saw of it, as a number. Empty if there are no observers.

@@ -1,37 +1,42 @@
 //! Global snapshots: the latest step of each node, as observer rules see it, and the properties that it contradicts.
 //!
-//! There is a snapshot only once every node has taken its first step. Before that, no property is contradicted.
+//! There is a snapshot only once every node has taken its first step. Before that, no property is contradicted. With
+//! history, a node starts with the snapshot of its static facts.
 
 use super::Asynchronous;
 use crate::eval::store::FactId;
 use crate::reduce::observed;
-use dedalus::program::{Fact, Program, Property, PropertyKind, RelationId};
+use dedalus::program::{Fact, Program, PropertyKind, RuleKind};
 use rustc_hash::FxHashMap;
-use search::system::Stop;
+use search::system::{Stop, System as _};
 use search::words::equal;
-use semantics::eval::naive;
+use semantics::budget::Budget;
+use semantics::eval::naive::Naive;
+use semantics::snapshot::{Snapshot, contradicts};
 use std::collections::BTreeSet;
 
 /// The properties that snapshots contradict.
 #[derive(Debug, Clone, Default)]
 pub struct Contradictions {
     numbers: FxHashMap<Box<[u32]>, usize>,
-    /// For each numbered snapshot, the properties as sorted indices.
+    /// For each numbered key, the properties as sorted indices.
     properties: Vec<Vec<u32>>,
-    /// The latest snapshot with its number. Most steps leave the snapshot as it is.
+    /// The latest key with its number. A key is the part of a state after the buffers, which most steps leave as it is.
     latest: (Vec<u32>, usize),
 }
 
-/// Returns which relations of nodes a snapshot contains: those that observer rules read, and those of properties.
-pub fn relations(program: &Program) -> Vec<bool> {
+/// Returns which relations of nodes a snapshot contains: those that observer rules read, and those of properties. With
+/// `with_history`, also those that history rules read.
+pub fn relations(program: &Program, with_history: bool) -> Vec<bool> {
     let mut read = vec![false; program.relations.len()];
-    let of_properties = program.properties.iter().filter(|property| property.kind.is_eventual());
-    let of_rules = program.observers.iter().flat_map(|rule| {
+    let of_properties = program.properties.iter().filter(|property| program.is_global(property));
+    let rules = program.observers.iter().filter(|rule| with_history || rule.kind == RuleKind::Deductive);
+    let of_rules = rules.flat_map(|rule| {
         let positive = rule.positive.iter().map(|atom| atom.relation);
         positive.chain(rule.negative.iter().map(|atom| atom.relation))
     });
     for relation in of_properties.map(|property| property.relation).chain(of_rules) {
-        read[relation.0 as usize] |= !program.relation(relation).observer;
+        read[relation.0 as usize] = true;
     }
     read
 }
@@ -52,42 +57,66 @@ impl Asynchronous<'_> {
         if self.observers { &state[2 * nodes..3 * nodes] } else { &[] }
     }
 
-    /// Returns the properties that a snapshot contradicts, as sorted indices. Results are stored for reuse.
+    /// Returns for each node whether it has crashed.
+    pub(super) fn crashed(&self, state: &[u32]) -> Vec<bool> {
+        self.program.node_ids().map(|node| self.has_stopped(state, node.0)).collect()
+    }
+
+    /// Returns a word that determines the facts of `crashed` in a state.
+    pub(super) fn crash_word(&self, state: &[u32]) -> u32 {
+        if self.ledger.is_some() && self.program.environment.crashed.is_some() { state[state.len() - 1] } else { 0 }
+    }
+
+    /// Empties the snapshot of a node that has crashed, unless a `never` property may read it.
+    pub(super) fn forget_if_crashed(&self, node: u32, state: &mut [u32]) {
+        let program = self.program;
+        let is_read = program.nevers().any(|relation| program.relation(relation).observer);
+        if !is_read && self.has_stopped(state, node) {
+            state[2 * program.nodes.len() + node as usize] = 1;
+        }
+    }
+
+    /// Returns the properties that the snapshot of a state contradicts, as sorted indices. Results are stored for reuse.
     #[inline]
-    pub(super) fn contradictions(&mut self, snapshots: &[u32]) -> Result<&[u32], Stop> {
-        if equal(&self.contradictions.latest.0, snapshots) && !snapshots.is_empty() {
+    pub(super) fn contradictions(&mut self, state: &[u32]) -> Result<&[u32], Stop> {
+        // The ledger matters only because it says which nodes have crashed.
+        let unseen = usize::from(self.ledger.is_some() && self.program.faults.crashes == 0);
+        let key = &state[2 * self.program.nodes.len()..state.len() - unseen];
+        if equal(&self.contradictions.latest.0, key) && !key.is_empty() {
             return Ok(&self.contradictions.properties[self.contradictions.latest.1]);
         }
-        self.look_up_contradictions(snapshots)
+        self.look_up_contradictions(state, key)
     }
 
     #[inline(never)]
-    fn look_up_contradictions(&mut self, snapshots: &[u32]) -> Result<&[u32], Stop> {
-        let number = match self.contradictions.numbers.get(snapshots) {
+    fn look_up_contradictions(&mut self, state: &[u32], key: &[u32]) -> Result<&[u32], Stop> {
+        let number = match self.contradictions.numbers.get(key) {
             Some(&number) => number,
             None => {
-                let found = self.observe(snapshots)?;
+                let found = self.observe(state)?;
                 let Contradictions { numbers, properties, .. } = &mut self.contradictions;
-                numbers.insert(snapshots.into(), properties.len());
+                numbers.insert(key.into(), properties.len());
                 properties.push(found);
                 properties.len() - 1
             }
         };
         self.contradictions.latest.0.clear();
-        self.contradictions.latest.0.extend_from_slice(snapshots);
+        self.contradictions.latest.0.extend_from_slice(key);
         self.contradictions.latest.1 = number;
         Ok(&self.contradictions.properties[number])
     }
 
-    /// Returns the `never` relations of observers that hold in a snapshot, as sorted indices into the properties.
-    pub(super) fn observed_violations(&mut self, snapshots: &[u32]) -> Result<Vec<u32>, Stop> {
+    /// Returns the `never` relations of observers that hold in the snapshot of a state, as sorted indices into the
+    /// properties.
+    pub(super) fn observed_violations(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
         let program = self.program;
         let is_never = |&&index: &&u32| program.properties[index as usize].kind == PropertyKind::Never;
-        Ok(self.contradictions(snapshots)?.iter().filter(is_never).copied().collect())
+        Ok(self.contradictions(state)?.iter().filter(is_never).copied().collect())
     }
 
     /// Computes what [`Self::contradictions`] returns.
-    fn observe(&self, snapshots: &[u32]) -> Result<Vec<u32>, Stop> {
+    fn observe(&self, state: &[u32]) -> Result<Vec<u32>, Stop> {
+        let (program, snapshots) = (self.program, self.snapshots(state));
         if snapshots.is_empty() || snapshots.contains(&0) {
             return Ok(Vec::new());
         }
@@ -95,16 +124,22 @@ impl Asynchronous<'_> {
             self.steps.snapshot(shown - 1).iter().map(|&id| self.steps.fact(FactId(id)).clone()).collect()
         };
         let latest: Vec<BTreeSet<Fact>> = snapshots.iter().map(facts).collect();
-        let seen: Vec<Option<&BTreeSet<Fact>>> = latest.iter().map(Some).collect();
-        let observed = naive::observe(self.program, &seen)?;
-        let holds = |relation: RelationId| {
-            let mut all = observed.iter().chain(latest.iter().flatten());
-            all.any(|fact| fact.relation == relation)
-        };
-        let program = self.program;
-        let is_contradicted = |&(_, property): &(u32, &Property)| {
-            program.is_global(property) && holds(property.relation) == (property.kind != PropertyKind::Finally)
-        };
-        Ok((0u32..).zip(&program.properties).filter(is_contradicted).map(|(index, _)| index).collect())
+        let history =
+            self.histories.as_ref().map(|histories| histories.facts(state[3 * snapshots.len()])).unwrap_or_default();
+        let snapshot =
+            Snapshot { latest: latest.iter().map(Some).collect(), crashed: self.crashed(state), history: &history };
+        let evaluator = &mut Naive::within(program, Budget::default());
+        // What properties see of all nodes, and of the running ones.
+        let mut views = [None, None];
+        let mut found = Vec::new();
+        for (index, property) in (0u32..).zip(&program.properties).filter(|(_, property)| program.is_global(property)) {
+            let running_only = property.kind.is_eventual() && snapshot.crashed.contains(&true);
+            let view = match &mut views[usize::from(running_only)] {
+                Some(view) => view,
+                unknown => unknown.insert(snapshot.facts(evaluator, running_only)?),
+            };
+            found.extend(view.as_ref().is_some_and(|facts| contradicts(facts, property)).then_some(index));
+        }
+        Ok(found)
     }
 }

@@ -104,7 +104,11 @@ impl GroundSteps {
         let nodes = program
             .node_ids()
             .map(|node| {
-                let last_event = engine.events(node).last().map_or(0, |&(step, _)| step);
+                let boot: Vec<u32> =
+                    boot_facts(program, node).iter().filter_map(|fact| engine.atom(node, fact)).collect();
+                // A node that boots needs a clock.
+                let last_event =
+                    engine.events(node).last().map_or(0, |&(step, _)| step).max(u64::from(!boot.is_empty()));
                 let carried_words = engine.carried_atoms(node).div_ceil(32);
                 let at = node.0 as usize;
                 let atoms = engine.atoms(node);
@@ -129,10 +133,7 @@ impl GroundSteps {
                         .flat_map(halves)
                         .take(carried_words)
                         .collect(),
-                    boot: boot_facts(program)
-                        .filter(|&(at, _)| at == node)
-                        .filter_map(|(_, fact)| engine.atom(node, fact))
-                        .collect(),
+                    boot,
                 }
             })
             .collect();

@@ -60,8 +60,9 @@ impl RelationalSteps {
                 }
             }
         }
-        for (node, fact) in boot_facts(program) {
-            nodes[node.0 as usize].boot.push(engine.facts_mut().intern(fact));
+        for (node, table) in program.node_ids().zip(&mut nodes) {
+            table.boot = boot_facts(program, node).iter().map(|fact| engine.facts_mut().intern(fact)).collect();
+            table.last_event = table.last_event.max(u64::from(!table.boot.is_empty()));
         }
         let lattices = program.relations.iter().map(|relation| relation.lattice.clone());
         let lattices = if program.merges() { lattices.collect() } else { Vec::new() };

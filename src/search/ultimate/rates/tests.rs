@@ -23,7 +23,7 @@ fn part(states: u32, list: &[Plain], marks: &mut Marks) -> Component {
         .map(|(number, (from, to, delivered, sent))| Edge {
             from: *from,
             to: *to,
-            choice: Choice { node: 0, inbox: 0, rest: number, faults: 0 },
+            choice: Choice { node: 0, inbox: 0, rest: number, incidents: 0 },
             delivered: set(delivered),
             sent: set(sent),
             outputs: 0,

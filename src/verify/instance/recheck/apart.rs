@@ -53,7 +53,7 @@ impl Recheck<'_, '_> {
                 }
                 let mut then = Vec::new();
                 // The steps of this test have no faults.
-                if self.system.enabled(&next, &mut then).is_err() || then.iter().any(|choice| choice.faults > 0) {
+                if self.system.enabled(&next, &mut then).is_err() || then.iter().any(|choice| choice.incidents > 0) {
                     held = Held::Open;
                     continue;
                 }

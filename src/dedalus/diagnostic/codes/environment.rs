@@ -1,0 +1,52 @@
+//! Codes `21`: timers, inputs that may come, history, and what observers see.
+
+use super::{Code, Entry};
+
+table! {
+    WRONG_TIMER = "E2101", "a relation that cannot be a timer",
+        "An `@async` rule sets a timer, and a `delete` rule with `@next` cancels it. Its columns do not merge.\n\n\
+         wrong: timer retry; go(#a)@1; retry()@next :- go();\n\
+         right: timer retry; go(#a)@1; retry()@async :- go();";
+    TIMER_ELSEWHERE = "E2102", "a timer that is set at another node",
+        "A timer is a message of a node to itself. The error comes with a run whose last step sets a timer at another\n\
+         node. To start a timer there, send a message, and set the timer when it arrives.";
+    NO_TIMERS = "W2103", "`timely` in a program without timers",
+        "`timely` says that timers are eventually slower than messages. It applies to the relations that `timer`\n\
+         declares.\n\n\
+         wrong: timely; go(#a)@1; retry()@async :- go();\n\
+         right: timely; timer retry; go(#a)@1; retry()@async :- go();";
+    UNDECLARED_TIMER = "W2104", "a message that is probably a timer",
+        "All messages of this relation go to their sender. As a message, it survives a restart of the node, and `fifo`\n\
+         orders it. A real timer does neither, so the answer may be wrong for the real system.\n\n\
+         unsure: fifo; go(#a)@1; retry()@async :- go();\n\
+         sure:   fifo; timer retry; go(#a)@1; retry()@async :- go();";
+    STAYS_BUSY = "W2105", "a system that stays busy, so that no timer can be timely",
+        "With `timely`, only those runs count in which timers eventually fire in a quiet system: no message is in\n\
+         flight, and no idle step changes a node or sends. If the system can stay busy forever while a timer is set,\n\
+         no such run continues from there. Then `finally` and confluence have no answer. Send in reaction to a timer\n\
+         or a message, and not in every step.";
+    WRONG_HISTORY = "E2106", "history that is not used as history",
+        "A history relation has no facts at first. Its rules have no `@`. They read one step of one node, `crashed`,\n\
+         and the history of earlier steps. Only properties, observer rules and history rules can read it.\n\n\
+         wrong: history both; never both; up(#a); up(#b); both() :- up(#a), up(#b);\n\
+         right: history seen; never both; up(#a); up(#b); seen(N) :- up(#N); both() :- seen(a), seen(b);";
+    OBSERVER_LOCATION = "E2107", "an unclear location in an observer rule",
+        "In an observer rule, a head without `#` has no location, and neither has history. Atoms of such a relation\n\
+         have no `#`, and all its heads agree on that. In a body with several locations, all other atoms need a `#`,\n\
+         unless their relation is static and the same at all nodes.\n\n\
+         wrong: never bad; up(#a); up(#b); ok(#a); bad() :- up(#a), up(#b), ok();\n\
+         right: never bad; up(#a); up(#b); ok(#a); bad() :- up(#a), up(#b), ok(#a);";
+    INPUT_LIMIT = "E2108", "a `may` rule without a valid limit",
+        "The number after `may` limits how often the rule is applied in a run, at all nodes together. Confluence\n\
+         compares runs with the same inputs, so a program that asks for it needs a limit on each `may` rule.\n\n\
+         wrong: output value; item(#a, x); may put(X) :- item(X); value(X) :- put(X); keep value;\n\
+         right: output value; item(#a, x); may 2 put(X) :- item(X); value(X) :- put(X); keep value;";
+    RACING_INPUT = "W2109", "a `may` rule that can hide a race",
+        "Confluence compares runs in which each node gets the same inputs. If the order of messages decides which inputs\n\
+         may come, runs with different orders can have different inputs, and are not compared. To find such a race,\n\
+         let the input come at any time, and test the condition in the rule that reads it.";
+    UNSUPPORTED_WORD = "E2110", "a word that this command does not support",
+        "`check`, `explore`, `run`, `replay` and `test` support `timer`, `may`, `history`, `reachable`, `restarted` and\n\
+         `crashed`. A command or an option that does not support one of them refuses the program, and does not ignore\n\
+         the word.";
+}

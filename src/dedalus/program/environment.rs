@@ -1,0 +1,196 @@
+//! What surrounds the rules of a protocol: timers, inputs that may come, restarts, crashes and history (semantics §2,
+//! §3 and §5).
+//!
+//! Evaluators know none of this. A `delete` rule of a timer, and a `may` rule, are `@async` rules to the node itself,
+//! for a helper relation. Whoever takes a step interprets these messages instead of sending them. History rules are the
+//! inductive rules among [`Program::observers`].
+
+use super::{Fact, Kind, NodeId, Program, PropertyKind, RelationId, Rule, RuleKind, Value, When};
+use crate::source::Span;
+use serde::{Deserialize, Serialize};
+
+/// Stands for the location in the facts of a relation that has none.
+pub const NOWHERE: Value = Value::Int(0);
+
+/// The declarations and built-in relations of a program that describe its environment.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Environment {
+    /// The relations declared with `timer`.
+    pub timers: Vec<RelationId>,
+    /// The `delete` rules of timers.
+    pub cancellations: Vec<Cancellation>,
+    /// Whether timeouts are eventually long enough (`timely`).
+    pub timely: bool,
+    /// The `may` rules, in source order.
+    pub inputs: Vec<InputRule>,
+    /// The relations declared with `history`.
+    pub history: Vec<RelationId>,
+    /// The observer relations without a location. The first value of their facts is [`NOWHERE`].
+    pub unlocated: Vec<RelationId>,
+    /// The built-in `restarted()`, if the program reads it.
+    pub restarted: Option<RelationId>,
+    /// The built-in `crashed(#N)`, if the program reads it.
+    pub crashed: Option<RelationId>,
+    /// The words that the program uses for all this, each with a place where it does.
+    pub words: Vec<(Word, Span)>,
+}
+
+/// A word of the language that not all commands support.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Word {
+    /// `timer r;`
+    Timer,
+    /// `may r(X) :- …;`
+    May,
+    /// `history r;`
+    History,
+    /// `reachable r;`
+    Reachable,
+    /// `restarted()`
+    Restarted,
+    /// `crashed(#N)`
+    Crashed,
+}
+
+impl Word {
+    /// All words.
+    pub const ALL: &[Word] = &[Word::Timer, Word::May, Word::History, Word::Reachable, Word::Restarted, Word::Crashed];
+
+    /// The word as a program writes it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Word::Timer => "timer",
+            Word::May => "may",
+            Word::History => "history",
+            Word::Reachable => "reachable",
+            Word::Restarted => "restarted",
+            Word::Crashed => "crashed",
+        }
+    }
+}
+
+/// A rule `delete t(X, _)@next :- …` for a timer.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Cancellation {
+    /// The helper relation that the rule derives.
+    pub helper: RelationId,
+    /// The timer.
+    pub timer: RelationId,
+    /// For each column of the helper, the column of the timer. The rule has `_` in the other columns.
+    pub columns: Vec<usize>,
+}
+
+/// A rule `may 2 r(X) :- …`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct InputRule {
+    /// The helper relation that the rule derives. Its facts are the inputs that may come. A step that takes one has this
+    /// fact, and a generated rule copies it to `relation`.
+    pub offer: RelationId,
+    /// The relation in the head of the rule.
+    pub relation: RelationId,
+    /// How often the rule can be applied in a run, at all nodes together. `None` if there is no limit.
+    pub limit: Option<u32>,
+    /// The position of the rule.
+    pub span: Span,
+}
+
+impl Program {
+    /// Returns whether a relation is declared with `timer`.
+    pub fn is_timer(&self, relation: RelationId) -> bool {
+        self.environment.timers.contains(&relation)
+    }
+
+    /// Returns whether the facts that `@async` rules derive for a relation travel on the network.
+    pub fn is_message(&self, relation: RelationId) -> bool {
+        !self.is_timer(relation) && self.cancellation(relation).is_none() && self.input_rule(relation).is_none()
+    }
+
+    /// Returns the `delete` rule with this helper relation.
+    pub fn cancellation(&self, helper: RelationId) -> Option<&Cancellation> {
+        self.environment.cancellations.iter().find(|rule| rule.helper == helper)
+    }
+
+    /// Returns whether `helper` is a fact of a `delete` rule that cancels `timer`.
+    pub fn cancels(&self, helper: &Fact, timer: &Fact) -> bool {
+        self.cancellation(helper.relation).is_some_and(|rule| {
+            let named = rule.columns.iter().map(|&column| &timer.values[column]);
+            rule.timer == timer.relation && named.eq(&helper.values)
+        })
+    }
+
+    /// Returns the index of the `may` rule with this helper relation.
+    pub fn input_rule(&self, offer: RelationId) -> Option<usize> {
+        self.environment.inputs.iter().position(|rule| rule.offer == offer)
+    }
+
+    /// Returns the fact that a node gets if it takes this offer of a `may` rule.
+    ///
+    /// # Panics
+    /// Panics if the fact is no offer.
+    pub fn input_of(&self, offer: &Fact) -> Fact {
+        let rule = self.input_rule(offer.relation).expect("internal error: an input that no rule offers");
+        Fact { relation: self.environment.inputs[rule].relation, values: offer.values.clone() }
+    }
+
+    /// Returns whether outcomes are compared only between runs with the same inputs from `may` rules.
+    pub fn compares_inputs(&self) -> bool {
+        let inputs = &self.environment.inputs;
+        let are_limited = !inputs.is_empty() && inputs.iter().all(|rule| rule.limit.is_some());
+        are_limited && !self.outputs.is_empty() && self.asks_for_outcome()
+    }
+
+    /// Returns whether a relation is `node`, `restarted` or `crashed`, whose facts no instance gives.
+    pub fn is_built_in(&self, relation: RelationId) -> bool {
+        self.relation(relation).builtin
+            || [self.environment.restarted, self.environment.crashed].contains(&Some(relation))
+    }
+
+    /// Returns whether a relation is declared with `history`.
+    pub fn is_history(&self, relation: RelationId) -> bool {
+        self.environment.history.contains(&relation)
+    }
+
+    /// Iterates over the rules that derive history.
+    pub fn history_rules(&self) -> impl Iterator<Item = &Rule> {
+        self.observers.iter().filter(|rule| rule.kind == RuleKind::Inductive)
+    }
+
+    /// Returns whether `timely` makes a difference, because the program asks about fair runs.
+    pub fn is_timely(&self) -> bool {
+        let is_eventual = self.properties.iter().any(|property| property.kind.is_eventual());
+        self.environment.timely && (is_eventual || !self.outputs.is_empty())
+    }
+
+    /// Returns whether a global `never` or `reachable` property, or history, may depend on which nodes have crashed.
+    pub fn watches_crashes(&self) -> bool {
+        let at_any_time = |kind| matches!(kind, PropertyKind::Never | PropertyKind::Reachable);
+        let is_watched = self.properties.iter().any(|property| at_any_time(property.kind) && self.is_global(property));
+        self.environment.crashed.is_some() && (is_watched || !self.environment.history.is_empty())
+    }
+
+    /// Returns whether the `@1` facts of a relation hold again in the first step after a restart. Inputs do not.
+    pub fn boots(&self, relation: RelationId) -> bool {
+        let copies_input = |rule: &Rule| rule.positive.iter().any(|atom| self.input_rule(atom.relation).is_some());
+        let is_input = || {
+            self.environment.inputs.iter().any(|rule| rule.relation == relation)
+                && self.rules.iter().filter(|rule| rule.head.relation == relation).all(copies_input)
+        };
+        self.relation(relation).kind == Kind::Idb && !self.is_durable(relation) && !is_input()
+    }
+
+    /// Returns the facts that hold in the first step of a node after a restart, besides the durable ones.
+    pub fn boot_facts(&self, node: NodeId) -> Vec<Fact> {
+        let first = self.facts.iter().filter(|given| given.node == node && given.when == When::Step(1));
+        let again = first.map(|given| &given.fact).filter(|fact| self.boots(fact.relation)).cloned();
+        again.chain(self.environment.restarted.map(|relation| Fact { relation, values: [].into() })).collect()
+    }
+
+    /// Returns the static facts of a node, including those of the built-in `node`.
+    pub fn static_facts(&self, node: NodeId) -> Vec<Fact> {
+        let given = self.facts.iter().filter(|given| given.node == node && given.when == When::Always);
+        let builtin = (0..).map(RelationId).zip(&self.relations).filter(|(_, relation)| relation.builtin);
+        let nodes = builtin
+            .flat_map(|(relation, _)| self.nodes.iter().map(move |&node| Fact { relation, values: [node].into() }));
+        given.map(|given| given.fact.clone()).chain(nodes).collect()
+    }
+}

@@ -1,0 +1,187 @@
+//! Finds the locations in observer rules and history rules (semantics §1, *Observer rules*, and §3, *History*).
+//!
+//! In a checked observer rule, each atom has its location as first term. So a head without a location gets [`NOWHERE`],
+//! and an atom that can be at any node gets `_`.
+
+use super::location::{BodyLocation, same, show};
+use super::observers::{Role, Roles};
+use super::relations::{Draft, Drafts, Literal, Located, Place};
+use crate::diagnostic::{Diagnostic, codes};
+use crate::program::environment::{Environment, NOWHERE};
+use crate::program::{Kind, Program, RelationId, RuleKind, Spelling, Symbols};
+use crate::source::Span;
+
+/// An atom without `#` that does not say where it is. It is valid if its relation is the same at all nodes.
+pub type Anywhere = (RelationId, Span);
+
+/// Fills in the locations, and records the relations that have none.
+pub fn assign<'a>(
+    drafts: &mut Drafts<'a>,
+    places: &mut [BodyLocation<'a>],
+    (roles, symbols): (&Roles, &Symbols),
+    environment: &mut Environment,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> Vec<Anywhere> {
+    let is_hash = drafts.spelling == Spelling::Hash;
+    if is_hash {
+        environment.unlocated = unlocated(drafts, roles, environment, diagnostics);
+    }
+    let names: Vec<&str> = drafts.relations.iter().map(|entry| entry.name).collect();
+    let rules = Rules { environment, roles, names: &names, symbols };
+    let mut anywhere = Vec::new();
+    for ((draft, place), role) in drafts.rules.iter_mut().zip(places).zip(&roles.rules) {
+        let errors = diagnostics.len();
+        match role {
+            Role::Operational | Role::Synchronous => continue,
+            Role::History => rules.history_rule(draft, place, diagnostics),
+            Role::Observer if is_hash && rules.has_no_own_node(draft, place) => {
+                let is_open =
+                    |atom: &&mut Located<'_>| matches!(atom.place, Place::Unwritten) && !rules.is_unlocated(atom);
+                for atom in atoms_mut(draft).filter(is_open) {
+                    atom.place = Place::Anonymous;
+                    anywhere.push((atom.relation, atom.span));
+                }
+            }
+            Role::Observer => {}
+        }
+        rules.remove_locations(draft, diagnostics);
+        draft.sound &= diagnostics.len() == errors;
+    }
+    anywhere
+}
+
+/// Returns the history relations, and the observer relations whose heads have no `#`.
+fn unlocated(
+    drafts: &mut Drafts<'_>,
+    roles: &Roles,
+    environment: &Environment,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> Vec<RelationId> {
+    let mut first: Vec<Option<(bool, Span)>> = vec![None; drafts.relations.len()];
+    for (draft, _) in drafts.rules.iter_mut().zip(&roles.rules).filter(|(_, role)| **role == Role::Observer) {
+        let (index, is_unlocated) = (draft.head.relation.0 as usize, matches!(draft.head.place, Place::Unwritten));
+        let (was_unlocated, before) = *first[index].get_or_insert((is_unlocated, draft.head.span));
+        if was_unlocated != is_unlocated {
+            let message = format!("`{}` has a location in one head, and none in another", drafts.relations[index].name);
+            let finding =
+                Diagnostic::at(codes::OBSERVER_LOCATION, draft.head.span, message, "expected the same as before");
+            let help = "in an observer rule, a head without `#` has no location; write `#` in all heads, or in none";
+            diagnostics.push(finding.with(before, "the first head").help(help));
+            draft.sound = false;
+        }
+    }
+    let without = (0..).map(RelationId).zip(first).filter(|(_, first)| first.is_some_and(|first| first.0));
+    without.map(|(relation, _)| relation).chain(environment.history.iter().copied()).collect()
+}
+
+fn atoms_mut<'d, 'a>(draft: &'d mut Draft<'a>) -> impl Iterator<Item = &'d mut Located<'a>> {
+    draft.body.iter_mut().filter_map(|literal| match literal {
+        Literal::Positive(atom) | Literal::Negative(atom) => Some(atom),
+        Literal::Comparison(..) | Literal::Member(..) => None,
+    })
+}
+
+struct Rules<'r> {
+    environment: &'r Environment,
+    roles: &'r Roles,
+    names: &'r [&'r str],
+    symbols: &'r Symbols,
+}
+
+impl Rules<'_> {
+    fn is_unlocated(&self, atom: &Located<'_>) -> bool {
+        self.environment.unlocated.contains(&atom.relation)
+    }
+
+    /// Returns whether an atom without `#` cannot be at the location of the body: the body has several, or only that of a
+    /// crashed node.
+    fn has_no_own_node(&self, draft: &Draft<'_>, place: &BodyLocation<'_>) -> bool {
+        let is_written = |atom: &Located<'_>| !matches!(atom.place, Place::Unwritten);
+        let is_crashed = |literal: &Literal<'_>| matches!(literal, Literal::Positive(atom) if Some(atom.relation) == self.environment.crashed);
+        let mut located = draft.body.iter().filter(|literal| literal.atom().is_some_and(is_written)).peekable();
+        place.across.is_some_and(|across| !across.head) || located.peek().is_some() && located.all(is_crashed)
+    }
+
+    /// Gives the atoms of relations without a location the location `_`, and the head [`NOWHERE`].
+    fn remove_locations(&self, draft: &mut Draft<'_>, diagnostics: &mut Vec<Diagnostic>) {
+        let mut remove = |atom: &mut Located<'_>, place: Place<'static>| {
+            if !matches!(std::mem::replace(&mut atom.place, place), Place::Unwritten) {
+                let message = format!("`{}` has no location", self.names[atom.relation.0 as usize]);
+                let finding = Diagnostic::at(codes::OBSERVER_LOCATION, atom.place_span, message, "expected no `#`");
+                diagnostics.push(finding.help("history, and a head without `#` in an observer rule, have no location; to name a node, use a column"));
+            }
+        };
+        atoms_mut(draft).filter(|atom| self.is_unlocated(atom)).for_each(|atom| remove(atom, Place::Anonymous));
+        if self.is_unlocated(&draft.head) {
+            remove(&mut draft.head, Place::Constant(NOWHERE));
+        }
+    }
+
+    /// Checks a history rule, and finds the node whose step it reads.
+    fn history_rule<'a>(&self, draft: &Draft<'a>, place: &mut BodyLocation<'a>, diagnostics: &mut Vec<Diagnostic>) {
+        let name = self.names[draft.head.relation.0 as usize];
+        if draft.kind != RuleKind::Deductive {
+            let message = format!("`{name}` is history, so its rules have no `@`, and it needs no `keep`");
+            let finding = Diagnostic::at(codes::WRONG_HISTORY, draft.head.span, message, "expected a plain rule");
+            diagnostics.push(finding.help("history stays forever, and no node has it"));
+        }
+        *place = BodyLocation { own: Place::Unwritten, own_literal: None, across: None, ..*place };
+        for (index, atom) in draft.body.iter().enumerate().filter_map(|(index, literal)| Some((index, literal.atom()?)))
+        {
+            if self.environment.history.contains(&atom.relation) || Some(atom.relation) == self.environment.crashed {
+                continue;
+            }
+            if self.roles.relations[atom.relation.0 as usize] {
+                let message = format!(
+                    "a history rule reads `{}`, which an observer rule derives",
+                    self.names[atom.relation.0 as usize]
+                );
+                let finding =
+                    Diagnostic::at(codes::WRONG_HISTORY, atom.span, message, "expected a fact of one step, or history");
+                diagnostics.push(finding.help("write the body of that rule here, or declare its head with `history`"));
+            } else if matches!(atom.place, Place::Unwritten) {
+            } else if place.own_literal.is_none() {
+                (place.own, place.own_span, place.own_literal) = (atom.place, atom.place_span, Some(index));
+            } else if !same(place.own, atom.place) {
+                let [own, other] = [place.own, atom.place].map(|place| show(place, self.symbols));
+                let message = format!("a history rule for `{name}` reads facts at {own} and at {other}");
+                let finding = Diagnostic::at(codes::WRONG_HISTORY, atom.place_span, message, "expected one node");
+                diagnostics.push(finding.help(
+                    "a history rule sees one step of one node; record the other node in another history relation",
+                ));
+            }
+        }
+    }
+}
+
+/// Returns an error for each of these atoms whose relation is not static and the same at all nodes.
+pub fn ambiguous(program: &Program, atoms: &[Anywhere]) -> Vec<Diagnostic> {
+    let is_same = |relation: RelationId| {
+        let at = |node| program.facts.iter().filter(move |given| given.node == node && given.fact.relation == relation);
+        let facts = |node| at(node).map(|given| &given.fact);
+        let first = program.node_ids().next();
+        program.relation(relation).kind == Kind::Static
+            && !program.relation(relation).observer
+            && program.node_ids().all(|node| first.is_some_and(|first| facts(node).eq(facts(first))))
+    };
+    let report = |&(relation, span): &Anywhere| {
+        let name = &program.relation(relation).name;
+        let message = format!("this rule does not say at which node it reads `{name}`");
+        Diagnostic::at(codes::OBSERVER_LOCATION, span, message, "expected a location")
+            .help(format!("write `{name}(#N, …)` for the node N, or `{name}(#_, …)` for any node"))
+    };
+    atoms.iter().filter(|(relation, _)| !is_same(*relation)).map(report).collect()
+}
+
+/// Returns an error if only one of `pre` and `post` has a location. Then none of their facts would be equal.
+pub fn unequal_conditions(program: &Program) -> Option<Diagnostic> {
+    let [pre, post] = [program.relation_named("pre")?, program.relation_named("post")?];
+    let is_unlocated = |relation| program.environment.unlocated.contains(&relation);
+    let (without, with) = if is_unlocated(pre) { (pre, post) } else { (post, pre) };
+    (is_unlocated(without) && !is_unlocated(with) && program.properties.is_empty()).then(|| {
+        let [without, with] = [without, with].map(|relation| program.relation(relation));
+        let message = format!("`{}` has a location, but `{}` has none", with.name, without.name);
+        Diagnostic::at(codes::OBSERVER_LOCATION, without.span, message, "expected a location")
+            .help("in an observer rule, a head without `#` has no location; write the node in the head: `#N`")
+    })
+}

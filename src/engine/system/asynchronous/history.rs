@@ -1,0 +1,118 @@
+//! History (semantics §3). If a program has history, a state has the number of its facts after the snapshots.
+//!
+//! A local step reports the facts that observer rules or history rules read. The history rules are applied to them, and
+//! only those that observer rules read stay in the state.
+
+use super::{Asynchronous, Stop};
+use crate::eval::store::FactId;
+use dedalus::program::{Fact, NodeId, Program, RelationId, Rule, Term, Value};
+use search::words::SharedSlices;
+use semantics::budget::Budget;
+use semantics::eval::naive::Naive;
+use semantics::snapshot::Snapshot;
+use std::collections::BTreeSet;
+
+/// All histories that the search has met. Clones share their numbers.
+#[derive(Debug, Clone)]
+pub struct Histories {
+    /// Each fact is its relation, its number of values, and these values. Number 0 is the empty history.
+    pub table: SharedSlices,
+    /// For each relation, whether snapshots contain it.
+    observed: Vec<bool>,
+    budget: Budget,
+}
+
+impl Histories {
+    /// Creates the table for a program, if it has history.
+    pub fn new(program: &Program, observed: &[bool], budget: &Budget) -> Option<Histories> {
+        (!program.environment.history.is_empty() && !observed.is_empty()).then(|| Histories {
+            table: SharedSlices::new(&[], &budget.threads),
+            observed: observed.to_vec(),
+            budget: budget.clone(),
+        })
+    }
+
+    fn number(&self, facts: &BTreeSet<Fact>) -> u32 {
+        let mut words = Vec::new();
+        for Fact { relation, values } in facts {
+            words.push(u64::from(relation.0) << 32 | values.len() as u64);
+            values.iter().for_each(|value| value.encode(&mut words));
+        }
+        self.table.intern(&words.into_iter().flat_map(|word| [word as u32, (word >> 32) as u32]).collect::<Vec<_>>())
+    }
+
+    /// Returns the facts of the history with this number.
+    pub fn facts(&self, number: u32) -> BTreeSet<Fact> {
+        let mut words =
+            self.table.get(number).as_chunks().0.iter().map(|&[low, high]| u64::from(high) << 32 | u64::from(low));
+        let mut facts = BTreeSet::new();
+        while let Some(word) = words.next() {
+            let values = (0..word as u32).filter_map(|_| Value::decode(&mut words)).collect();
+            facts.insert(Fact { relation: RelationId((word >> 32) as u32), values });
+        }
+        facts
+    }
+}
+
+impl Asynchronous<'_> {
+    /// Applies the history rules to the step of `node` that led to `next`, and has the facts `shown`.
+    pub(super) fn record(&mut self, node: u32, shown: u32, next: &mut [u32]) -> Result<(), Stop> {
+        let nodes = self.program.nodes.len();
+        let key = [node, shown, next[3 * nodes], self.crash_word(next)];
+        let [history, snapshot] = match self.caches.recorded.get(key) {
+            Some(known) => known,
+            None => {
+                let found = self.record_anew(node, shown, next)?;
+                self.caches.recorded.put(key, found)
+            }
+        };
+        (next[3 * nodes], next[2 * nodes + node as usize]) = (history, snapshot);
+        Ok(())
+    }
+
+    /// Returns the history after a step, and the word for the part of its facts that snapshots contain.
+    #[cold]
+    fn record_anew(&mut self, node: u32, shown: u32, next: &[u32]) -> Result<[u32; 2], Stop> {
+        let (program, mut history) = (self.program, next[3 * self.program.nodes.len()]);
+        let ids = self.steps.snapshot(shown).to_vec();
+        if let Some(histories) = self.histories.as_ref().filter(|_| self.may_record(node, shown)) {
+            let facts: BTreeSet<Fact> = ids.iter().map(|&id| self.steps.fact(FactId(id)).clone()).collect();
+            let latest = program.node_ids().map(|other| (other.0 == node).then_some(&facts)).collect();
+            let snapshot = Snapshot { latest, crashed: self.crashed(next), history: &histories.facts(history) };
+            let evaluator = &mut Naive::within(program, histories.budget.clone());
+            history = histories.number(&snapshot.history_after(evaluator, NodeId(node))?);
+        }
+        Ok([history, self.observed_part(ids)])
+    }
+
+    /// Returns the word of a state for the snapshot of a step with these facts, which must be sorted.
+    fn observed_part(&mut self, mut facts: Vec<u32>) -> u32 {
+        if let Some(Histories { observed, .. }) = &self.histories {
+            facts.retain(|&fact| observed[self.steps.fact(FactId(fact)).relation.0 as usize]);
+        }
+        self.steps.snapshot_of(&facts) + 1
+    }
+
+    /// Returns the word for the snapshot of a node before its first step, in a program with history.
+    pub(super) fn static_snapshot(&mut self, node: NodeId) -> u32 {
+        let mut facts: Vec<u32> =
+            self.program.static_facts(node).iter().map(|fact| self.steps.fact_id(fact).0).collect();
+        facts.sort_unstable();
+        facts.dedup();
+        self.observed_part(facts)
+    }
+
+    /// Whether a step of `node` with the facts `shown` adds to some history. If not, no history rule can notice when it is
+    /// taken: each of them is about another node, or needs a relation of which the step has no fact.
+    pub(super) fn may_record(&self, node: u32, shown: u32) -> bool {
+        let program = self.program;
+        let has = |relation| {
+            self.steps.snapshot(shown).iter().any(|&fact| self.steps.fact(FactId(fact)).relation == relation)
+        };
+        let may_apply = |rule: &Rule| {
+            !matches!(rule.location, Some(Term::Constant(at)) if at != program.node_value(NodeId(node)))
+                && rule.positive.iter().all(|atom| program.relation(atom.relation).observer || has(atom.relation))
+        };
+        self.histories.is_some() && program.history_rules().any(may_apply)
+    }
+}

@@ -1,0 +1,178 @@
+//! The choices with inputs and faults, and the states after them (semantics §2 and §5).
+//!
+//! A fault is part of a step. Omissions and crashes drop some of what the step sends, and duplications send some of it
+//! twice. A restart changes what the node carries, and cancels its timers. After a crash, the node takes no further step,
+//! and messages to it vanish.
+
+use super::ledger::{Addressed, Incidents, Ledger};
+use super::transitions::Caches;
+use super::{Asynchronous, Choice, Moved, Stop, buffer, local};
+use crate::eval::store::FactId;
+use crate::network::EMPTY;
+use dedalus::program::{Affected, Fact, Fault, LocatedFact, NodeId};
+
+/// What incidents make of a step.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Consequences {
+    /// The numbers of the messages that arrive, and of those that arrive a second time.
+    sent: [u32; 2],
+    restarts: bool,
+    crashes: bool,
+    /// Whether the step has no input, and nothing that it sends arrives.
+    is_silent: bool,
+}
+
+impl Asynchronous<'_> {
+    fn ledger(&mut self) -> &mut Ledger {
+        self.ledger.as_mut().expect("internal error: incidents without a ledger")
+    }
+
+    /// Adds the choices with inputs and faults to the choices of a node. `first` is the index of its first choice.
+    pub(super) fn add_incidents(&mut self, state: &[u32], first: usize, choices: &mut Vec<Choice>) -> Result<(), Stop> {
+        let (entry, node) = (state[state.len() - 1], choices[first].node);
+        if self.ledger().allows_inputs(entry) {
+            self.add_inputs(state, node, choices);
+        }
+        if self.ledger().is_exhausted(entry) {
+            return Ok(());
+        }
+        for at in first..choices.len() {
+            let choice = choices[at];
+            // If the step fails, the search finds the error by itself.
+            let Ok(moved) = self.moved(state, choice) else { continue };
+            let key = [entry, node, moved.sent, choice.incidents];
+            let list = match self.caches.possible.get(key) {
+                Some(list) => list,
+                None => self.list_faults(key)?,
+            };
+            for index in 0..self.caches.lists.get(list).len() {
+                let incidents = self.caches.lists.get(list)[index];
+                // Without observers, all crashes that have no effect on others lead to the same state.
+                let is_repeated = at > first && !self.observers && {
+                    let Consequences { crashes, is_silent, .. } =
+                        self.consequences([entry, node, moved.sent, incidents]);
+                    crashes && is_silent
+                };
+                if !is_repeated {
+                    choices.push(Choice { incidents, ..choice });
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds a choice for each input that the idle step of a node offers.
+    fn add_inputs(&mut self, state: &[u32], node: u32, choices: &mut Vec<Choice>) {
+        let Ok(idle) = self.steps.moved(node, local(state, node), 0, &[]) else { return };
+        let list = self.caches.offers.get([idle.sent]).unwrap_or_else(|| self.list_offers(idle.sent));
+        for &[rule, inbox, incidents] in self.caches.lists.get(list).as_chunks().0 {
+            if self.ledger.as_ref().is_some_and(|ledger| ledger.allows_input(state[state.len() - 1], rule as usize)) {
+                choices.push(Choice { node, inbox, rest: buffer(state, node), incidents });
+            }
+        }
+    }
+
+    /// Lists the offers among sent facts, each as its rule, its inbox and its incidents. Returns the number of the list.
+    #[cold]
+    fn list_offers(&mut self, sent: u32) -> u32 {
+        let mut words = Vec::new();
+        for [_, offer] in self.steps.sent(sent).as_chunks().0.to_vec() {
+            let fact = self.steps.fact(FactId(offer));
+            let Some(rule) = self.program.input_rule(fact.relation) else { continue };
+            let input = self.steps.fact_id(&self.program.input_of(fact)).0;
+            let incidents = Incidents { input: Some([rule as u32, offer, input]), ..Incidents::default() };
+            words.extend([rule as u32, self.traffic.inbox_with(offer), self.ledger().number(&incidents)]);
+        }
+        self.caches.offers.put([sent], self.caches.lists.intern(&words))
+    }
+
+    /// Lists the incidents with faults that a step can have, and returns the number of the list.
+    #[cold]
+    fn list_faults(&mut self, key @ [entry, node, sent, base]: [u32; 4]) -> Result<u32, Stop> {
+        let exposed = self.exposed(entry, node, sent);
+        let ledger = self.ledger();
+        let all = ledger.with_faults(entry, node, &ledger.incidents(base), &exposed)?;
+        let numbers: Vec<u32> = all.iter().map(|incidents| ledger.number(incidents)).collect();
+        let Caches { possible, lists, .. } = &mut self.caches;
+        Ok(possible.put(key, lists.intern(&numbers)))
+    }
+
+    /// Returns the messages that faults can affect: those that a step sends to other running nodes.
+    fn exposed(&self, entry: u32, node: u32, sent: u32) -> Vec<Addressed> {
+        let is_running = |to| self.ledger.as_ref().is_none_or(|ledger| !ledger.has_crashed(entry, to));
+        self.steps.sent(sent).as_chunks().0.iter().filter(|&&[to, _]| to != node && is_running(to)).copied().collect()
+    }
+
+    fn consequences(&mut self, key @ [entry, node, sent, number]: [u32; 4]) -> Consequences {
+        if let Some(known) = self.caches.consequences.get(key) {
+            return known;
+        }
+        let Incidents { input, lost, doubled, restarts, crashes } = self.ledger().incidents(number);
+        let mut arriving: Vec<Addressed> = self.steps.sent(sent).as_chunks().0.to_vec();
+        arriving.retain(|message @ &[to, _]| {
+            !(lost.contains(message) || crashes && to == node || self.ledger().has_crashed(entry, to))
+        });
+        let sent = [&arriving, &doubled].map(|messages| self.steps.number_sent(messages.as_flattened()));
+        let is_silent = input.is_none() && arriving.is_empty();
+        self.caches.consequences.put(key, Consequences { sent, restarts, crashes, is_silent })
+    }
+
+    /// Finishes [`Self::lead`] for a system with a ledger.
+    pub(super) fn lead_with_incidents(&mut self, node: u32, moved: Moved, incidents: u32, next: &mut [u32]) {
+        let entry = next[next.len() - 1];
+        next[next.len() - 1] = self.ledger().after(entry, node, incidents);
+        if (moved.sent, incidents) == (0, 0) {
+            return;
+        }
+        let Consequences { sent, restarts, crashes, .. } = self.consequences([entry, node, moved.sent, incidents]);
+        sent.into_iter().for_each(|sent| self.send(node, sent, next));
+        let at = 2 * node as usize;
+        if restarts {
+            next[at] = self.steps.restarted(node, moved.next);
+            next[at + 1] = self.without_volatile_timers(next[at + 1]);
+        }
+        if crashes {
+            // What a crashed node carries no longer matters.
+            (next[at], next[at + 1]) = (self.steps.initial(node), EMPTY);
+        }
+    }
+
+    /// Returns the input and the faults of a choice in a state, for a schedule.
+    pub fn incidents(&mut self, state: &[u32], choice: Choice) -> (Option<Fact>, Vec<Fault>) {
+        if choice.incidents == 0 {
+            return (None, Vec::new());
+        }
+        let Incidents { input, lost, doubled, restarts, crashes } = self.ledger().incidents(choice.incidents);
+        let sent = self.moved(state, choice).map_or(0, |moved| moved.sent);
+        let exposed = self.exposed(state[state.len() - 1], choice.node, sent);
+        let fact = |fact| self.steps.fact(FactId(fact)).clone();
+        let affected = |messages: &[Addressed], to: Option<u32>| {
+            if exposed.iter().filter(|message| to.is_none_or(|to| message[0] == to)).eq(messages) {
+                return Affected::All;
+            }
+            let mut only: Vec<LocatedFact> =
+                messages.iter().map(|&[to, id]| LocatedFact { node: NodeId(to), fact: fact(id) }).collect();
+            only.sort();
+            Affected::Only(only)
+        };
+        let mut faults = Vec::from_iter(restarts.then_some(Fault::Restart));
+        if crashes {
+            faults.push(Fault::Crash(affected(&lost, None)));
+        } else {
+            for (messages, fault) in [(&lost, Fault::Omission as fn(_, _) -> _), (&doubled, Fault::Duplication)] {
+                let parts = messages.chunk_by(|a, b| a[0] == b[0]);
+                faults.extend(parts.map(|part| fault(NodeId(part[0][0]), affected(part, Some(part[0][0])))));
+            }
+        }
+        faults.sort();
+        (input.map(|[_, offer, _]| fact(offer)), faults)
+    }
+
+    /// Returns the inputs for which [`search::system::System::inputs`] has returned a number.
+    pub fn inputs_of(&mut self, number: u32) -> Vec<LocatedFact> {
+        let words = self.ledger().entries().get(number).to_vec();
+        let input =
+            |&[node, fact]: &[u32; 2]| LocatedFact { node: NodeId(node), fact: self.steps.fact(FactId(fact)).clone() };
+        words.as_chunks().0.iter().map(input).collect()
+    }
+}

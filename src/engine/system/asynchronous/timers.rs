@@ -1,0 +1,86 @@
+//! Timers (semantics §2). A timer that is set is one copy in the buffer of its node.
+
+use super::{Asynchronous, Choice, Stop, buffer, local};
+use crate::eval::store::FactId;
+use dedalus::program::RelationId;
+use search::system::System as _;
+use std::collections::BTreeSet;
+
+impl Asynchronous<'_> {
+    fn relation_of(&self, fact: u32) -> RelationId {
+        self.steps.fact(FactId(fact)).relation
+    }
+
+    pub(super) fn is_timer(&self, fact: u32) -> bool {
+        self.program.is_timer(self.relation_of(fact))
+    }
+
+    /// Interprets what a node sends to itself. Returns its buffer without the timers that are cancelled or set again, and
+    /// leaves in `facts` what must be added to this buffer.
+    pub(super) fn set_timers(&mut self, buffer: u32, facts: &mut Vec<u32>) -> u32 {
+        let (program, steps, sent) = (self.program, &self.steps, facts.clone());
+        let fact = |id: u32| steps.fact(FactId(id));
+        let is_cancelled = |timer: u32| sent.iter().any(|&helper| program.cancels(fact(helper), fact(timer)));
+        let is_timer = |id: u32| program.is_timer(fact(id).relation);
+        facts.retain(|&id| program.is_message(fact(id).relation) || is_timer(id) && !is_cancelled(id));
+        self.traffic.retain(buffer, |id| !(is_timer(id) && (sent.contains(&id) || is_cancelled(id))))
+    }
+
+    /// Returns a buffer after a restart of its node.
+    pub(super) fn without_volatile_timers(&mut self, buffer: u32) -> u32 {
+        let (program, steps) = (self.program, &self.steps);
+        if program.environment.timers.is_empty() {
+            return buffer;
+        }
+        let is_volatile = |relation| program.is_timer(relation) && !program.is_durable(relation);
+        self.traffic.retain(buffer, |fact| !is_volatile(steps.fact(FactId(fact)).relation))
+    }
+
+    /// Whether a choice fires a timer although the system is not quiet. With `timely`, a run does so only finitely often.
+    pub(super) fn is_untimely(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
+        if !self.traffic.inbox(choice.inbox).iter().any(|&fact| self.is_timer(fact)) {
+            return Ok(false);
+        }
+        for node in (0..self.nodes() as u32).filter(|&node| !self.has_stopped(state, node)).collect::<Vec<_>>() {
+            let (before, timers) = (local(state, node), buffer(state, node));
+            if !self.traffic.facts(timers).into_iter().all(|fact| self.is_timer(fact)) {
+                return Ok(true);
+            }
+            let idle = self.steps.moved(node, before, 0, &[])?;
+            if idle.next != before || self.messages_among(idle.sent).next().is_some() {
+                return Ok(true);
+            }
+            let mut next = state.to_vec();
+            self.send(node, idle.sent, &mut next);
+            if next != state {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Iterates over the relations of the sent facts that travel on the network.
+    fn messages_among(&self, sent: u32) -> impl Iterator<Item = RelationId> + '_ {
+        let relations = self.steps.sent(sent).as_chunks().0.iter().map(|&[_, fact]| self.relation_of(fact));
+        relations.filter(|&relation| self.program.is_message(relation))
+    }
+
+    /// Adds the relations with which a step keeps the system busy: those of its messages, or if it is idle and sends none,
+    /// those whose facts differ in the idle step after it.
+    ///
+    /// # Errors
+    /// Returns an error if a step fails.
+    pub fn add_busy(&mut self, state: &[u32], choice: Choice, busy: &mut BTreeSet<RelationId>) -> Result<(), Stop> {
+        let (moved, before) = (self.moved(state, choice)?, local(state, choice.node));
+        if choice.incidents != 0 || self.traffic.inbox(choice.inbox).iter().any(|&fact| self.is_timer(fact)) {
+            return Ok(());
+        }
+        busy.extend(self.messages_among(moved.sent));
+        if choice.inbox == 0 && moved.next != before {
+            let one: BTreeSet<FactId> = self.steps.derived(choice.node, before, &[])?.into_iter().collect();
+            let other = self.steps.derived(choice.node, moved.next, &[])?.into_iter().collect();
+            busy.extend(one.symmetric_difference(&other).map(|fact| self.relation_of(fact.0)));
+        }
+        Ok(())
+    }
+}

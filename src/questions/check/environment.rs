@@ -1,0 +1,67 @@
+//! What an answer must say about timers and inputs.
+
+use super::Case;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::environment::InputRule;
+use dedalus::program::{Program, RelationId, Rule, RuleKind};
+use semantics::budget::Budget;
+use semantics::replay::{LassoError, check_lasso};
+use std::collections::BTreeSet;
+use verify::answer::ReplayedViolation;
+use verify::{Goal, Ruling};
+
+/// Returns the warnings about the environment that an answer makes relevant.
+pub fn warnings(case: &Case<'_>) -> Vec<Diagnostic> {
+    let is_confluent = matches!(case.answer.ruling(Goal::Outcome), Ruling::Holds(_));
+    let inputs = case.program.environment.inputs.iter().filter(|_| is_confluent);
+    inputs.filter_map(|input| racing_input(case.program, input)).chain(busy_rules(case)).collect()
+}
+
+/// Returns the warning that names the rules which keep the system busy, if `timely` leaves no fair run because of them.
+fn busy_rules(case: &Case<'_>) -> Option<Diagnostic> {
+    let is_busy =
+        |rule: &&Rule| rule.kind != RuleKind::Deductive && case.answer.known.busy.contains(&rule.head.relation);
+    let mut rules = case.program.rules.iter().filter(is_busy);
+    let first = rules.next()?;
+    let label = |rule: &Rule| if rule.kind == RuleKind::Async { "sends forever" } else { "changes the node forever" };
+    let message = format!(
+        "the rule for `{}` keeps the system busy, so no timer can be timely",
+        case.program.relation(first.head.relation).name
+    );
+    let finding = Diagnostic::at(codes::STAYS_BUSY, first.span, message, label(first));
+    let finding = rules.fold(finding, |finding, rule| finding.with(rule.span, label(rule)));
+    Some(finding.help("let it apply when a timer fires, and not in every step; or remove `timely`"))
+}
+
+/// Returns a warning if the body of a `may` rule depends on a message or a timer.
+fn racing_input(program: &Program, input: &InputRule) -> Option<Diagnostic> {
+    let (mut open, mut seen) = (vec![input.offer], BTreeSet::<RelationId>::new());
+    while let Some(relation) = open.pop() {
+        for rule in program.rules.iter().filter(|rule| rule.head.relation == relation) {
+            if rule.kind == RuleKind::Async && program.input_rule(relation).is_none() {
+                let message = format!(
+                    "whether this input may come depends on when `{}` arrives",
+                    program.relation(relation).name
+                );
+                let finding = Diagnostic::at(codes::RACING_INPUT, input.span, message, "can hide a race");
+                return Some(finding.help(
+                    "runs with different inputs are not compared; test the condition in the rule that reads the input",
+                ));
+            }
+            let read =
+                rule.positive.iter().map(|atom| atom.relation).chain(rule.negative.iter().map(|atom| atom.relation));
+            open.extend(read.filter(|&relation| seen.insert(relation)));
+        }
+    }
+    None
+}
+
+/// Returns whether a timer overtakes a message in the loop of a violation, so that `timely` would exclude the run.
+pub fn is_untimely(program: &Program, found: &ReplayedViolation) -> bool {
+    if program.environment.timers.is_empty() || program.environment.timely {
+        return false;
+    }
+    let mut timely = program.clone();
+    timely.environment.timely = true;
+    matches!(check_lasso(&timely, &found.schedule, &Budget::default()), Err(LassoError::Untimely(_)))
+}

@@ -1,0 +1,356 @@
+//! Why a schedule is no run, no fair run, or does not show what is claimed about it.
+
+use crate::budget::Bound;
+use crate::eval::EvalError;
+use crate::simulate::Impossible;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program, Property, RelationId, Rule};
+
+/// A step of a schedule that cannot be taken.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ImpossibleStep {
+    /// The index of the step in the schedule, counted from 0 over the stem and the loop.
+    pub index: usize,
+    /// The node that should take the step.
+    pub node: NodeId,
+    /// The number of the local step.
+    pub step: u64,
+    /// The reason.
+    pub why: Impossible,
+}
+
+impl ImpossibleStep {
+    /// Describes the problem in one sentence without a full stop.
+    pub fn describe(&self, program: &Program) -> String {
+        let node = program.show_node(self.node);
+        let place = format!("step {} of the schedule (local step {} of {node})", self.index + 1, self.step);
+        match &self.why {
+            Impossible::NotInFlight { fact, wanted, in_flight } => {
+                let copies = |n: u64| if n == 1 { "1 copy".to_string() } else { format!("{n} copies") };
+                let fact = program.show_fact(self.node, fact);
+                let there = if *in_flight == 0 { "none is".into() } else { format!("only {in_flight}") };
+                format!("{place} delivers {} of {fact}, but {there} in flight", copies(*wanted))
+            }
+            Impossible::OutOfOrder { fact, earlier, from } => {
+                let [fact, earlier] = [fact, earlier].map(|fact| program.show_fact(self.node, fact));
+                let from = program.show_node(*from);
+                format!("{place} delivers {fact} before {earlier}, which {from} sent in an earlier step")
+            }
+            Impossible::SeveralSenders { fact } => {
+                let fact = program.show_fact(self.node, fact);
+                format!("{place} does not name the sender of {fact}, but several nodes have sent this message")
+            }
+            Impossible::NotOffered { fact } => {
+                format!("{place} takes the input {}, but no `may` rule allows that", program.show_fact(self.node, fact))
+            }
+            Impossible::Crashed => format!("{place} is impossible, because the node has crashed"),
+            Impossible::SeveralMessages => {
+                format!("{place} delivers several messages, but the node receives one at a time (`serial`)")
+            }
+            Impossible::TooFarAhead { drift } => {
+                format!("{place} is too early: another node is {drift} steps behind (`drift {drift}`)")
+            }
+            Impossible::Eval(error) | Impossible::Observe(error) => {
+                format!("{place} fails: {}", self.describe_error(program, error))
+            }
+        }
+    }
+
+    fn describe_error(&self, program: &Program, error: &EvalError) -> String {
+        match (error, self.failing_rule(program)) {
+            (EvalError::RuntimeError { error, .. }, Some(rule)) => {
+                format!("a rule of {} {error}", program.relation(rule.head.relation).name)
+            }
+            _ => error.to_string(),
+        }
+    }
+
+    /// Returns the rule that fails with a runtime error in the step, if that is the reason.
+    pub fn failing_rule<'p>(&self, program: &'p Program) -> Option<&'p Rule> {
+        match &self.why {
+            Impossible::Eval(EvalError::RuntimeError { rule, .. }) => program.rules.get(rule.0 as usize),
+            Impossible::Observe(EvalError::RuntimeError { rule, .. }) => program.observers.get(rule.0 as usize),
+            _ => None,
+        }
+    }
+
+    /// Returns a diagnostic. An impossible delivery is a mistake in the schedule, a runtime error is a mistake in the
+    /// program.
+    pub fn diagnostic(&self, program: &Program) -> Diagnostic {
+        match &self.why {
+            Impossible::NotInFlight { .. } => Diagnostic::new(codes::IMPOSSIBLE_DELIVERY, self.describe(program))
+                .help("a message can be delivered only once, and only in a later step than the one that sends it"),
+            Impossible::OutOfOrder { .. } => Diagnostic::new(codes::OVERTAKING_DELIVERY, self.describe(program))
+                .help("deliver the earlier message first, or use `--network any`, which allows any order"),
+            Impossible::SeveralSenders { .. } => Diagnostic::new(codes::SENDER_NOT_NAMED, self.describe(program))
+                .help("name the sender: `s{m(#s, a) from n1}`; in a witness file `\"from\": [\"n1\"]`"),
+            Impossible::NotOffered { .. }
+            | Impossible::Crashed
+            | Impossible::SeveralMessages
+            | Impossible::TooFarAhead { .. } => Diagnostic::new(codes::IMPOSSIBLE_STEP, self.describe(program))
+                .help("take another step first, or change the schedule"),
+            Impossible::Eval(_) | Impossible::Observe(_) => {
+                let finding = Diagnostic::new(codes::SCHEDULE_LEADS_TO_FAULT, self.describe(program));
+                match self.failing_rule(program) {
+                    Some(rule) => finding.with(rule.span, "this rule"),
+                    None => finding,
+                }
+            }
+        }
+    }
+}
+
+/// The reason why a schedule is not a fair run. Only the first problem is reported.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum LassoError {
+    /// A step cannot be taken.
+    Impossible(ImpossibleStep),
+    /// The schedule has no loop.
+    NoLoop,
+    /// A node gets an event after the start of the loop.
+    EventDue {
+        /// The node.
+        node: NodeId,
+        /// The local step of its last event.
+        due: u64,
+        /// The number of local steps that it has taken when the loop starts.
+        taken: u64,
+    },
+    /// The facts that a node carries differ between the start and the end of the loop.
+    StateDiffers {
+        /// The node.
+        node: NodeId,
+        /// Facts that it carries only at the end.
+        gained: Vec<Fact>,
+        /// Facts that it carries only at the start.
+        lost: Vec<Fact>,
+    },
+    /// Fewer copies of a message are in flight at the end of the loop than at its start, so the loop cannot repeat
+    /// forever.
+    BufferShrinks {
+        /// The message.
+        message: LocatedFact,
+        /// The number of copies at the start of the loop.
+        start: u64,
+        /// The number of copies at the end of the loop.
+        end: u64,
+    },
+    /// The content of a channel differs between the start and the end of the loop. Only with ordered channels.
+    ChannelDiffers {
+        /// The sender.
+        from: NodeId,
+        /// The addressee.
+        to: NodeId,
+    },
+    /// Messages stay in a channel forever, because the loop delivers nothing from it. Only with ordered channels.
+    ChannelStarved {
+        /// The sender.
+        from: NodeId,
+        /// The addressee.
+        to: NodeId,
+    },
+    /// A node takes no step in the loop.
+    NodeStarved(NodeId),
+    /// Two nodes do not take the same number of steps in the loop, although the program limits how far nodes can drift
+    /// apart.
+    Drifts(NodeId, NodeId),
+    /// A step of this node in the loop has a fault, but a run has only finitely many faults.
+    FaultInLoop(NodeId),
+    /// A message stays in flight forever, because the loop does not deliver it.
+    MessageStarved(LocatedFact),
+    /// The loop starts with the first step of this node after a restart.
+    Boots(NodeId),
+    /// The loop changes something else that must be the same in each iteration, such as `the history`.
+    Changes(&'static str),
+    /// This timer fires in the loop although the system is not quiet, and the program declares `timely`.
+    Untimely(LocatedFact),
+}
+
+impl LassoError {
+    /// Describes the problem in one sentence without a full stop.
+    pub fn describe(&self, program: &Program) -> String {
+        let show = |message: &LocatedFact| program.show_fact(message.node, &message.fact);
+        match self {
+            LassoError::Impossible(step) => step.describe(program),
+            LassoError::NoLoop => "the schedule has no loop, so it is not an infinite run".to_string(),
+            LassoError::EventDue { node, due, taken } => format!(
+                "the loop starts too early: {} has taken {taken} local steps, but it has an event at local step {due}",
+                program.show_node(*node)
+            ),
+            LassoError::StateDiffers { node, gained, lost } => {
+                let list = |facts: &[Fact]| {
+                    facts.iter().map(|fact| program.show_fact(*node, fact)).collect::<Vec<_>>().join(", ")
+                };
+                let change = match (gained.is_empty(), lost.is_empty()) {
+                    (false, true) => format!("gains {}", list(gained)),
+                    (true, _) => format!("loses {}", list(lost)),
+                    (false, false) => format!("gains {} and loses {}", list(gained), list(lost)),
+                };
+                format!("the loop cannot repeat, because {} {change} in it", program.show_node(*node))
+            }
+            LassoError::BufferShrinks { message, start, end } => format!(
+                "the loop cannot repeat forever: it reduces the copies of {} in flight from {start} to {end}",
+                show(message)
+            ),
+            LassoError::ChannelDiffers { from, to } => format!(
+                "the loop cannot repeat, because it changes which messages are in flight from {} to {}",
+                program.show_node(*from),
+                program.show_node(*to)
+            ),
+            LassoError::ChannelStarved { from, to } => format!(
+                "the run is not fair: the loop never delivers the messages that are in flight from {} to {}",
+                program.show_node(*from),
+                program.show_node(*to)
+            ),
+            LassoError::NodeStarved(node) => {
+                format!("the run is not fair: {} takes no step in the loop", program.show_node(*node))
+            }
+            LassoError::Drifts(first, second) => format!(
+                "the loop cannot repeat forever, because {} and {} take different numbers of steps in it (`drift`)",
+                program.show_node(*first),
+                program.show_node(*second)
+            ),
+            LassoError::FaultInLoop(node) => format!(
+                "the loop cannot repeat, because a step of {} in it has a fault; a run has finitely many faults",
+                program.show_node(*node)
+            ),
+            LassoError::Boots(node) => {
+                format!(
+                    "the loop starts too early: {} has not taken a step since its restart",
+                    program.show_node(*node)
+                )
+            }
+            LassoError::Changes(what) => format!("the loop cannot repeat, because it changes {what}"),
+            LassoError::Untimely(timer) => {
+                format!("the run is not `timely`: in the loop, {} fires although the system is busy", show(timer))
+            }
+            LassoError::MessageStarved(message) => {
+                format!("the run is not fair: {} is in flight forever, but the loop does not deliver it", show(message))
+            }
+        }
+    }
+
+    /// Returns a diagnostic for the problem.
+    pub fn diagnostic(&self, program: &Program) -> Diagnostic {
+        match self {
+            LassoError::Impossible(step) => step.diagnostic(program),
+            _ => Diagnostic::new(codes::NO_FAIR_RUN, self.describe(program)),
+        }
+    }
+}
+
+/// The reason why a run does not show what is claimed about it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ClaimError {
+    /// The schedule is not a fair run.
+    Lasso(LassoError),
+    /// The fact becomes permanently true although the claim says that it does not, or the reverse.
+    Otherwise {
+        /// The fact.
+        fact: LocatedFact,
+        /// Whether the claim says that it becomes permanently true.
+        claimed: bool,
+    },
+    /// A step of a finite schedule cannot be taken.
+    Impossible(ImpossibleStep),
+    /// The schedule of a violation has a loop.
+    NotFinite,
+    /// The schedule does not violate the property.
+    NotViolated(Property),
+    /// The fact is in the outcome although the claim says that it is not, or the reverse.
+    OtherOutcome {
+        /// The fact. Its first value is its location.
+        fact: Fact,
+        /// Whether the claim says that it is in the outcome.
+        claimed: bool,
+    },
+    /// An observer rule fails on the permanently true facts.
+    Observer(EvalError),
+    /// A step of this node has a fault that the limits do not allow.
+    FaultNotAllowed(NodeId, Fault),
+    /// The runs differ in this relation, but the program does not ask about its outcome.
+    NotCompared(RelationId),
+    /// The runs may differ only because this node crashes and has no outcome.
+    Crashed(NodeId),
+    /// Only one of the runs has this fact of a `choice` relation.
+    OtherChoice(LocatedFact),
+    /// The runs get different inputs from `may` rules.
+    OtherInputs,
+    /// The program does not declare the property.
+    NotDeclared(Property),
+}
+
+impl ClaimError {
+    /// Returns the limit that ended the replay, if that is the reason.
+    pub fn bound(&self) -> Option<Bound> {
+        match self {
+            ClaimError::Lasso(LassoError::Impossible(step)) | ClaimError::Impossible(step) => step.why.bound(),
+            _ => None,
+        }
+    }
+
+    /// Describes the problem in one sentence without a full stop.
+    pub fn describe(&self, program: &Program) -> String {
+        match self {
+            ClaimError::Lasso(error) => error.describe(program),
+            ClaimError::Otherwise { fact, claimed } => {
+                let fact = program.show_fact(fact.node, &fact.fact);
+                let (claim, truth) = if *claimed { ("does", "does not become") } else { ("does not", "becomes") };
+                format!("in this fair run, {fact} {truth} permanently true; the claim is that it {claim}")
+            }
+            ClaimError::Impossible(step) => step.describe(program),
+            ClaimError::NotFinite => "a schedule that violates an invariant must not have a loop".to_string(),
+            ClaimError::NotViolated(property) => {
+                let part = if property.kind.is_eventual() { "loop" } else { "last step" };
+                format!("the {part} of the schedule does not violate `{}`", program.show_property(property))
+            }
+            ClaimError::OtherOutcome { fact, claimed } => {
+                let fact = program.show_global_fact(fact);
+                let (claim, truth) = if *claimed { ("is", "is not") } else { ("is not", "is") };
+                format!("{fact} {truth} in the outcome of this fair run; the claim is that it {claim}")
+            }
+            ClaimError::Observer(error) => {
+                format!("the observer rules fail on the outcome of this run: {error}")
+            }
+            ClaimError::FaultNotAllowed(node, fault) => {
+                let (node, fault) = (program.show_node(*node), fault.show(program));
+                format!("the limits on faults do not allow `{fault}` in a step of {node}")
+            }
+            ClaimError::NotCompared(relation) => {
+                format!("the runs differ in `{}`, which is not an output", program.relation(*relation).name)
+            }
+            ClaimError::Crashed(node) => {
+                format!("the runs may differ only because {} crashes and has no outcome", program.show_node(*node))
+            }
+            ClaimError::OtherChoice(fact) => {
+                let fact = program.show_fact(fact.node, &fact.fact);
+                format!("the runs make different choices, which `choice` allows: only one of them has {fact}")
+            }
+            ClaimError::OtherInputs => {
+                "the runs get different inputs from `may` rules, so they are not compared".to_string()
+            }
+            ClaimError::NotDeclared(property) => {
+                format!("the program does not declare `{}`", program.show_property(property))
+            }
+        }
+    }
+
+    /// Returns a diagnostic for the problem.
+    pub fn diagnostic(&self, program: &Program) -> Diagnostic {
+        match self {
+            ClaimError::Lasso(error) => error.diagnostic(program),
+            ClaimError::Impossible(step) => step.diagnostic(program),
+            ClaimError::NotCompared(_) => Diagnostic::new(codes::CLAIM_NOT_REPRODUCED, self.describe(program))
+                .help("if the runs were found with `--output`, replay them with the same option"),
+            _ => Diagnostic::new(codes::CLAIM_NOT_REPRODUCED, self.describe(program)),
+        }
+    }
+
+    /// Returns the step that cannot be taken, if that is the reason. Then the schedule is wrong, not the claim.
+    pub fn impossible(&self) -> Option<&ImpossibleStep> {
+        match self {
+            ClaimError::Impossible(step) | ClaimError::Lasso(LassoError::Impossible(step)) => Some(step),
+            _ => None,
+        }
+    }
+}
