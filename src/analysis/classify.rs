@@ -187,16 +187,26 @@ fn unguarded(program: &Program, reasons: &mut Vec<Reason>) {
         let relation = rule.head.relation;
         if rule.kind == RuleKind::Async && !guarded[relation.0 as usize] {
             let name = &program.relation(relation).name;
+            let (message, remedy) = if program.is_message(relation) || program.is_timer(relation) {
+                let why = "a message counts only in the step it arrives in";
+                (
+                    format!("`{name}` heads this async rule and is not persisted: {why}"),
+                    format!("add `{};`", persistence_rule(program, relation)),
+                )
+            } else {
+                (
+                    format!("the language of the papers has no rule such as `{name}`"),
+                    "use given facts and messages instead".to_string(),
+                )
+            };
             reasons.push(Reason {
                 keeps_out_of: Class::DedalusS,
                 kind: ReasonKind::UnguardedAsync,
                 relation,
                 rule: Some(RuleId(index as u32)),
                 span: rule.head.span,
-                message: format!(
-                    "`{name}` heads this async rule and is not persisted: a message counts only in the step it arrives in"
-                ),
-                remedy: format!("add `{};`", persistence_rule(program, relation)),
+                message,
+                remedy,
             });
         }
     }

@@ -177,7 +177,12 @@ pub fn warnings(
     let counts: BTreeSet<usize> =
         counters.iter().filter(|c| c.extent == Extent::OverTime).map(|counter| component(counter.rule)).collect();
     let mut warnings = Vec::new();
-    for found in instabilities {
+    // A timer that sets itself again, and an input that may always come, are meant to keep a node busy.
+    let is_meant = |found: &&Instability| {
+        let (Instability::Cycle { rules, .. } | Instability::Resent { rules, .. }) = found;
+        rules.iter().any(|rule| !program.is_message(program.rules[rule.0 as usize].head.relation))
+    };
+    for found in instabilities.iter().filter(|found| !is_meant(found)) {
         match found {
             Instability::Cycle { rules, cycle } => {
                 let [first, others @ ..] = rules.as_slice() else { continue };

@@ -212,9 +212,10 @@ impl Search<'_, '_> {
                 self.open(Some(arrivals.len()), &mut queue);
                 arrivals.push((state.arrival, step));
             }
-            if chosen.is_empty() || !program.is_serial(node) {
+            if chosen.iter().all(|&index| !program.is_serial(node) && !offers[index].is_input) {
                 let later = chosen.last().map_or(0, |last| last + 1)..offers.len();
                 let ready = later.filter(|&next| offers[next].ahead.clone().all(|ahead| chosen.contains(&ahead)));
+                let ready = ready.filter(|&next| chosen.is_empty() || !offers[next].is_input);
                 queue.extend(ready.map(|next| (state.clone(), node, [&chosen[..], &[next]].concat())));
             }
         }
@@ -222,7 +223,7 @@ impl Search<'_, '_> {
     }
 
     /// Adds a step without messages for each node in the current state.
-    fn open(&self, arrival: Option<usize>, queue: &mut Queue) {
+    fn open(&mut self, arrival: Option<usize>, queue: &mut Queue) {
         let program = self.simulation.program();
         let offers = program.node_ids().map(|node| offers(self.simulation, node)).collect();
         let state = Rc::new(Open { moment: self.simulation.moment(), offers, arrival });
@@ -240,6 +241,8 @@ impl Search<'_, '_> {
         let live = || program.node_ids().filter(|&node| !simulation.has_crashed(node));
         let least = live().map(|node| simulation.steps_taken(node)).min().unwrap_or(0);
         let mut state = vec![number(&mut seen.networks, (simulation.buffer().clone(), simulation.channels()))];
+        state.push(number(&mut seen.facts, simulation.history().iter().cloned().collect()));
+        state.extend(simulation.inputs_taken().iter().copied().map(u64::from));
         for node in live() {
             let steps = simulation.steps_taken(node);
             let latest = simulation.latest(node).filter(|_| program.relation(self.goal.relation).observer);

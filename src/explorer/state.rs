@@ -4,7 +4,7 @@ use crate::offers::{faults, offers, step};
 use crate::reach::current;
 use dedalus::escape::line as visible;
 use dedalus::program::{Fact, Kind, LocatedFact, NodeId, Program, PropertyKind};
-use dedalus::schedule::{ScheduledStep, show_copy};
+use dedalus::schedule::{ScheduledStep, show_copy, show_input};
 use dedalus::source::SourceMap;
 use maud::{Markup, html};
 use report::reasons::brief;
@@ -33,6 +33,10 @@ pub fn show(simulation: &mut Simulation<'_>, sources: &SourceMap, records: &[Ste
                 },
                 Err(error) => { p .property .open { code { (name) } " cannot be evaluated: " (error) } },
             }
+        }
+        @if !program.environment.history.is_empty() {
+            @let facts: Vec<String> = simulation.history().iter().map(|fact| program.show_global_fact(fact)).collect();
+            p .property { "History: " @if facts.is_empty() { "empty" } @else { code { (visible(&listed(&facts, MAX_LISTED))) } } }
         }
         @for node in program.node_ids() {
             form .card data-node=(node.0) {
@@ -80,14 +84,18 @@ fn facts(simulation: &Simulation<'_>, sources: &SourceMap, records: &[StepRecord
 fn choices(simulation: &mut Simulation<'_>, records: &[StepRecord], node: NodeId) -> Markup {
     let program = simulation.program();
     let (offers, faults) = (offers(simulation, node), faults(program, records, node));
-    let can_batch = offers.len() > 1 && !program.is_serial(node);
+    let can_batch = offers.iter().filter(|offer| !offer.is_input).count() > 1 && !program.is_serial(node);
     html! {
         ul .offers {
             @for (index, offer) in offers.iter().enumerate().take(MAX_LISTED) {
-                @let text = visible(&show_copy(program, node, &offer.message));
+                @let (verb, text) = match &offer.message.fact {
+                    fact if offer.is_input => ("Take the input ", visible(&show_input(program, node, fact))),
+                    fact if program.is_timer(fact.relation) => ("Fire ", visible(&program.show_fact(node, fact))),
+                    _ => ("Deliver ", visible(&show_copy(program, node, &offer.message))),
+                };
                 li {
-                    @if can_batch { input type="checkbox" value=(index) aria-label=(format!("Select {text}")); }
-                    button value=(index) { "Deliver " code { (text) } }
+                    @if can_batch && !offer.is_input { input type="checkbox" value=(index) aria-label=(format!("Select {text}")); }
+                    button value=(index) { (verb) code { (text) } }
                     @if offer.message.copies > 1 { span .note { (offer.message.copies) " copies" } }
                     @if !offer.ahead.is_empty() { span .note { "with " (offer.ahead.len()) " ahead of it" } }
                     @if index < MAX_PREVIEWS { span .effect { (effect(simulation, &step(node, &offers, &[index]))) } }
@@ -127,7 +135,7 @@ fn effect(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> String {
         Err(Impossible::Eval(EvalError::Stopped(bound))) => {
             return format!("no preview: a limit was reached ({bound})");
         }
-        Err(Impossible::Eval(error)) => return format!("fails: {}", reason(error)),
+        Err(Impossible::Eval(error) | Impossible::Observe(error)) => return format!("fails: {}", reason(error)),
         Err(_) => return "not possible now".to_string(),
     };
     let texts = |facts: &mut dyn Iterator<Item = &Fact>| -> Vec<String> {
@@ -139,6 +147,8 @@ fn effect(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> String {
         ("−", texts(&mut before.difference(&record.derived))),
         ("next", texts(&mut simulation.carried(node).difference(&record.derived))),
         ("sends", shown(program, &record.sent)),
+        ("cancels", texts(&mut record.cancelled.iter())),
+        ("history:", record.recorded.iter().map(|fact| program.show_global_fact(fact)).collect()),
     ];
     simulation.rewind(moment);
     let changes = changes.iter().filter(|(_, facts)| !facts.is_empty());

@@ -7,7 +7,7 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape::line as visible;
 use dedalus::program::{NodeId, Program};
 use dedalus::schedule::parse::{parse, parse_prefix};
-use dedalus::schedule::{Schedule, ScheduledStep, show_copy};
+use dedalus::schedule::{Schedule, ScheduledStep, show_copy, show_input};
 use dedalus::source::SourceMap;
 use maud::{Markup, html};
 use report::run::{MAX_STEPS, Recorded};
@@ -179,9 +179,9 @@ impl Walker<'_> {
     }
 
     /// Returns the step that these indexes select, if they are valid.
-    fn chosen(&self, node: NodeId, messages: &[usize], fault: Option<usize>) -> Option<ScheduledStep> {
+    fn chosen(&mut self, node: NodeId, messages: &[usize], fault: Option<usize>) -> Option<ScheduledStep> {
         self.program.nodes.get(node.0 as usize)?;
-        let (offers, possible) = (offers(&self.simulation, node), faults(self.program, &self.records, node));
+        let (offers, possible) = (offers(&mut self.simulation, node), faults(self.program, &self.records, node));
         let faults = fault.into_iter().map(|index| possible.get(index).cloned()).collect::<Option<_>>()?;
         messages.iter().all(|&index| index < offers.len()).then(|| step(node, &offers, messages).with_faults(faults))
     }
@@ -249,7 +249,8 @@ fn arrival(program: &Program, step: &ScheduledStep) -> Markup {
     let messages: Vec<String> = step.deliver.iter().map(|message| show_copy(program, step.node, message)).collect();
     html! {
         (visible(&program.show_node(step.node)))
-        @if messages.is_empty() { " takes a step" } @else { " gets " code { (visible(&listed(&messages, MAX_LISTED))) } }
+        @if let Some(offer) = &step.input { " takes the input " code { (visible(&show_input(program, step.node, offer))) } }
+        @else if messages.is_empty() { " takes a step" } @else { " gets " code { (visible(&listed(&messages, MAX_LISTED))) } }
     }
 }
 

@@ -54,6 +54,18 @@ pub fn environment(program: &Program) -> Vec<Row> {
         let steps = counted(u64::from(drift), "step");
         rows.push(Row::new("drift", format!("no node takes more than {steps} more than another")));
     }
+    if program.environment.timely {
+        rows.push(Row::new("timely", "from some point on, timers fire only if the system is otherwise quiet"));
+    }
+    let inputs = program.environment.inputs.iter().map(|rule| {
+        let often = rule.limit.map_or("any number of times".to_string(), |limit| {
+            format!("at most {}", counted(u64::from(limit), "time"))
+        });
+        format!("{} {often}", program.relation(rule.relation).name)
+    });
+    rows.extend(
+        Some(inputs.collect::<Vec<_>>()).filter(|all| !all.is_empty()).map(|all| Row::new("may", listed(&all, 12))),
+    );
     let limits = &program.faults;
     if limits.allow_any() {
         let kinds = [

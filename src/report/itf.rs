@@ -20,23 +20,31 @@ use semantics::StepRecord;
 use serde_json::{Map, Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The variables of an asynchronous run.
-const VARIABLES: [&str; 5] = ["node", "delivered", "sent", "facts", "in_flight"];
+/// The variables of an asynchronous run. Only a program with `may` or `history` has the last two.
+const VARIABLES: [&str; 7] = ["node", "delivered", "sent", "facts", "in_flight", "input", "history"];
 
 /// Returns the trace of an asynchronous run (semantics §2).
 pub fn trace(program: &Program, run: &Recorded<'_>) -> String {
     let (all, stem) = (run.records.len(), run.stem);
-    let mut after = After { program, latest: BTreeMap::new(), in_flight: BTreeMap::new() };
-    let mut states = vec![state(0, None, VARIABLES.into_iter().zip(after.variables(None)))];
+    let mut after = After {
+        program,
+        latest: BTreeMap::new(),
+        in_flight: BTreeMap::new(),
+        crashed: BTreeSet::new(),
+        history: BTreeSet::new(),
+    };
+    let has_more = !(program.environment.inputs.is_empty() && program.environment.history.is_empty());
+    let names = &VARIABLES[..if has_more { 7 } else { 5 }];
+    let mut states = vec![state(0, None, names.iter().copied().zip(after.variables(None)))];
     let again = run.records[stem..].iter();
     for (index, record) in run.records.iter().chain(again).enumerate() {
         after.take(record);
         // The second pass continues to count the steps.
         let step = if index < all { record.step } else { record.step + steps_of(record.node, &run.records[stem..]) };
         let name = format!("{}:{step}", program.show_node(record.node));
-        states.push(state(index + 1, Some(&name), VARIABLES.into_iter().zip(after.variables(Some(record)))));
+        states.push(state(index + 1, Some(&name), names.iter().copied().zip(after.variables(Some(record)))));
     }
-    let closes = stem < all && VARIABLES.iter().all(|&name| states[all][name] == states[states.len() - 1][name]);
+    let closes = stem < all && names.iter().all(|&name| states[all][name] == states[states.len() - 1][name]);
     let mut about = run.title.clone();
     if !closes {
         states.truncate(all + 1);
@@ -46,7 +54,7 @@ pub fn trace(program: &Program, run: &Recorded<'_>) -> String {
                 format!("{lead}steps {} to {all} repeat forever, and the number of messages in flight grows", stem + 1);
         }
     }
-    written(&about, &VARIABLES, states, closes.then_some(all + 1))
+    written(&about, names, states, closes.then_some(all + 1))
 }
 
 /// Returns how many of these steps are steps of `node`.
@@ -59,6 +67,8 @@ struct After<'a> {
     program: &'a Program,
     latest: BTreeMap<NodeId, &'a BTreeSet<Fact>>,
     in_flight: BTreeMap<LocatedFact, u64>,
+    crashed: BTreeSet<NodeId>,
+    history: BTreeSet<&'a Fact>,
 }
 
 impl<'a> After<'a> {
@@ -69,14 +79,19 @@ impl<'a> After<'a> {
             *copies -= delivered.copies;
         }
         for message in &record.sent {
-            *self.in_flight.entry(message.clone()).or_default() += 1;
+            *self.in_flight.entry(message.clone()).or_default() += record.copies(message);
         }
-        self.in_flight.retain(|_, copies| *copies > 0);
+        self.crashed.extend(record.crashes().then_some(record.node));
+        let is_cancelled =
+            |message: &LocatedFact| message.node == record.node && record.cancelled.contains(&message.fact);
+        self.in_flight
+            .retain(|message, copies| *copies > 0 && !is_cancelled(message) && !self.crashed.contains(&message.node));
+        self.history.extend(&record.recorded);
         self.latest.insert(record.node, &record.derived);
     }
 
     /// Returns the values of [`VARIABLES`] after the step `last`.
-    fn variables(&self, last: Option<&StepRecord>) -> [Json; 5] {
+    fn variables(&self, last: Option<&StepRecord>) -> [Json; 7] {
         let program = self.program;
         let delivered = last.into_iter().flat_map(|record| &record.delivered).map(|delivered| {
             let mut object = message(program, &delivered.fact);
@@ -87,6 +102,11 @@ impl<'a> After<'a> {
             }
             Json::Object(object)
         });
+        let input = last.and_then(|record| record.input.as_ref());
+        let remembered = |fact: &Fact| {
+            let first = usize::from(program.environment.unlocated.contains(&fact.relation));
+            Fact { relation: fact.relation, values: fact.values[first..].into() }
+        };
         let sent = last.into_iter().flat_map(|record| &record.sent).map(|sent| addressed(program, sent, 1));
         [
             json!(last.map(|record| program.show_node(record.node)).unwrap_or_default()),
@@ -94,6 +114,8 @@ impl<'a> After<'a> {
             set(sent.collect()),
             facts(program, &self.latest),
             set(self.in_flight.iter().map(|(sent, copies)| addressed(program, sent, *copies)).collect()),
+            set(input.map(|offer| Json::Object(message(program, &program.input_of(offer)))).into_iter().collect()),
+            set(self.history.iter().map(|fact| Json::Object(message(program, &remembered(fact)))).collect()),
         ]
     }
 }
@@ -167,6 +189,9 @@ fn facts(program: &Program, latest: &BTreeMap<NodeId, &BTreeSet<Fact>>) -> Json 
         let mut record = Map::new();
         for (number, relation) in program.relations.iter().enumerate().filter(|(_, r)| !r.builtin && !r.observer) {
             let id = RelationId(number as u32);
+            if program.input_rule(id).is_some() || program.cancellation(id).is_some() {
+                continue;
+            }
             let rows = latest.get(&node).into_iter().flat_map(|facts| facts.iter()).filter(|fact| fact.relation == id);
             record.insert(relation.name.clone(), set(rows.map(|fact| tuple(program, &fact.values)).collect()));
         }

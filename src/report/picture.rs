@@ -106,15 +106,16 @@ fn text(step: &Step, room: usize) -> Vec<(String, bool)> {
     let name = format!("{}{mark}", step.name);
     let mut lines = Vec::new();
     for (lead, facts) in step.lines() {
-        if lead == "gets" {
-            lines.extend(paragraph(&format!("{name} gets "), &facts, room).into_iter().map(|line| (line, false)));
+        if ["gets", "input"].contains(&lead) {
+            lines.extend(paragraph(&format!("{name} {lead} "), &facts, room).into_iter().map(|line| (line, false)));
             continue;
         }
         if lines.is_empty() {
             lines.push((shorten(&name, room), false));
         }
         let of_list = paragraph(&format!("  {lead} "), &facts, room).into_iter().enumerate();
-        lines.extend(of_list.map(|(at, line)| (line, at == 0 && lead == "sends")));
+        let is_first = ["sends", "sets"].contains(&lead) && lines.iter().all(|(_, is_sending)| !is_sending);
+        lines.extend(of_list.map(|(at, line)| (line, at == 0 && is_first)));
     }
     if lines.is_empty() {
         lines.push((shorten(&name, room), false));

@@ -64,6 +64,12 @@ pub fn tree(reasons: &Reasons, in_full: bool) -> (Vec<Branch>, bool) {
 
 /// Returns why no fact matches a pattern if no rule explains it further.
 fn nothing_derives(program: &Program, pattern: &Pattern) -> &'static str {
+    if program.is_history(pattern.relation) {
+        return ": no step has recorded it so far";
+    }
+    if program.is_built_in(pattern.relation) && !program.relation(pattern.relation).builtin {
+        return ": no such fault has happened";
+    }
     let mut rules = program.rules.iter().filter(|rule| rule.head.relation == pattern.relation);
     if rules.any(|rule| rule.kind == RuleKind::Async) { ": no message brings it" } else { ": nothing derives it" }
 }
@@ -80,7 +86,9 @@ fn show_pattern(program: &Program, pattern: &Pattern) -> Option<String> {
         }
         columns[other] = columns[first].clone();
     }
-    if program.spelling == Spelling::Hash
+    if program.environment.unlocated.contains(&pattern.relation) {
+        columns.remove(0);
+    } else if program.spelling == Spelling::Hash
         && let Some(location) = columns.first_mut()
     {
         location.insert(0, '#');

@@ -87,12 +87,20 @@ pub enum Kind {
     Faults,
     /// Messages that the step receives.
     Delivered,
+    /// The input that the step takes from a `may` rule.
+    Input,
     /// Facts that are true in the step.
     Holds,
     /// Facts that were true in the step before and are not any more.
     Gone,
     /// Messages that the step sends.
     Sent,
+    /// Timers that the step sets.
+    Set,
+    /// Timers that the step cancels.
+    Cancelled,
+    /// Facts that the step adds to the history.
+    Recorded,
     /// Messages that are lost.
     Lost,
     /// Facts that must never be true.
@@ -109,6 +117,10 @@ impl Kind {
             Kind::Holds => "+",
             Kind::Gone => "−",
             Kind::Sent => "sends",
+            Kind::Input => "input",
+            Kind::Set => "sets",
+            Kind::Cancelled => "cancels",
+            Kind::Recorded => "history:",
             Kind::Lost => "lost:",
             Kind::Violated => "violates never:",
         }

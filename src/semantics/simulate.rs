@@ -40,7 +40,7 @@ pub struct StepRecord {
     /// The messages that were sent, one copy each. This includes messages that a fault loses or doubles, and the timers
     /// that are set after the step only because of it.
     pub sent: BTreeSet<LocatedFact>,
-    /// The timers that were set before the step, and that a `delete` rule or a restart cancels.
+    /// The timers that were set before the step or in it, and that a `delete` rule or a restart cancels.
     pub cancelled: BTreeSet<Fact>,
     /// The facts that the step adds to the history. The first value of each is its location.
     pub recorded: BTreeSet<Fact>,
@@ -300,7 +300,7 @@ impl<'p> Simulation<'p> {
             derived,
             input: step.input.clone(),
             sent: sent.messages,
-            cancelled: waiting.difference(&timers).cloned().collect(),
+            cancelled: waiting.iter().chain(&sent.timers).filter(|timer| !timers.contains(timer)).cloned().collect(),
             recorded: history.iter().flat_map(|history| history.difference(self.history())).cloned().collect(),
             faults: step.faults.clone(),
         };

@@ -6,7 +6,8 @@
 //! - a rule derives it, from facts of the lowest rank ([`crate::provenance::moment`]),
 //! - a message delivered it, and a rule sent that message,
 //! - an inductive rule derived it in the previous step of the node,
-//! - the program text gives it.
+//! - the program text gives it, or it is an input from a `may` rule,
+//! - a history rule recorded it.
 //!
 //! A fact that does not hold is explained by every rule that could derive it, each with the first literal that fails.
 //! In addition, it is explained by the messages that could deliver it. They are still in flight, were delivered earlier
@@ -16,16 +17,18 @@
 //! depends on facts of lower rank or of earlier steps. The explanation is computed from the steps of a replayed run and
 //! the rules, with the matching of the reference evaluator. It does not depend on any search.
 
+mod environment;
 pub mod firsthand;
 pub mod readings;
 
 use crate::provenance::rules::{Addressee, failures};
 use crate::provenance::{self, Failure, Firing, Moment, Pattern, Reasons, Site};
 use dedalus::program::{
-    Fact, Fault, InitialFact, LocatedFact, NodeId, Program, RelationId, Rule, RuleKind, Value, When,
+    Fact, Fault, InitialFact, LocatedFact, NodeId, Program, Property, RelationId, Rule, RuleKind, Value, When,
 };
 use dedalus::source::Span;
 use semantics::budget::Budget;
+use semantics::snapshot::located;
 use semantics::{LassoRun, StepRecord};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -63,7 +66,7 @@ pub enum Claim {
     /// The fact has its location as first value.
     Later(Fact, usize, Span),
     /// A fault in the step with this index loses the missing fact: a message, or what its node forgets in a restart.
-    /// The fact has its location as first value.
+    /// Or this step cancels the timer. The fact has its location as first value.
     Lost(Fact, usize),
     /// A node that could send the missing fact crashes in the step with this index.
     Crashes(usize),
@@ -82,6 +85,10 @@ pub enum How {
     Rule(Span),
     /// The fact was delivered. The step with this index sent it, by the rule at this position.
     Sent(usize, Span),
+    /// The fact is an input from the `may` rule at this position.
+    Input(Span),
+    /// The history rule at this position recorded the fact in the step with this index.
+    Recorded(usize, Span),
     /// The rule at this position has persisted the fact since the step with this index.
     Kept(usize, Span),
     /// No rule and no message could provide the fact.
@@ -133,29 +140,30 @@ pub fn why(program: &Program, records: &[StepRecord], fact: &LocatedFact, step: 
     } else {
         Claim::Absent(Pattern::of(&located), Moments::Step(step))
     };
-    explain(program, records, claim, budget)
+    Explainer::new(program, records).explain(claim, MOST_REASONS, budget)
 }
 
-/// Explains why a relation has a fact after the last step. For an observer relation, the fact is from the global
-/// snapshot after that step. If there are several facts, the first one is explained. Returns `None` if there is none.
-pub fn why_last(program: &Program, records: &[StepRecord], relation: RelationId, budget: &Budget) -> Option<Why> {
-    let last = records.len().checked_sub(1)?;
+/// Explains why the relation of a property has a fact after the last step. For an observer relation, the fact is from the
+/// global snapshot after that step. If there are several facts, the first one is explained. Returns `None` if there is none.
+pub fn why_last(program: &Program, records: &[StepRecord], property: &Property, budget: &Budget) -> Option<Why> {
+    let (last, relation) = (records.len().checked_sub(1)?, property.relation);
+    let mut explainer = Explainer { running_only: property.kind.is_eventual(), ..Explainer::new(program, records) };
     let claim = if program.relation(relation).observer {
-        let mut explainer = Explainer::new(program, records);
         let seen = &explainer.moment(Moments::Snapshot).facts;
         Claim::Holds(seen.iter().find(|fact| fact.relation == relation)?.clone(), Moments::Snapshot)
     } else {
         let fact = records[last].derived.iter().find(|fact| fact.relation == relation)?;
         Claim::Holds(located(program, records[last].node, fact), Moments::Step(last))
     };
-    Some(explain(program, records, claim, budget))
+    Some(explainer.explain(claim, MOST_REASONS, budget))
 }
 
-/// Explains why a relation has no fact at any node after the last step.
+/// Explains why a relation has no fact at any running node after the last step.
 pub fn why_none(program: &Program, records: &[StepRecord], relation: RelationId, budget: &Budget) -> Why {
     let columns = program.relation(relation).arity + 1;
     let pattern = Pattern { relation, values: vec![None; columns], equal: Vec::new() };
-    explain(program, records, Claim::Absent(pattern, Moments::Snapshot), budget)
+    let mut explainer = Explainer { running_only: true, ..Explainer::new(program, records) };
+    explainer.explain(Claim::Absent(pattern, Moments::Snapshot), MOST_REASONS, budget)
 }
 
 /// Explains why a fact becomes permanently true in a lasso, or why it does not. In the first case, it explains a step
@@ -187,15 +195,6 @@ pub fn with_second_round(records: &[StepRecord], stem: usize) -> Vec<StepRecord>
     records.iter().cloned().chain(again).collect()
 }
 
-fn explain(program: &Program, records: &[StepRecord], claim: Claim, budget: &Budget) -> Why {
-    Explainer::new(program, records).explain(claim, MOST_REASONS, budget)
-}
-
-fn located(program: &Program, node: NodeId, fact: &Fact) -> Fact {
-    let values = std::iter::once(program.node_value(node)).chain(fact.values.iter().copied());
-    Fact { relation: fact.relation, values: values.collect() }
-}
-
 fn without_location(fact: &Fact) -> Fact {
     Fact { relation: fact.relation, values: fact.values.iter().skip(1).copied().collect() }
 }
@@ -204,13 +203,15 @@ struct Explainer<'p> {
     program: &'p Program,
     records: &'p [StepRecord],
     moments: BTreeMap<Moments, Moment<'p>>,
+    /// Whether the snapshot lacks the steps of crashed nodes, as for `finally`.
+    running_only: bool,
 }
 
 type Explained = (How, Vec<Claim>);
 
 impl<'p> Explainer<'p> {
     fn new(program: &'p Program, records: &'p [StepRecord]) -> Self {
-        Explainer { program, records, moments: BTreeMap::new() }
+        Explainer { program, records, moments: BTreeMap::new(), running_only: false }
     }
 
     /// Explains a claim and its dependencies. At most `most` claims are explained.
@@ -302,32 +303,18 @@ impl<'p> Explainer<'p> {
             first.extend(handed.flat_map(|rule| before.fired(rule)).map(|firing| firing.head));
         }
         first.extend(record.derived.iter().filter(|fact| self.is_given(fact, step)).cloned());
+        first.extend(record.input.iter().flat_map(|offer| [offer.clone(), program.input_of(offer)]));
         first.retain(|fact| record.derived.contains(fact));
         let at = Some(program.node_value(record.node));
         Moment::new(&program.rules, &program.strata, at, record.derived.clone(), first)
     }
 
-    /// Returns the facts of each node's latest step, and what the observer rules derive from them. All facts have their
-    /// location as first value.
-    fn snapshot(&self) -> Moment<'p> {
-        let program = self.program;
-        let mut first = BTreeSet::new();
-        for node in program.node_ids() {
-            let last = self.last_of(node, self.records.len());
-            first.extend(last.iter().flat_map(|&last| &self.records[last].derived).map(|f| located(program, node, f)));
-        }
-        let snapshot: Vec<Option<&BTreeSet<Fact>>> = program
-            .node_ids()
-            .map(|node| self.last_of(node, self.records.len()).map(|last| &self.records[last].derived))
-            .collect();
-        // If an observer rule fails, the caller that ran the program has reported it.
-        let observed = semantics::eval::naive::observe(program, &snapshot).unwrap_or_default();
-        let facts = first.iter().cloned().chain(observed).collect();
-        Moment::new(&program.observers, &program.observer_strata, None, facts, first)
-    }
-
     fn present(&mut self, fact: &Fact, step: usize) -> Explained {
         let local = without_location(fact);
+        let offer = self.records[step].input.as_ref().filter(|offer| self.program.input_of(offer) == local);
+        if let Some(rule) = offer.and_then(|offer| self.program.input_rule(offer.relation)) {
+            return (How::Input(self.program.environment.inputs[rule].span), Vec::new());
+        }
         let moment = self.moment(Moments::Step(step));
         if moment.rank_of(&local).is_some_and(|rank| rank > 0) {
             let Some((rule, firing)) = moment.derivation(&local) else { return (How::Nothing, Vec::new()) };
@@ -378,6 +365,7 @@ impl<'p> Explainer<'p> {
             arrivals.extend(of.map(|delivered| (index, delivered.from, delivered.copies)));
         }
         let sends = (0..self.records.len()).filter(|&index| self.records[index].sent.contains(message));
+        let sends = sends.filter(|&sent| self.cancellation(message, sent).is_none());
         let sends = sends.flat_map(|index| (0..self.records[index].copies(message)).map(move |_| index));
         let mut arrive = |sent: usize| {
             let is_its = |from: Option<NodeId>| from.is_none_or(|from| from == self.records[sent].node);
@@ -386,6 +374,16 @@ impl<'p> Explainer<'p> {
             Some(its.0)
         };
         sends.map(|sent| (sent, arrive(sent))).collect()
+    }
+
+    /// Returns the step that cancels a timer which is set in the step `set`, unless it fires first.
+    fn cancellation(&self, timer: &LocatedFact, set: usize) -> Option<usize> {
+        let fires = |record: &StepRecord| record.delivered.iter().any(|delivered| delivered.fact == timer.fact);
+        let ends = |record: &StepRecord| {
+            record.node == timer.node && (fires(record) || record.cancelled.contains(&timer.fact))
+        };
+        let later = if self.program.is_timer(timer.fact.relation) { set + 1..self.records.len() } else { 0..0 };
+        later.into_iter().find(|&step| ends(&self.records[step])).filter(|&step| !fires(&self.records[step]))
     }
 
     /// Returns the first rule that sends a message in a step.
@@ -428,14 +426,20 @@ impl<'p> Explainer<'p> {
             return (How::Rule(rule.span), self.parts(&firing, Moments::Snapshot));
         }
         let node = fact.values.first().and_then(|&value| self.program.node_of(value));
+        if self.program.is_history(fact.relation) {
+            return self.recorded(fact).unwrap_or((How::Nothing, Vec::new()));
+        }
+        if Some(fact.relation) == self.program.environment.crashed {
+            return (How::NoRule, node.and_then(|node| self.crash_of(node)).map(Claim::Crashes).into_iter().collect());
+        }
         match node.and_then(|node| self.last_of(node, self.records.len())) {
             Some(last) => self.present(fact, last),
-            None => (How::Nothing, Vec::new()),
+            None => (How::Given, Vec::new()),
         }
     }
 
     fn unseen(&mut self, pattern: &Pattern) -> Explained {
-        let mut parts: Vec<Claim> = self.failing_rules(Moments::Snapshot, pattern, |_| true);
+        let mut parts: Vec<Claim> = self.failing_rules(Moments::Snapshot, pattern, |kind| kind == RuleKind::Deductive);
         let location = pattern.values.first().copied().flatten();
         if !self.program.relation(pattern.relation).observer {
             for node in self.program.node_ids() {
@@ -444,7 +448,8 @@ impl<'p> Explainer<'p> {
                 if location.is_none_or(|location| location == value) {
                     let mut here = pattern.clone();
                     here.values[0] = Some(value);
-                    parts.push(Claim::Absent(here, Moments::Step(last)));
+                    let is_hidden = self.running_only && self.records[last].crashes();
+                    parts.push(if is_hidden { Claim::Crashes(last) } else { Claim::Absent(here, Moments::Step(last)) });
                 }
             }
         }
@@ -453,6 +458,9 @@ impl<'p> Explainer<'p> {
 
     fn absent(&mut self, pattern: &Pattern, step: usize) -> Explained {
         let Some((_, local)) = pattern.split_location() else { return (How::Nothing, Vec::new()) };
+        if let Some(rule) = self.program.environment.inputs.iter().find(|rule| rule.offer == pattern.relation) {
+            return (How::Input(rule.span), Vec::new());
+        }
         let now = Moments::Step(step);
         let mut parts = self.failing_rules(now, pattern, |kind| kind == RuleKind::Deductive);
         if let Some(before) = self.before(step) {
@@ -509,9 +517,15 @@ impl<'p> Explainer<'p> {
             };
             if let Some((sent, at)) = self.copies(message).into_iter().min_by_key(|copy| (order(copy), copy.0)) {
                 found.insert((order(&(sent, at)), sent, located(self.program, node, &message.fact), Some(at)));
-            } else if let Some(sent) = self.records[..step].iter().position(|record| record.sent.contains(message)) {
+            } else if let Some(sent) = self.records[..step].iter().position(|record| record.sent.contains(message))
+                && !self.program.is_timer(message.fact.relation)
+            {
                 found.insert((0, sent, located(self.program, node, &message.fact), None));
             }
+        }
+        for (at, record) in self.records[..step].iter().enumerate().filter(|(_, record)| record.node == node) {
+            let cancelled = record.cancelled.iter().filter(|timer| local.matches(timer));
+            found.extend(cancelled.map(|timer| (1, at, located(self.program, node, timer), None)));
         }
         let claims = found.into_iter().map(|(_, sent, fact, copy)| match copy {
             Some(at) => Claim::Supplies { fact, missed: step, sent, at },

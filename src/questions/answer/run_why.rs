@@ -33,9 +33,9 @@ pub struct RunClaimObject {
     /// other one. `condition`: a condition does not hold.
     #[schemars(extend("enum" = ["holds", "absent", "fails", "supplies", "later", "lost", "crashes", "instead", "condition"]))]
     pub claim: &'static str,
-    /// The reason: `given`, `rule`, `sent`, `kept`, `nothing` (no rule derives it), `no-rule`, `literal`, or `cut` if
+    /// The reason: `given`, `rule`, `sent`, `kept`, `input`, `recorded`, `nothing` (no rule derives it), `no-rule`, `literal`, or `cut` if
     /// the explanation ends here.
-    #[schemars(extend("enum" = ["given", "rule", "sent", "kept", "nothing", "no-rule", "literal", "cut"]))]
+    #[schemars(extend("enum" = ["given", "rule", "sent", "kept", "input", "recorded", "nothing", "no-rule", "literal", "cut"]))]
     pub how: &'static str,
     /// The claim in words.
     pub text: String,
@@ -72,6 +72,8 @@ impl RunWhyObject {
                 How::Rule(span) => ("rule", Some(span)),
                 How::Sent(_, span) => ("sent", Some(span)),
                 How::Kept(_, span) => ("kept", Some(span)),
+                How::Input(span) => ("input", Some(span)),
+                How::Recorded(_, span) => ("recorded", Some(span)),
                 How::Nothing => ("nothing", None),
                 How::NoRule => ("no-rule", None),
                 How::Literal => ("literal", None),

@@ -66,7 +66,12 @@ pub fn explained<'a>(program: &Program, answer: &'a Answer, budget: &Budget) -> 
         };
         if !program.relation(relation).observer {
             // The fact is in the latest step of some node, which need not be the last step.
-            let has_it = |record: &StepRecord| record.derived.iter().any(|fact| fact.relation == relation);
+            let is_hidden = |node| {
+                violation.property.kind.is_eventual() && records.iter().any(|one| one.node == node && one.crashes())
+            };
+            let has_it = |record: &StepRecord| {
+                record.derived.iter().any(|fact| fact.relation == relation) && !is_hidden(record.node)
+            };
             let Some(at) = records.iter().rposition(has_it) else { continue };
             records = match records {
                 Cow::Borrowed(records) => Cow::Borrowed(&records[..=at]),
@@ -76,7 +81,7 @@ pub fn explained<'a>(program: &Program, answer: &'a Answer, budget: &Budget) -> 
                 }
             };
         }
-        if let Some(why) = why_last(program, &records, relation, budget) {
+        if let Some(why) = why_last(program, &records, &violation.property, budget) {
             all.push(Explained { run: "violation", fact: fact.clone(), records, steps, why });
         }
     }

@@ -11,7 +11,7 @@ use crate::check::minimize::Least;
 use crate::view;
 use crate::view::{advice, classification, runs};
 use dedalus::program::{NodeId, Program, Promise, Property, PropertyKind};
-use dedalus::schedule::{Schedule, ScheduledStep};
+use dedalus::schedule::{Schedule, ScheduledStep, show_input};
 use report::document::{Block, Document, Headline, Part, Row, Shown, Text};
 use report::reasons::{Picture, of_run};
 use report::style::Tone;
@@ -49,7 +49,8 @@ pub fn headline(case: &Case<'_>) -> Headline {
                 [] => String::new(),
                 names => format!("apart from the choice of {}, ", listed(names, MAX_FACTS)),
             };
-            (Tone::Good, format!("{besides}{meaning}"))
+            let inputs = if case.program.compares_inputs() { "for the same inputs, " } else { "" };
+            (Tone::Good, format!("{inputs}{besides}{meaning}"))
         }
         Verdict::Holds => {
             let all = with_ruling(case, |ruling| matches!(ruling, Ruling::Holds(_)));
@@ -224,7 +225,7 @@ pub fn violated(program: &Program, found: &ReplayedViolation) -> Vec<Text> {
     let mut sentences = vec![format!("{facts} {becomes} true at step {}{last}.", records.len()).into()];
     let picture = runs::violation(program, found).picture(program);
     let late: BTreeSet<&String> = (picture.messages.iter())
-        .filter(|message| message.delivered.is_none() && message.sent + 1 < records.len())
+        .filter(|message| message.delivered.is_none() && !message.is_lost && message.sent + 1 < records.len())
         .map(|message| &message.fact)
         .collect();
     if !late.is_empty() {
@@ -271,6 +272,9 @@ fn gets(program: &Program, step: &ScheduledStep) -> (String, String) {
     let node = program.show_node(step.node);
     let messages = messages.strip_prefix(&node).unwrap_or_default();
     let mut messages = if messages.is_empty() { "nothing".to_string() } else { messages.to_string() };
+    if let Some(offer) = &step.input {
+        messages = format!("the input {}", show_input(program, step.node, offer));
+    }
     if !step.faults.is_empty() {
         let faults: Vec<String> = step.faults.iter().map(|fault| fault.show(program)).collect();
         messages.push_str(&format!(" (fault: {})", faults.join(", ")));
@@ -356,7 +360,10 @@ pub fn outcome(case: &Case<'_>) -> Vec<Row> {
     }
     if !findings.chosen.is_empty() {
         let names: Vec<&str> = program.choices.iter().map(|&choice| program.relation(choice).name.as_str()).collect();
-        let what = format!("decided by a race, as `choice {}` allows", names.join(", "));
+        let race = (!names.is_empty()).then(|| format!("a race, as `choice {}` allows", names.join(", ")));
+        let causes: Vec<String> =
+            program.compares_inputs().then(|| "the inputs".to_string()).into_iter().chain(race).collect();
+        let what = format!("decided by {}", causes.join(" or by "));
         rows.push(Row::new("chosen", view::facts(shown(program, &findings.chosen), &what)));
     }
     if !findings.undecided.is_empty() {
@@ -494,6 +501,10 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
         Verdict::Diffluent if has_faults(case) => {
             steps.push("`--why` explains how the fault changes the outcome".to_string());
         }
+        // Neither `--points` nor `coordinate` supports all of these words.
+        Verdict::Diffluent if !program.environment.words.is_empty() => {
+            steps.extend(case.explained.is_none().then(|| "`--why` explains the difference".to_string()));
+        }
         Verdict::Diffluent => {
             if case.points.is_none() {
                 steps.push("`--points` finds the rules where message order matters".to_string());
@@ -521,6 +532,7 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
                 && case.valuations.is_none()
                 && program.properties.is_empty()
                 && !program.faults.allow_any()
+                && program.environment.words.is_empty()
                 && program.first_compound().is_none() =>
         {
             steps.push("`watershed prove` looks for a proof for every network and every input".to_string());

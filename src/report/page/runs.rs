@@ -86,6 +86,10 @@ fn name(kind: Kind) -> &'static str {
         Kind::Holds => "true",
         Kind::Gone => "no longer",
         Kind::Sent => "sends",
+        Kind::Input => "input",
+        Kind::Set => "sets",
+        Kind::Cancelled => "cancels",
+        Kind::Recorded => "history",
         Kind::Lost => "lost",
         Kind::Violated => "violates never",
     }

@@ -3,7 +3,7 @@
 use crate::document::{Piece, Target, Text};
 use crate::reasons::{Reasons, nothing_derives, show_pattern};
 use crate::run::MAX_STEPS;
-use dedalus::program::Program;
+use dedalus::program::{Fact, Fault, Program};
 use dedalus::source::SourceMap;
 use semantics::StepRecord;
 use witness::why::{Claim, How, Moments, Reason, Why};
@@ -48,6 +48,8 @@ pub fn sentence(
                 How::Given => shown.and(": given"),
                 How::Rule(span) => shown.and(": ").and(rule(span)),
                 How::Sent(from, span) => shown.and(": delivered, sent in ").and(step(from)).and(" by ").and(rule(span)),
+                How::Input(span) => shown.and(": an input, ").and(rule(span)),
+                How::Recorded(at, span) => shown.and(": recorded in ").and(step(at)).and(" by ").and(rule(span)),
                 How::Kept(since, span) => shown.and(": kept since ").and(step(since)).and(", ").and(rule(span)),
                 How::Cut => shown.and(": not explained further"),
                 How::Nothing | How::NoRule | How::Literal => shown,
@@ -56,6 +58,7 @@ pub fn sentence(
         Claim::Absent(pattern, at) => {
             let shown = show_pattern(program, pattern).unwrap_or_default();
             let rest = match reason.how {
+                How::Input(_) => ": the step takes no such input",
                 How::Nothing => nothing_derives(program, pattern),
                 How::Cut => ": not explained further",
                 _ => "",
@@ -83,17 +86,7 @@ pub fn sentence(
             let shown = program.show_global_fact(fact);
             Text::from(format!("{shown} becomes true only in the next step of {node}, by ")).and(rule(*span))
         }
-        Claim::Lost(fact, at) => {
-            let shown = program.show_global_fact(fact);
-            // What a node sends itself is never lost.
-            let is_own = fact.values.first() == Some(&program.node_value(records[*at].node));
-            let how = match () {
-                () if is_own => " is forgotten in the restart after ",
-                () if records[*at].crashes() => " is lost, because its sender crashes in ",
-                () => " is lost, sent in ",
-            };
-            Text::from(format!("{shown}{how}")).and(step(*at))
-        }
+        Claim::Lost(fact, at) => Text::from(lost(program, fact, &records[*at])).and(step(*at)),
         Claim::Crashes(at) => {
             let node = program.show_node(records[*at].node);
             Text::from(format!("{node} crashes in ")).and(step(*at))
@@ -105,6 +98,19 @@ pub fn sentence(
             Text::linked(format!("`{}`", sources.text(*span)), sources, *span).and(" does not hold")
         }
     }
+}
+
+/// Returns the words before the step that loses a fact.
+fn lost(program: &Program, fact: &Fact, record: &StepRecord) -> String {
+    // What a node sends itself is never lost.
+    let is_own = fact.values.first() == Some(&program.node_value(record.node));
+    let how = match () {
+        () if is_own && record.faults.contains(&Fault::Restart) => "is forgotten in the restart after",
+        () if is_own => "is cancelled in",
+        () if record.crashes() => "is lost, because its sender crashes in",
+        () => "is lost, sent in",
+    };
+    format!("{} {how} ", program.show_global_fact(fact))
 }
 
 /// Returns in a few words on what a fact rests directly. The words follow the fact.
@@ -124,6 +130,8 @@ pub fn brief(program: &Program, sources: &SourceMap, records: &[StepRecord], how
         How::Given => "given".to_string(),
         How::Rule(span) => format!("{}{}", rule(span), from()),
         How::Sent(sent, span) => format!("sent in {} by {}{}", step(sent), rule(span), from()),
+        How::Input(span) => format!("an input, {}", rule(span)),
+        How::Recorded(at, span) => format!("recorded in {} by {}{}", step(at), rule(span), from()),
         How::Kept(since, span) => format!("kept since {}, {}", step(since), rule(span)),
         How::Nothing | How::NoRule | How::Literal | How::Cut => String::new(),
     }

@@ -6,7 +6,7 @@
 use crate::reasons::brief;
 use crate::run::{Changes, Dot, Item, Kind, MAX_STEPS, Message, Run, Step, index, max_facts, names};
 use dedalus::program::{Fact, Kind as FactKind, LocatedFact, NodeId, Program, When};
-use dedalus::schedule::Delivered;
+use dedalus::schedule::{Delivered, show_input};
 use dedalus::source::SourceMap;
 use semantics::StepRecord;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -70,87 +70,155 @@ impl Recorded<'_> {
         let mut steps = Vec::with_capacity(self.records.len());
         for (at, record) in self.records.iter().enumerate() {
             let node = index(record.node);
-            let [before, earlier] = latest[node];
-            latest[node] = [Some(record), before];
+            let earlier = latest[node];
+            latest[node] = [Some(record), earlier[0]];
             let same = full.and_then(|(_, other)| local_step(other?, record.node, record.step));
-            let explains = |fact: &&Fact| !always[node].contains(fact) && !program.relation(fact.relation).builtin;
-            let is_helper = |fact: &Fact| program.helpers.contains(&fact.relation);
-            let located = |fact: &Fact| LocatedFact { node: record.node, fact: fact.clone() };
-            let item = |fact: &Fact| Item { text: program.show_fact(record.node, fact), ..Item::default() };
-
-            let delivered = record.delivered.iter().map(|Delivered { fact, copies, .. }| Item {
-                text: counted(&program.show_fact(record.node, fact), *copies),
-                pictured: true,
-                only_here: same.is_some_and(|same| !delivers(same, fact)),
-                ..Item::default()
-            });
-            let mut holds = Vec::new();
-            for fact in record.derived.iter().filter(explains) {
-                let is_new = !is_true(before, fact);
-                let pictured = is_new && !delivers(record, fact) && !is_helper(fact);
-                if !pictured && reasons.is_none() {
-                    continue;
-                }
-                let why = reasons.as_mut().map(|(sources, reasons)| {
-                    let (how, parts) = reasons.held(&located(fact), at);
-                    brief(program, sources, self.records, how, &parts)
-                });
-                let only_here = same.is_some_and(|same| !same.derived.contains(fact));
-                holds.push(Item { pictured, is_new, only_here, why: why.unwrap_or_default(), ..item(fact) });
-            }
-            let gone = before.iter().flat_map(|before| &before.derived);
-            // A value that grows is not lost.
-            let merges = |fact: &Fact| program.relation(fact.relation).lattice.is_some();
-            let grows = |fact| merges(fact) && record.derived.iter().any(|other| program.is_below(fact, other));
-            let gone =
-                gone.filter(|fact| explains(fact) && !record.derived.contains(fact) && !grows(fact)).map(|fact| {
-                    let was_delivered = before.is_some_and(|before| delivers(before, fact)) && !is_true(earlier, fact);
-                    let is_event = program.relation(fact.relation).kind == FactKind::Event;
-                    Item { pictured: !is_event && !was_delivered && !is_helper(fact), ..item(fact) }
-                });
-            let gone = gone.filter(|item| item.pictured || full.is_some());
-            let mut sent = Vec::new();
-            for message in &record.sent {
-                let why = reasons.as_mut().and_then(|(sources, reasons)| {
-                    let (span, parts) = reasons.sent(message, at)?;
-                    Some(brief(program, sources, self.records, witness::why::How::Rule(span), &parts))
-                });
-                sent.push(Item {
-                    text: program.show_fact(message.node, &message.fact),
-                    pictured: true,
-                    only_here: same.is_some_and(|same| !same.sent.contains(message)),
-                    why: why.unwrap_or_default(),
-                    ..Item::default()
-                });
-            }
-            let shown = |text: &String| holds.iter().any(|item: &Item| item.text == *text);
-            let violated = self.violated.iter().filter(|text| at + 1 == self.records.len() && !shown(text));
-            let violated =
-                violated.map(|text| Item { text: text.clone(), pictured: true, ..Item::default() }).collect();
-            let faults =
-                record.faults.iter().map(|fault| Item { text: fault.show(program), pictured: true, ..Item::default() });
+            let mut view = View {
+                program,
+                records: self.records,
+                at,
+                earlier,
+                same,
+                always: &always[node],
+                reasons: reasons.as_mut(),
+            };
+            let plain = |texts: &mut dyn Iterator<Item = String>| -> Vec<Item> {
+                texts.map(|text| Item { text, pictured: true, ..Item::default() }).collect()
+            };
+            let (holds, [sent, set]) = (view.holds(), view.sent());
+            let recorded = plain(&mut record.recorded.iter().map(|fact| program.show_global_fact(fact)));
+            let is_shown = |text: &String| holds.iter().chain(&recorded).any(|item| item.text == *text);
+            let violated = plain(
+                &mut self.violated.iter().filter(|text| at + 1 == self.records.len() && !is_shown(text)).cloned(),
+            );
             let changes = [
-                Changes::new(Kind::Delivered, delivered.collect(), max),
-                Changes::new(Kind::Holds, holds, max),
-                Changes::new(Kind::Gone, gone.collect(), max),
-                Changes::new(Kind::Sent, sent, max),
-                Changes::new(Kind::Faults, faults.collect(), max),
-                Changes::new(Kind::Violated, violated, max),
+                (Kind::Delivered, view.delivered()),
+                (Kind::Input, plain(&mut record.input.iter().map(|offer| show_input(program, record.node, offer)))),
+                (Kind::Holds, holds),
+                (Kind::Gone, view.gone()),
+                (Kind::Sent, sent),
+                (Kind::Set, set),
+                (Kind::Faults, plain(&mut record.faults.iter().map(|fault| fault.show(program)))),
+                (
+                    Kind::Cancelled,
+                    plain(&mut record.cancelled.iter().map(|timer| program.show_fact(record.node, timer))),
+                ),
+                (Kind::Recorded, recorded),
+                (Kind::Violated, violated),
             ];
-            let watched = self.fact.filter(|fact| fact.node == record.node);
-            let dot = if record.crashes() {
-                Dot::Crash
-            } else {
-                let is_true = |fact: &LocatedFact| record.derived.contains(&fact.fact);
-                watched.map_or(Dot::Step, |fact| if is_true(fact) { Dot::True } else { Dot::False })
+            let changes = changes.into_iter().map(|(kind, items)| Changes::new(kind, items, max));
+            let dot = match self.fact.filter(|fact| fact.node == record.node) {
+                _ if record.crashes() => Dot::Crash,
+                Some(fact) if record.derived.contains(&fact.fact) => Dot::True,
+                Some(_) => Dot::False,
+                None => Dot::Step,
             };
             steps.push(Step {
                 name: format!("{}:{}", program.show_node(record.node), record.step),
                 dots: vec![(node, dot)],
-                changes: changes.into_iter().filter(|changes| !changes.items.is_empty()).collect(),
+                changes: changes.filter(|changes| !changes.items.is_empty()).collect(),
             });
         }
         steps
+    }
+}
+
+/// One step of a run, with what is needed to list its facts.
+struct View<'v, 'p> {
+    program: &'p Program,
+    records: &'p [StepRecord],
+    at: usize,
+    /// The previous step of its node, and the one before that.
+    earlier: [Option<&'p StepRecord>; 2],
+    /// The same local step in the run that it is compared with.
+    same: Option<&'v StepRecord>,
+    always: &'v BTreeSet<&'p Fact>,
+    /// Explains the facts, if all of them are listed.
+    reasons: Option<&'v mut (&'p SourceMap, Firsthand<'p>)>,
+}
+
+impl View<'_, '_> {
+    fn item(&self, fact: &Fact) -> Item {
+        Item { text: self.program.show_fact(self.records[self.at].node, fact), ..Item::default() }
+    }
+
+    fn explains(&self, fact: &Fact) -> bool {
+        let program = self.program;
+        !self.always.contains(fact)
+            && !program.relation(fact.relation).builtin
+            && program.input_rule(fact.relation).is_none()
+    }
+
+    /// Whether a fact is in a step because it arrives there, as a message or as an input.
+    fn arrives(&self, record: &StepRecord, fact: &Fact) -> bool {
+        delivers(record, fact) || record.input.as_ref().is_some_and(|offer| self.program.input_of(offer) == *fact)
+    }
+
+    fn delivered(&self) -> Vec<Item> {
+        let item = |Delivered { fact, copies, .. }: &Delivered| Item {
+            text: counted(&self.item(fact).text, *copies),
+            pictured: true,
+            only_here: self.same.is_some_and(|same| !delivers(same, fact)),
+            ..Item::default()
+        };
+        self.records[self.at].delivered.iter().map(item).collect()
+    }
+
+    fn holds(&mut self) -> Vec<Item> {
+        let (program, records, at) = (self.program, self.records, self.at);
+        let mut holds = Vec::new();
+        for fact in &records[at].derived {
+            let is_new = !is_true(self.earlier[0], fact);
+            let pictured = is_new && !self.arrives(&records[at], fact) && !program.helpers.contains(&fact.relation);
+            if !self.explains(fact) || !pictured && self.reasons.is_none() {
+                continue;
+            }
+            let why = self.reasons.as_mut().map(|(sources, reasons)| {
+                let (how, parts) = reasons.held(&LocatedFact { node: records[at].node, fact: fact.clone() }, at);
+                brief(program, sources, records, how, &parts)
+            });
+            let only_here = self.same.is_some_and(|same| !same.derived.contains(fact));
+            holds.push(Item { pictured, is_new, only_here, why: why.unwrap_or_default(), ..self.item(fact) });
+        }
+        holds
+    }
+
+    fn gone(&self) -> Vec<Item> {
+        let (program, now, [before, earlier]) = (self.program, &self.records[self.at].derived, self.earlier);
+        // A value that grows is not lost.
+        let grows = |fact: &Fact| {
+            program.relation(fact.relation).lattice.is_some() && now.iter().any(|other| program.is_below(fact, other))
+        };
+        let gone = before
+            .iter()
+            .flat_map(|before| &before.derived)
+            .filter(|fact| self.explains(fact) && !now.contains(fact) && !grows(fact));
+        let items = gone.map(|fact| {
+            let had_arrived = before.is_some_and(|before| self.arrives(before, fact)) && !is_true(earlier, fact);
+            let is_event = program.relation(fact.relation).kind == FactKind::Event;
+            Item { pictured: !is_event && !had_arrived && !program.helpers.contains(&fact.relation), ..self.item(fact) }
+        });
+        items.filter(|item| item.pictured || self.reasons.is_some()).collect()
+    }
+
+    /// Returns the messages that the step sends, and the timers that it sets.
+    fn sent(&mut self) -> [Vec<Item>; 2] {
+        let (program, records, at) = (self.program, self.records, self.at);
+        let mut lists = [Vec::new(), Vec::new()];
+        for message in &records[at].sent {
+            let why = self.reasons.as_mut().and_then(|(sources, reasons)| {
+                let (span, parts) = reasons.sent(message, at)?;
+                Some(brief(program, sources, records, witness::why::How::Rule(span), &parts))
+            });
+            lists[usize::from(program.is_timer(message.fact.relation))].push(Item {
+                text: program.show_fact(message.node, &message.fact),
+                pictured: true,
+                only_here: self.same.is_some_and(|same| !same.sent.contains(message)),
+                why: why.unwrap_or_default(),
+                ..Item::default()
+            });
+        }
+        lists
     }
 }
 
@@ -176,12 +244,13 @@ fn always(program: &Program) -> Vec<BTreeSet<&Fact>> {
     always
 }
 
-/// Returns the messages of a run, in the order in which they are sent.
+/// Returns the messages of a run, in the order in which they are sent. Timers count, unless they are cancelled.
 ///
 /// Copies of a message are alike. The oldest copy is taken to be delivered first, as in the fairness argument of
 /// [`semantics::replay`].
 fn messages(program: &Program, records: &[StepRecord]) -> Vec<Message> {
     let mut messages: Vec<Message> = Vec::new();
+    let mut cancelled = BTreeSet::new();
     let mut in_flight: BTreeMap<LocatedFact, VecDeque<usize>> = BTreeMap::new();
     for (at, record) in records.iter().enumerate() {
         for Delivered { fact, from, copies } in &record.delivered {
@@ -193,6 +262,11 @@ fn messages(program: &Program, records: &[StepRecord]) -> Vec<Message> {
                 let Some(oldest) = waiting.iter().position(is_it).and_then(|at| waiting.remove(at)) else { break };
                 messages[oldest].delivered = Some(at);
             }
+        }
+        for timer in &record.cancelled {
+            cancelled.extend(
+                in_flight.remove(&LocatedFact { node: record.node, fact: timer.clone() }).into_iter().flatten(),
+            );
         }
         for message in &record.sent {
             let copies = record.copies(message);
@@ -211,7 +285,7 @@ fn messages(program: &Program, records: &[StepRecord]) -> Vec<Message> {
             }
         }
     }
-    messages
+    (0..).zip(messages).filter(|(number, _)| !cancelled.contains(number)).map(|(_, message)| message).collect()
 }
 
 /// Returns the local step with this number of a node. Steps after the end of the run are steps of its loop.

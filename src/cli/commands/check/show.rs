@@ -11,6 +11,7 @@ use analysis::classify::persistence_rule;
 use analysis::polarity::distributive;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
+use dedalus::program::Feature;
 use questions::answer::{self, CheckObject};
 use questions::check::explained::explained;
 use questions::check::minimize::minimize;
@@ -118,7 +119,9 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided, session: &mut Session) ->
     let is_read =
         matches!(question.page.format, PageFormat::Text | PageFormat::Html) && session.verbosity > Verbosity::Quiet;
     let race =
-        (is_single && is_read && points.is_none()).then(|| first_race(program, analysis, answer, budget)).flatten();
+        (is_single && is_read && points.is_none() && !program.has(Feature::Timers) && !program.has(Feature::Inputs))
+            .then(|| first_race(program, analysis, answer, budget))
+            .flatten();
     let explained = question.explains().then(|| explained(program, answer, budget));
     let fewer = question.shrink.then(|| minimize(program, answer, budget, plan)).flatten();
     let idle = if is_single && session.verbosity == Verbosity::Verbose { idle(program, budget) } else { Vec::new() };

@@ -3,8 +3,8 @@
 //! Questions go to standard error, so that standard output has only the run.
 
 use crate::session::console::write_stderr;
-use dedalus::program::{Fact, NodeId, Order, Program};
-use dedalus::schedule::{Delivered, ScheduledStep};
+use dedalus::program::{Fact, NodeId, Program};
+use dedalus::schedule::{Delivered, ScheduledStep, show_input};
 use report::words::listed;
 use semantics::StepRecord;
 use semantics::replay::ImpossibleStep;
@@ -14,7 +14,7 @@ use witness::run::{Choice, Choices, Chooser, Refusal};
 
 const HELP: &str = "\
 Type the numbers of the messages to deliver in one step, such as `2 3`. Repeat a number to deliver two copies.
-For a step without messages, type the number of a line with `gets nothing`.
+For a step without messages, type the number of a line with `gets nothing`, or of an input.
   a NODE  deliver all messages to this node    u  undo the last step
   c       repeat the last steps forever        f  finish the run in rounds
   q       quit                                 h  print this help
@@ -33,6 +33,8 @@ struct Numbered<'a> {
     node: NodeId,
     /// The copy to deliver, or `None` for a step without messages.
     copy: Option<Offered<'a>>,
+    /// The offer of a `may` rule that such a step takes.
+    input: Option<&'a Fact>,
 }
 
 /// A message that can be delivered.
@@ -56,32 +58,35 @@ impl Person {
             && let Some(last) = records.last()
         {
             let derived: Vec<String> = (last.derived.iter())
-                .filter(|fact| !program.relation(fact.relation).builtin)
+                .filter(|&fact| !program.relation(fact.relation).builtin && Some(fact) != last.input.as_ref())
                 .map(|fact| program.show_fact(last.node, fact))
                 .collect();
             let sent: Vec<String> = last.sent.iter().map(|m| program.show_fact(m.node, &m.fact)).collect();
             let derived = listed(&derived, usize::MAX);
             write_stderr(&format!("{}:{} has {derived}\n", program.show_node(last.node), last.step));
-            if !sent.is_empty() {
-                write_stderr(&format!("  sends {}\n", sent.join(", ")));
+            let cancelled = last.cancelled.iter().map(|timer| program.show_fact(last.node, timer)).collect();
+            let recorded = last.recorded.iter().map(|fact| program.show_global_fact(fact)).collect();
+            for (lead, facts) in [("sends", sent), ("cancels", cancelled), ("history:", recorded)] {
+                if !facts.is_empty() {
+                    write_stderr(&format!("  {lead} {}\n", facts.join(", ")));
+                }
             }
         }
         self.told = records.len();
     }
 }
 
-/// Returns the choices: for each node a step without messages, then each message in flight to the node.
+/// Returns the choices: for each node a step without messages, each input, and then each message in flight to the node.
 ///
 /// On ordered channels, each copy is a choice of its own.
-fn numbered<'a>(program: &Program, choices: &'a Choices) -> Vec<Numbered<'a>> {
+fn numbered<'a>(choices: &'a Choices) -> Vec<Numbered<'a>> {
     let mut lines = Vec::new();
     for at in &choices.nodes {
-        let line = |copy| Numbered { node: at.node, copy };
+        let line = |copy| Numbered { node: at.node, copy, input: None };
         lines.push(line(None));
-        if program.order == Order::Any {
-            let offered = |d: &'a Delivered| Offered { fact: &d.fact, copies: d.copies, from: None };
-            lines.extend(at.in_flight.iter().map(|delivered| line(Some(offered(delivered)))));
-        }
+        lines.extend(at.inputs.iter().map(|offer| Numbered { input: Some(offer), ..line(None) }));
+        let offered = |d: &'a Delivered| Offered { fact: &d.fact, copies: d.copies, from: None };
+        lines.extend(at.unordered().map(|delivered| line(Some(offered(delivered)))));
         for (from, sets) in &at.channels {
             for (index, set) in sets.iter().enumerate() {
                 let from = Some((*from, &sets[..index]));
@@ -94,13 +99,18 @@ fn numbered<'a>(program: &Program, choices: &'a Choices) -> Vec<Numbered<'a>> {
 
 fn listing(program: &Program, choices: &Choices) -> String {
     let mut text = String::new();
-    for (number, Numbered { node, copy }) in (1..).zip(numbered(program, choices)) {
+    for (number, Numbered { node, copy, input }) in (1..).zip(numbered(choices)) {
         let step = choices.nodes.iter().find(|at| at.node == node).map_or(0, |at| at.step);
         text.push_str(&format!("{number:>4}  {}:{step} gets ", program.show_node(node)));
         match copy {
-            None => text.push_str("nothing"),
+            None => text.push_str(
+                &input.map_or("nothing".to_string(), |offer| format!("the input {}", show_input(program, node, offer))),
+            ),
             Some(Offered { fact, copies, from }) => {
                 text.push_str(&program.show_fact(node, fact));
+                if program.is_timer(fact.relation) {
+                    text.push_str(" (a timer)");
+                }
                 if copies > 1 {
                     text.push_str(&format!(" ({copies} copies)"));
                 }
@@ -139,7 +149,7 @@ fn understand(program: &Program, choices: &Choices, line: &str) -> Result<Choice
         None => return Err("Type a number, or `h` for help.\n".to_string()),
         Some(_) => {}
     }
-    let lines = numbered(program, choices);
+    let lines = numbered(choices);
     let mut node = None;
     let mut deliver: Vec<Delivered> = Vec::new();
     // On ordered channels: the sender, the place of the set, and the fact. A set removes duplicates.
@@ -151,6 +161,11 @@ fn understand(program: &Program, choices: &Choices, line: &str) -> Result<Choice
             return Err("These messages are for different nodes. A step has only one node.\n".to_string());
         }
         node = Some(chosen.node);
+        if let Some(offer) = chosen.input {
+            let step = Choice::Step(ScheduledStep::of(chosen.node, []).with_input(Some(offer.clone())));
+            let is_alone = line.split_whitespace().count() == 1;
+            return if is_alone { Ok(step) } else { Err("A step with an input receives nothing else.\n".to_string()) };
+        }
         match chosen.copy {
             None => {}
             Some(Offered { fact, from: None, .. }) => {
