@@ -23,6 +23,7 @@
 //! - The computed values must not create new keys, because each key has its own first value. So edges also lead from
 //!   the key to the column that merges, and all columns on the cycle must merge in the same way.
 
+use crate::dependency::Dependencies;
 use crate::ranges::{Ranges, variables};
 use crate::recurrence::Recurrence;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -87,7 +88,7 @@ struct Flow {
 
 /// Finds the counters of a program, sorted by rule. Each rule has at most one counter for each extent. The time is
 /// linear in the size of the program.
-pub fn counters(program: &Program, recurrence: &Recurrence) -> Vec<Counter> {
+pub fn counters(program: &Program, dependencies: &Dependencies, recurrence: &Recurrence) -> Vec<Counter> {
     let mut graph: DiGraph<Option<(RelationId, usize)>, Flow> = DiGraph::new();
     let mut first_column = Vec::with_capacity(program.relations.len());
     for (index, relation) in program.relations.iter().enumerate() {
@@ -97,7 +98,10 @@ pub fn counters(program: &Program, recurrence: &Recurrence) -> Vec<Counter> {
         }
     }
     let guarded = crate::persistence::guarded(program);
-    for (index, rule) in program.rules.iter().enumerate() {
+    // Only the edges of recursive rules can be on a cycle.
+    let is_recursive =
+        |rule: &Rule| rule.positive.iter().any(|atom| dependencies.on_cycle(atom.relation, rule.head.relation));
+    for (index, rule) in program.rules.iter().enumerate().filter(|(_, rule)| is_recursive(rule)) {
         add_flows(program, rule, RuleId(index as u32), (&first_column, &guarded), &mut graph);
     }
     if !graph.edge_weights().any(|flow| flow.over_time != Growth::None || flow.deeper > 0) {

@@ -60,7 +60,7 @@ pub fn analyse(program: &Program) -> Analysis {
     let dependencies = Dependencies::of(program);
     let classification = classify(program, &dependencies);
     let recurrence = recurrence::Recurrence::of(program, &dependencies);
-    let counters = infinite::counters(program, &recurrence);
+    let counters = infinite::counters(program, &dependencies, &recurrence);
     let polarity = Polarity::of(program, &dependencies, &recurrence, &counters);
     Analysis {
         theorem: theorem::applies(program, &classification, &polarity, &counters),

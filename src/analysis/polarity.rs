@@ -361,7 +361,7 @@ impl Polarity {
         granted: &Granted,
         mutation: Option<Mutation>,
     ) -> Self {
-        let typed = fixpoint::types(program, granted, mutation);
+        let typed = fixpoint::types(program, dependencies, granted, mutation);
         let counting = Counting { dependencies, recurrence, counters };
         let standing = settled::standings(program, counting, &typed, &granted.joined, mutation);
         let infinite = counters.iter().find(|counter| counter.extent == super::infinite::Extent::OneStep);

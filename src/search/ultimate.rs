@@ -26,8 +26,9 @@ pub mod lasso;
 mod quiescent;
 pub mod rates;
 
+use crate::explore::components::components;
 use crate::explore::label::Label;
-use crate::system::{Choice, NO_OUTPUTS, Output, OutputSet, Stop, System};
+use crate::system::{NO_OUTPUTS, Output, OutputSet, Stop, System};
 use crate::words::Rows;
 use fairness::{Component, Region};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -233,28 +234,45 @@ pub fn analyse(region: &mut Region<'_>, most_models: usize) -> Result<Analysis, 
 /// # Errors
 /// Returns an error if a limit is reached or a local step fails.
 pub fn trap(region: &mut Region<'_>) -> Result<Option<Vec<u32>>, Stop> {
-    let (graph, mut choices) = (region.graph, Vec::new());
+    let graph = region.graph;
     let alone = graph
         .labeled(Label::loops)
         .filter(|&state| !graph.cycles()[state as usize] && !graph.label(state).is_quiescent());
-    for states in region.strongly_connected().into_iter().chain(alone.map(|state| vec![state])) {
-        let mut is_closed = true;
-        for &state in &states {
-            graph.choices(region.system, state, &mut choices)?;
-            let stays = |(choice, next): (&Choice, &u32)| choice.incidents != 0 || states.binary_search(next).is_ok();
-            is_closed = choices.iter().zip(graph.successors(state)).all(stays);
-            if !is_closed {
-                break;
-            }
-        }
-        if is_closed {
-            let whole = region.component(states.clone())?;
-            if region.fair_parts(whole)?.is_empty() {
+    for around in region.strongly_connected().into_iter().chain(alone.map(|state| vec![state])) {
+        for states in closed_parts(region, &around)? {
+            let mut part = region.component(states.clone())?;
+            part.edges.retain(|edge| edge.choice.incidents == 0);
+            if region.fair_parts(part)?.is_empty() {
                 return Ok(Some(states));
             }
         }
     }
     Ok(None)
+}
+
+/// Returns the sets among the sorted `states` that transitions without incidents connect strongly, and do not leave.
+/// Inputs without a limit are on cycles, so such a set can be smaller than a component of the graph.
+fn closed_parts(region: &mut Region<'_>, states: &[u32]) -> Result<Vec<Vec<u32>>, Stop> {
+    let (graph, mut choices) = (region.graph, Vec::new());
+    // The last index stands for all other states.
+    let outside = states.len() as u32;
+    let index = |state: &u32| states.binary_search(state).map_or(outside, |at| at as u32);
+    let mut successors: Vec<Vec<u32>> = Vec::new();
+    for &state in states {
+        region.budget.check()?;
+        graph.choices(region.system, state, &mut choices)?;
+        let plain = choices.iter().zip(graph.successors(state)).filter(|(choice, _)| choice.incidents == 0);
+        successors.push(plain.map(|(_, next)| index(next)).collect());
+    }
+    successors.push(Vec::new());
+    let mut parts = Vec::new();
+    let add_if_closed = |members: &[u32]| {
+        if members.iter().flat_map(|&at| &successors[at as usize]).all(|next| members.binary_search(next).is_ok()) {
+            parts.push(members.iter().map(|&at| states[at as usize]).collect());
+        }
+    };
+    components(successors.len(), 0..outside, |at| &successors[at as usize], |at| at != outside, add_if_closed);
+    Ok(parts)
 }
 
 /// Adds the `finally` properties that the snapshots of these states contradict. The states must be those of a maximal

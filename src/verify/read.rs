@@ -105,6 +105,11 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
     if !without_file && !respelled {
         diagnostics.extend(resolving);
     }
+    let located = unknowns.facts.iter().filter(|fact| fact.location.is_some());
+    let may_differ: Vec<&str> = located.map(|fact| fact.name.text.as_str()).collect();
+    let ambiguous: Vec<_> = program.iter().flat_map(|program| resolve::ambiguous(program, &may_differ)).collect();
+    let broken = broken || !ambiguous.is_empty();
+    diagnostics.extend(ambiguous);
     let mut program = program.filter(|_| !broken).map(|program| {
         laws::prove(&program, &mut diagnostics);
         let analysis = analyse(&program);

@@ -223,7 +223,9 @@ fn a_specification_at_two_nodes_is_explained() {
         )
     };
     let options = ["faults", "-", "--eot", "6", "--eff", "0"];
-    let apart = with_input(&options, &program("pre(X)", "post(X)"));
+    let nowhere = with_input(&options, &program("pre(X)", "post(X)"));
+    assert!(nowhere.stderr.contains("`pre` has a location, but `post` has none"), "{}", nowhere.stderr);
+    let apart = with_input(&options, &program("pre(X)", "post(#a, X)"));
     assert!(apart.stderr.contains("give both rules the same location"), "{}", apart.stderr);
     let together = with_input(&options, &program("pre(#client, X)", "post(#client, X)"));
     assert_eq!((together.code, together.stderr.as_str()), (Some(0), ""));

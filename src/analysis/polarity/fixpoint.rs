@@ -1,6 +1,7 @@
 //! Computes the greatest flags that all rules allow. Flags can only be lost, so a rule is checked again when a relation
 //! that it reads has lost one.
 
+use crate::dependency::Dependencies;
 use crate::polarity::bodies::{Literal, literals, of_body, of_derived, of_literal};
 use crate::polarity::late::late;
 use crate::polarity::thresholds::value_columns;
@@ -40,12 +41,12 @@ struct Shape {
 }
 
 /// Computes the flags of all relations and rules of a program.
-pub fn types(program: &Program, granted: &Granted, mutation: Option<Mutation>) -> Typed {
+pub fn types(program: &Program, dependencies: &Dependencies, granted: &Granted, mutation: Option<Mutation>) -> Typed {
     let columns = value_columns(program);
     let persists: Vec<bool> = program.rules.iter().map(|rule| rule.is_exact_persistence()).collect();
     let shapes = shapes(program, &persists);
     let rule_literals: Vec<Vec<Literal>> = (program.rules.iter())
-        .zip(late(program, mutation))
+        .zip(late(program, dependencies, mutation))
         .map(|(rule, late)| literals(program, &columns, rule, &late, mutation))
         .collect();
     let mut readers: Vec<Vec<usize>> = vec![Vec::new(); program.relations.len()];
@@ -84,6 +85,9 @@ pub fn types(program: &Program, granted: &Granted, mutation: Option<Mutation>) -
         if !derived.occurs && !granted.all_literals && typed.literals[rule].iter().any(|literal| literal.late) {
             let rest = typed.literals[rule].iter().filter(|literal| !literal.late);
             derived.occurs = of_body(rest.map(of), mutation).occurs;
+        }
+        if !program.always_arrives(program.rules[rule].head.relation) {
+            derived = Flags::default();
         }
         if (body, derived) == (typed.bodies[rule], typed.derived[rule]) {
             continue;

@@ -16,6 +16,7 @@
 //! atoms, so it only considers more derivations than there are. Values that it cannot follow are equal to no others.
 
 use super::Mutation;
+use crate::dependency::Dependencies;
 use dedalus::program::{
     Destination, Expr, HeadTerm, Kind, NegatedTerm, Program, RelationId, Rule, RuleId, Term, Value, VariableId,
 };
@@ -46,7 +47,7 @@ struct Located {
 }
 
 /// Returns for each rule whether its negated literals are late.
-pub fn late(program: &Program, mutation: Option<Mutation>) -> Vec<Vec<bool>> {
+pub fn late(program: &Program, dependencies: &Dependencies, mutation: Option<Mutation>) -> Vec<Vec<bool>> {
     if mutation == Some(Mutation::Late) {
         let all = |rule: &Rule| vec![!rule.head.is_aggregated(); rule.negative.len()];
         return program.rules.iter().map(all).collect();
@@ -60,12 +61,13 @@ pub fn late(program: &Program, mutation: Option<Mutation>) -> Vec<Vec<bool>> {
     program.facts.iter().for_each(|fact| given[fact.fact.relation.0 as usize] = true);
     // A merged value has no single derivation.
     given.iter_mut().zip(&program.relations).for_each(|(given, relation)| *given |= relation.lattice.is_some());
-    let search = Search { program, rules, given };
+    let search = Search { program, dependencies, rules, given };
     program.rules.iter().map(|rule| search.of_rule(rule)).collect()
 }
 
 struct Search<'p> {
     program: &'p Program,
+    dependencies: &'p Dependencies,
     /// The rules of each relation.
     rules: Vec<Vec<RuleId>>,
     given: Vec<bool>,
@@ -76,6 +78,10 @@ impl Search<'_> {
         let merges = self.program.relation(rule.head.relation).lattice.is_some();
         let Some(head) = head(rule).filter(|_| !merges) else { return vec![false; rule.negative.len()] };
         let is_late = |atom: &dedalus::program::NegatedAtom| {
+            // A guard that does not depend on the head cannot wait for it.
+            if !self.dependencies.on_cycle(atom.relation, rule.head.relation) {
+                return false;
+            }
             let mut values = vec![own_place(rule)];
             values.extend(atom.terms.iter().zip(0..).map(|(term, column)| match term {
                 NegatedTerm::Expr(expr) => own(expr).unwrap_or(Symbol::Unknown(column)),

@@ -27,6 +27,8 @@ pub struct Environment {
     pub history: Vec<RelationId>,
     /// The observer relations without a location. The first value of their facts is [`NOWHERE`].
     pub unlocated: Vec<RelationId>,
+    /// The atoms of observer rules that do not say at which node they are. Their relations are the same at all nodes.
+    pub anywhere: Vec<(RelationId, Span)>,
     /// The built-in `restarted()`, if the program reads it.
     pub restarted: Option<RelationId>,
     /// The built-in `crashed(#N)`, if the program reads it.
@@ -103,6 +105,13 @@ impl Program {
     /// Returns whether the facts that `@async` rules derive for a relation travel on the network.
     pub fn is_message(&self, relation: RelationId) -> bool {
         !self.is_timer(relation) && self.cancellation(relation).is_none() && self.input_rule(relation).is_none()
+    }
+
+    /// Returns whether each fact that a rule derives for a relation holds in a fair run without faults. An input need not
+    /// come, and a timer can be cancelled.
+    pub fn always_arrives(&self, relation: RelationId) -> bool {
+        let is_about = |rule: &Cancellation| rule.timer == relation || rule.helper == relation;
+        self.input_rule(relation).is_none() && !self.environment.cancellations.iter().any(is_about)
     }
 
     /// Returns the `delete` rule with this helper relation.

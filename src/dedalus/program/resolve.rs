@@ -52,7 +52,7 @@ use crate::lattice::Lattice;
 use crate::source::SourceMap;
 use crate::syntax::ast::{Ast, TermKind};
 use crate::syntax::expand::Definitions;
-use crate::syntax::expand::helpers::{Helper, with_helpers};
+use crate::syntax::expand::environment::{Helper, with_helpers};
 use constants::Constants;
 pub use environment::unsupported_word;
 use integers::IntegerColumns;
@@ -63,6 +63,7 @@ use promises::Promises;
 use relations::Drafts;
 use suggest::Suggestions;
 pub use suggest::nearest;
+pub use unlocated::ambiguous;
 
 /// Options that change how a program is resolved.
 #[derive(Debug, Clone, Default)]
@@ -142,7 +143,7 @@ fn checked(
     let mut environment = environment::read(&drafts, of_rules, &mut suggestions, diagnostics);
     let (mut places, symbols) = (location::locate(&mut drafts, diagnostics), &constants.symbols);
     let roles = observers::assign(&mut drafts, &places, (&environment, symbols), options.synchronous, diagnostics);
-    let anywhere = unlocated::assign(&mut drafts, &mut places, (&roles, symbols), &mut environment, diagnostics);
+    unlocated::assign(&mut drafts, &mut places, (&roles, symbols), &mut environment, diagnostics);
     let context = body::Context { constants: &constants, functions: &own.functions, spelling: drafts.spelling };
     own.define(&context, diagnostics);
     let mut rules = rules(&mut drafts, &places, &roles, &context, diagnostics);
@@ -210,7 +211,7 @@ fn checked(
         observer_strata,
         integers: integers.columns(),
     };
-    diagnostics.extend(unlocated::ambiguous(&program, &anywhere));
+    diagnostics.extend(ambiguous(&program, &[]));
     check_whole(&program, &drafts, options, diagnostics);
     program
 }

@@ -7,7 +7,7 @@
 //! write anywhere, so nothing in the program can capture it or refer to it.
 
 mod constants;
-pub mod helpers;
+pub mod environment;
 mod once;
 pub mod promises;
 mod table;

@@ -142,6 +142,9 @@ impl Trial<'_> {
         }
         self.checks += 1;
         let program = part(self.program, facts);
+        if !dedalus::program::resolve::ambiguous(&program, &[]).is_empty() {
+            return None;
+        }
         let analysis = analyse(&program);
         let problem = Problem { goals: self.goals.clone(), ..Problem::new(&program, &analysis) };
         let answer = decide(&problem, self.plan, self.budget, &mut |_| ()).ok()?;

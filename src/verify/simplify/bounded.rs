@@ -84,6 +84,8 @@ fn bounded(program: &Program, budget: &Budget) -> Option<Program> {
     bounded.strata.push(program.strata.iter().max().map_or(0, |last| last + 1));
     bounded.observer_strata.push(0);
     bounded.integers.push(Vec::new());
+    // The new property must not end the question about the outcome.
+    bounded.outputs_declared = program.asks_for_outcome();
     bounded.properties.push(Property { kind: PropertyKind::Never, relation: exceeded, span, promise: None });
     for at in 0..program.rules.len() {
         for value in computed(&program.rules[at]) {

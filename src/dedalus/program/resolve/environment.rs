@@ -8,7 +8,7 @@ use crate::program::environment::{Cancellation, Environment, InputRule, Word};
 use crate::program::{Constant, Destination, Expr, Program, PropertyKind, RelationId, Rule, RuleKind, Spelling, Term};
 use crate::source::Span;
 use crate::syntax::ast::{self, Declaration, TermKind};
-use crate::syntax::expand::helpers::{Helper, HelperKind};
+use crate::syntax::expand::environment::{Helper, HelperKind};
 
 /// The maximum number after `may`.
 const MAX_INPUTS: i64 = u16::MAX as i64;

@@ -11,9 +11,6 @@ use crate::program::environment::{Environment, NOWHERE};
 use crate::program::{Kind, Program, RelationId, RuleKind, Spelling, Symbols};
 use crate::source::Span;
 
-/// An atom without `#` that does not say where it is. It is valid if its relation is the same at all nodes.
-pub type Anywhere = (RelationId, Span);
-
 /// Fills in the locations, and records the relations that have none.
 pub fn assign<'a>(
     drafts: &mut Drafts<'a>,
@@ -21,7 +18,7 @@ pub fn assign<'a>(
     (roles, symbols): (&Roles, &Symbols),
     environment: &mut Environment,
     diagnostics: &mut Vec<Diagnostic>,
-) -> Vec<Anywhere> {
+) {
     let is_hash = drafts.spelling == Spelling::Hash;
     if is_hash {
         environment.unlocated = unlocated(drafts, roles, environment, diagnostics);
@@ -47,7 +44,7 @@ pub fn assign<'a>(
         rules.remove_locations(draft, diagnostics);
         draft.sound &= diagnostics.len() == errors;
     }
-    anywhere
+    environment.anywhere = anywhere;
 }
 
 /// Returns the history relations, and the observer relations whose heads have no `#`.
@@ -154,23 +151,25 @@ impl Rules<'_> {
     }
 }
 
-/// Returns an error for each of these atoms whose relation is not static and the same at all nodes.
-pub fn ambiguous(program: &Program, atoms: &[Anywhere]) -> Vec<Diagnostic> {
+/// Returns an error for each atom of [`Environment::anywhere`] whose relation is not static and the same at all nodes.
+/// `may_differ` has the names of relations that are not, whatever facts the program has.
+pub fn ambiguous(program: &Program, may_differ: &[&str]) -> Vec<Diagnostic> {
     let is_same = |relation: RelationId| {
         let at = |node| program.facts.iter().filter(move |given| given.node == node && given.fact.relation == relation);
         let facts = |node| at(node).map(|given| &given.fact);
         let first = program.node_ids().next();
         program.relation(relation).kind == Kind::Static
             && !program.relation(relation).observer
+            && !may_differ.contains(&program.relation(relation).name.as_str())
             && program.node_ids().all(|node| first.is_some_and(|first| facts(node).eq(facts(first))))
     };
-    let report = |&(relation, span): &Anywhere| {
+    let report = |&(relation, span): &(RelationId, Span)| {
         let name = &program.relation(relation).name;
         let message = format!("this rule does not say at which node it reads `{name}`");
         Diagnostic::at(codes::OBSERVER_LOCATION, span, message, "expected a location")
             .help(format!("write `{name}(#N, …)` for the node N, or `{name}(#_, …)` for any node"))
     };
-    atoms.iter().filter(|(relation, _)| !is_same(*relation)).map(report).collect()
+    program.environment.anywhere.iter().filter(|(relation, _)| !is_same(*relation)).map(report).collect()
 }
 
 /// Returns an error if only one of `pre` and `post` has a location. Then none of their facts would be equal.
