@@ -23,18 +23,20 @@
 //! - The computed values must not create new keys, because each key has its own first value. So edges also lead from
 //!   the key to the column that merges, and all columns on the cycle must merge in the same way.
 
-use crate::ranges::{Ranges, variables};
+use crate::dependency::Dependencies;
+use crate::ranges::{Ranges, mirrored, variables};
 use crate::recurrence::Recurrence;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::{Behavior, BinaryOperator, Comparator};
 use dedalus::program::{
-    Condition, Expr, HeadTerm, Pattern, Program, RelationId, Rule, RuleId, RuleKind, Term, Value, VariableId,
+    Atom, Condition, Expr, HeadTerm, Pattern, Program, RelationId, Rule, RuleId, RuleKind, Term, Value, VariableId,
 };
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::{DiGraph, NodeIndex};
 use petgraph::visit::{EdgeFiltered, EdgeRef};
+use std::collections::BTreeSet;
 
 /// The effect of a counter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -85,10 +87,9 @@ struct Flow {
     deeper: i64,
 }
 
-/// Finds the counters of a program, sorted by rule. Each rule has at most one counter for each extent. The time is
-/// linear in the size of the program.
-pub fn counters(program: &Program, recurrence: &Recurrence) -> Vec<Counter> {
-    let mut graph: DiGraph<Option<(RelationId, usize)>, Flow> = DiGraph::new();
+/// Returns the graph for `rules`, and the node of the first column of each relation.
+fn flows(program: &Program, rules: &[Rule]) -> (DiGraph<Option<(RelationId, usize)>, Flow>, Vec<usize>) {
+    let mut graph = DiGraph::new();
     let mut first_column = Vec::with_capacity(program.relations.len());
     for (index, relation) in program.relations.iter().enumerate() {
         first_column.push(graph.node_count());
@@ -97,9 +98,16 @@ pub fn counters(program: &Program, recurrence: &Recurrence) -> Vec<Counter> {
         }
     }
     let guarded = crate::persistence::guarded(program);
-    for (index, rule) in program.rules.iter().enumerate() {
+    for (index, rule) in rules.iter().enumerate() {
         add_flows(program, rule, RuleId(index as u32), (&first_column, &guarded), &mut graph);
     }
+    (graph, first_column)
+}
+
+/// Finds the counters of a program, sorted by rule. Each rule has at most one counter for each extent. The time is
+/// linear in the size of the program.
+pub fn counters(program: &Program, recurrence: &Recurrence) -> Vec<Counter> {
+    let (graph, _) = flows(program, &program.rules);
     if !graph.edge_weights().any(|flow| flow.over_time != Growth::None || flow.deeper > 0) {
         return Vec::new();
     }
@@ -116,11 +124,7 @@ pub fn counters(program: &Program, recurrence: &Recurrence) -> Vec<Counter> {
     let deepens = deepening(&graph, &everywhere, |_| true);
     let merges_in_step = merging(program, &graph, &in_a_step);
     let merges = merging(program, &graph, &everywhere);
-    let mut takes_time = vec![false; graph.node_count()];
-    for edge in graph.edge_references() {
-        let (from, to) = (everywhere[edge.source().index()], everywhere[edge.target().index()]);
-        takes_time[from] |= from == to && edge.weight().kind != RuleKind::Deductive;
-    }
+    let takes_time = taking_time(&graph, &everywhere);
     let mut counters = Vec::new();
     for edge in graph.edge_references() {
         let (from, to) = (edge.source().index(), edge.target().index());
@@ -146,6 +150,74 @@ pub fn counters(program: &Program, recurrence: &Recurrence) -> Vec<Counter> {
     counters.sort_unstable();
     counters.dedup_by_key(|counter| (counter.rule, counter.extent));
     counters
+}
+
+/// Returns for each component whether it has an edge of an inductive or async rule.
+fn taking_time(graph: &DiGraph<Option<(RelationId, usize)>, Flow>, component: &[usize]) -> Vec<bool> {
+    let mut takes_time = vec![false; graph.node_count()];
+    for edge in graph.edge_references() {
+        let (from, to) = (component[edge.source().index()], component[edge.target().index()]);
+        takes_time[from] |= from == to && edge.weight().kind != RuleKind::Deductive;
+    }
+    takes_time
+}
+
+/// Finds the comparisons that limit a counter, each as its rule and its index among the conditions.
+///
+/// Without its comparisons, some rule could count from step to step forever. A limit compares a column on this cycle
+/// with a fixed value, and becomes false if the counter goes on. It is in the rule that counts, or in one on which this
+/// rule depends. A rule counts down if it subtracts.
+pub fn limits<'p>(program: &'p Program, dependencies: &Dependencies) -> Vec<(&'p Rule, usize)> {
+    let is_comparison = |condition: &Condition| matches!(condition, Condition::Compare { .. });
+    let mut unlimited = program.rules.clone();
+    unlimited.iter_mut().for_each(|rule| rule.conditions.retain(|condition| !is_comparison(condition)));
+    let (graph, first_column) = flows(program, &unlimited);
+    let component = component_of(kosaraju_scc(&graph), graph.node_count());
+    let (takes_time, recurrence) = (taking_time(&graph, &component), Recurrence::of(program, dependencies));
+    let mut found = BTreeSet::new();
+    for edge in graph.edge_references() {
+        let (cycle, &Flow { rule: id, over_time, .. }) = (component[edge.source().index()], edge.weight());
+        let is_cycle = cycle == component[edge.target().index()] && takes_time[cycle];
+        if over_time != Growth::Always || !is_cycle || !recurrence.rule(id) {
+            continue;
+        }
+        let counting = &unlimited[id.0 as usize];
+        let subtracts = |part: &Expr| matches!(part, Expr::Binary(BinaryOperator::Subtract, ..));
+        let rises = !counting.exprs().flat_map(Expr::parts).any(subtracts);
+        let needed = dependencies.read_by(counting.positive.iter().map(|atom| atom.relation));
+        let is_counted = |relation: RelationId, column| component[first_column[relation.0 as usize] + column] == cycle;
+        for (index, rule) in program.rules.iter().enumerate() {
+            if index == id.0 as usize || needed[rule.head.relation.0 as usize] {
+                let ranges = Ranges::of(program, &unlimited[index]);
+                let stops = |&at: &usize| stops(rule, &rule.conditions[at], &ranges, rises, &is_counted);
+                found.extend((0..rule.conditions.len()).filter(stops).map(|at| (index, at)));
+            }
+        }
+    }
+    found.into_iter().map(|(index, at)| (&program.rules[index], at)).collect()
+}
+
+/// Returns whether a condition of `rule` becomes false if a counted column rises, or falls, far enough.
+fn stops(
+    rule: &Rule,
+    condition: &Condition,
+    ranges: &Ranges,
+    rises: bool,
+    is_counted: &dyn Fn(RelationId, usize) -> bool,
+) -> bool {
+    let Condition::Compare { comparator, left, right, .. } = condition else { return false };
+    [(left, *comparator, right), (right, mirrored(*comparator), left)].into_iter().any(|(value, comparator, limit)| {
+        let Some(root) = ranges.linear(value).map(|linear| Term::Variable(linear.root)) else { return false };
+        let is_ahead = match comparator {
+            Comparator::Lt | Comparator::Le => rises,
+            Comparator::Gt | Comparator::Ge => !rises,
+            Comparator::Ne => true,
+            Comparator::Eq => false,
+        };
+        let counts =
+            |atom: &Atom| (0..).zip(&atom.terms).any(|(at, term)| *term == root && is_counted(atom.relation, at));
+        is_ahead && ranges.is_fixed(limit) && rule.positive.iter().any(counts)
+    })
 }
 
 /// Returns for each component whether it has a cycle that adds levels of nesting. Only edges for which `part` is true

@@ -139,7 +139,8 @@ impl Ranges {
     }
 }
 
-fn mirrored(comparator: Comparator) -> Comparator {
+/// Returns the comparator for the same comparison with its sides exchanged.
+pub(crate) fn mirrored(comparator: Comparator) -> Comparator {
     match comparator {
         Comparator::Lt => Comparator::Gt,
         Comparator::Le => Comparator::Ge,

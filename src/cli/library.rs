@@ -6,12 +6,14 @@ use dedalus::program::{Program, resolve};
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::Input;
 use questions::answer::Statistics;
+use questions::check::vacuous::examine;
 use questions::check::{Case, view};
 use report::style::Style;
 use report::terminal;
 use report::words::shown;
 use semantics::budget::Budget;
 use std::fmt;
+use verify::probe::Effort;
 use verify::read::{Read, read};
 use verify::{Plan, Problem, Scope, Verdict, decide};
 
@@ -30,7 +32,7 @@ pub struct Answer {
     /// The facts that become permanently true in every fair run, if they are known. Sorted.
     pub certain: Option<Vec<String>>,
     /// The schedules that prove the verdict: one for each violated invariant, then two with different outcomes.
-    /// `watershed replay` runs them.
+    /// If nothing is refuted, there is one for each `reachable` property that holds. `watershed replay` runs them.
     pub schedules: Vec<String>,
     text: String,
 }
@@ -84,9 +86,12 @@ fn ask(command: &str, plan: Plan, text: &str) -> Result<Answer, Error> {
     let found = decide(&Problem::new(&program, &analysis), plan, &Budget::default(), &mut |_| {})
         .map_err(|failure| Error::RuntimeError { schedule: failure.schedule.show(&program) })?;
     let files = ["program.ded".to_string()];
+    let explain = || examine((&program, &analysis), &found, plan.search.reductions, Effort::Brief, &Budget::default());
+    let vacuity = (found.verdict == Verdict::Violated).then(explain);
     let case = Case::new(command, [&files, &files], &sources, (&program, &analysis), &found);
+    let case = Case { vacuity: vacuity.as_ref(), ..case };
     let pair = found.witness.iter().flat_map(|witness| &witness.schedules);
-    let schedules = found.violations.iter().map(|violation| &violation.schedule).chain(pair);
+    let schedules = found.property_runs().iter().map(|violation| &violation.schedule).chain(pair);
     Ok(Answer {
         verdict: found.verdict,
         scope: found.scope,

@@ -10,8 +10,9 @@ pub mod view;
 use crate::check::explained::Explained;
 use crate::check::minimize::MinimizedProgram;
 use crate::check::points::{Place, Points, Race};
+use crate::check::vacuous::Vacuity;
 use analysis::Analysis;
-use dedalus::program::{Program, Rule};
+use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use verify::Answer;
 use verify::instances::Searched;
@@ -43,8 +44,8 @@ pub struct Case<'a> {
     pub race: Option<&'a (Place, Race)>,
     /// The smallest part of the facts with the same verdict, which `--shrink` requests.
     pub fewer: Option<&'a MinimizedProgram>,
-    /// Rules that never apply. They are looked for only if the output shows them.
-    pub idle: &'a [&'a Rule],
+    /// The rules that never apply and the limits that runs reach, if they were looked for.
+    pub vacuity: Option<&'a Vacuity<'a>>,
     /// The search of small instances, if `--instances` requests one.
     pub instances: Option<Searched>,
     /// The text of the small instance that was found. `program` and `answer` are about this instance.
@@ -75,7 +76,7 @@ impl<'a> Case<'a> {
             points: None,
             race: None,
             fewer: None,
-            idle: &[],
+            vacuity: None,
             instances: None,
             instance: None,
             valuations: None,

@@ -4,13 +4,15 @@
 //!
 //! - `diffluent`: the points of order that the contested fact depends on, or the first place of its relation if there
 //!   are none
-//! - `violated`: the declaration of the property
+//! - `violated` and `unreachable`: the declaration of the property
 //! - an expectation that is not met: its line
 //! - a reason why the program is not in a smaller class: the literal, rule or fact
 
 use crate::answer::{DiagnosticObject, PlaceObject, ReasonObject, TestedProgram};
 use crate::check::Case;
+use crate::check::vacuous::unreached;
 use crate::check::view::points::{findings, unexplained};
+use crate::check::view::vacuous::why_unreached;
 use crate::faults;
 use crate::faults::Question;
 use crate::flow::contents::Found;
@@ -80,6 +82,12 @@ pub fn of_verdict(case: &Case<'_>) -> Vec<Finding> {
     let (program, answer) = (case.program, case.answer);
     let place = |span| PlaceObject::new(case.sources, span);
     let mut findings = of_violations(program, case.sources, &answer.violations);
+    findings.extend(unreached(program, answer).into_iter().map(|property| {
+        let why: Vec<String> = why_unreached(case, property).iter().map(|sentence| sentence.plain(1)).collect();
+        let message = format!("`{}` is violated. {}", program.show_property(property), why.join(" "));
+        let title = "no run shows a `reachable` property of the program".to_string();
+        Finding { rule: "unreachable", title, level: "error", message, places: vec![place(property.span)] }
+    }));
     if let Some(witness) = &answer.witness {
         let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
         let relation = witness.fact.fact.relation;

@@ -229,6 +229,12 @@ impl Answer {
         }
     }
 
+    /// Returns the runs about properties that the answer shows: the violations if a goal is refuted, and otherwise the
+    /// runs for `reachable` properties.
+    pub fn property_runs(&self) -> &[ReplayedViolation] {
+        if matches!(self.verdict, Verdict::Diffluent | Verdict::Violated) { &self.violations } else { &self.examples }
+    }
+
     /// Returns whether a search ended at a limit that the user can raise, or at an interrupt.
     pub fn needs_greater_limits(&self) -> bool {
         use Bound::{Interrupt, Memory, States, Time, Transitions};

@@ -25,6 +25,7 @@ pub mod instances;
 pub mod knowledge;
 pub mod methods;
 pub mod plan;
+pub mod probe;
 pub mod problem;
 pub mod read;
 pub mod simplify;

@@ -8,7 +8,7 @@ use crate::session::options::{Format, LimitOptions, ProgramOptions};
 use crate::session::page::PageOptions;
 use crate::session::{Loaded, Session, json_text};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Fact, LocatedFact, Program};
+use dedalus::program::{Fact, LocatedFact, Program, PropertyKind};
 use dedalus::schedule::{Schedule, critical, parse};
 use dedalus::syntax::load::{Input, read_text};
 use questions::answer::{ReplayObject, ReplayedRun, SCHEMA, nodes, outputs};
@@ -70,6 +70,8 @@ struct Replayed {
     lasso: Option<LassoRun>,
     /// The facts that violate a property, or the property if it is violated because there is no fact.
     violations: Vec<String>,
+    /// The facts that show `reachable` properties.
+    reached: Vec<String>,
     /// Why the schedule does not prove the claim.
     failure: Option<Diagnostic>,
 }
@@ -211,10 +213,12 @@ fn schedule(program: &Program, name: &str, text: &str, session: &mut Session) ->
 /// Replays a schedule without a claim. It must be possible and, if it has a loop, a fair run.
 fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<Replayed, Stop> {
     let records = replay(program, schedule, budget).map_err(|step| stop(program, &step))?;
-    let mut violations = Vec::new();
-    for property in &program.properties {
+    let (mut violations, mut reached) = (Vec::new(), Vec::new());
+    for declared in &program.properties {
+        let property = &declared.as_searched();
         let Ok(Some(part)) = violating_part(program, schedule, property, budget) else { continue };
         match check_violation(program, &part, property, budget) {
+            Ok(example) if declared.kind == PropertyKind::Reachable => reached.extend(example.facts),
             Ok(violation) if violation.facts.is_empty() => violations.push(program.show_property(property)),
             Ok(violation) => violations.extend(violation.facts),
             Err(_) => {}
@@ -228,6 +232,7 @@ fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<Repl
         fact: None,
         lasso: None,
         violations: violations.clone(),
+        reached: reached.clone(),
         failure: None,
     };
     if schedule.cycle.is_empty() {
@@ -263,7 +268,8 @@ fn claimed(program: &Program, claims: &Claims, budget: &Budget) -> Result<Vec<Re
         }
     }
     for (property, schedule) in &claims.violations {
-        let claim = format!("a run that violates `{}`", program.show_property(property));
+        let verb = if property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
+        let claim = format!("a run that {verb} `{}`", program.show_property(property));
         let replayed = alone(program, schedule, budget)?;
         let result = check_claimed_violation(program, schedule, property, budget);
         let failure =
@@ -352,6 +358,9 @@ fn conclude(
                 if !run.violations.is_empty() {
                     let what = "violates a property";
                     rows.push(Row::new("violated", view::facts(run.violations.clone(), what)));
+                }
+                if !run.reached.is_empty() {
+                    rows.push(Row::new("reached", view::facts(run.reached.clone(), "shows a `reachable` property")));
                 }
                 if let Some(lasso) = &run.lasso {
                     let model = shown(program, &lasso.ultimate_model(program));

@@ -56,6 +56,7 @@ impl Code {
             UNREAD_FACTS,
             EMPTY_OUTCOME,
             VACUOUS_PROPERTY,
+            LIMIT_ENDS_RUN,
             NO_TIMERS,
             UNDECLARED_TIMER,
             STAYS_BUSY,

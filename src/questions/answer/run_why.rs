@@ -15,7 +15,7 @@ pub struct RunWhyObject {
     /// The fact to explain. If a violated `finally` has no fact, this is its relation.
     pub fact: String,
     /// The run that is explained. `holds`: the fact becomes permanently true in it. `lacks`: the other run of the
-    /// witness. `violation`: the run that violates a property.
+    /// witness. `violation`: the run that violates a property, or shows a `reachable` one.
     #[schemars(extend("enum" = ["holds", "lacks", "violation"]))]
     pub run: &'static str,
     /// Whether the fact holds in the step that is explained.

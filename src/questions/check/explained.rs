@@ -27,7 +27,7 @@ fn has_faults(records: &[StepRecord]) -> bool {
     records.iter().any(|record| !record.faults.is_empty())
 }
 
-/// Returns the explanations of the contested fact and of the violations in an answer.
+/// Returns the explanations of the contested fact and of the runs about properties in an answer.
 pub fn explained<'a>(program: &Program, answer: &'a Answer, budget: &Budget) -> Vec<Explained<'a>> {
     let mut all = Vec::new();
     if let Some(witness) = &answer.witness {
@@ -44,7 +44,7 @@ pub fn explained<'a>(program: &Program, answer: &'a Answer, budget: &Budget) -> 
             all.push(Explained { run: name, fact, records: (&run.records).into(), steps, why });
         }
     }
-    for violation in &answer.violations {
+    for violation in answer.property_runs() {
         let relation = violation.property.relation;
         let Violation { records, stem, at, .. } = &violation.violation;
         let (mut records, steps) = (Cow::from(&records[..=*at]), records.len());

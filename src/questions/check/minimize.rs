@@ -6,7 +6,7 @@
 //! smallest first. Rules, outputs and the network do not change.
 
 use analysis::analyse;
-use dedalus::program::{InitialFact, Program, When};
+use dedalus::program::{InitialFact, Program, PropertyKind, When};
 use dedalus::source::Span;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
@@ -56,16 +56,18 @@ impl Least {
 const MOST_PARTS: usize = 2_000;
 
 /// Removes facts from `program` while the verdict stays the same. Returns `None` if the verdict is neither `diffluent`
-/// nor `violated`.
+/// nor `violated`, or if no run shows it. `reachable` does not count, because it is violated without any facts, too.
 pub fn minimize(program: &Program, answer: &Answer, budget: &Budget, plan: Plan) -> Option<MinimizedProgram> {
-    if !matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated) {
+    let wanted = if answer.violations.is_empty() { Verdict::Diffluent } else { Verdict::Violated };
+    if answer.verdict != wanted {
         return None;
     }
+    let mut goals = answer.goals.clone();
+    goals.properties.retain(|&index| program.properties[index].kind != PropertyKind::Reachable);
     // A fact that is true at every node occurs once in the text, and is removed as a whole.
     let spans: BTreeSet<Span> = program.facts.iter().map(|fact| fact.span).collect();
     let spans: Vec<Span> = spans.into_iter().collect();
-    let mut trial =
-        Trial { program, goals: &answer.goals, wanted: answer.verdict, budget, plan, checks: 0, bounded: false };
+    let mut trial = Trial { program, goals: &goals, wanted, budget, plan, checks: 0, bounded: false };
     let mut best: (Vec<Span>, Answer) = (spans.clone(), answer.clone());
     let mut length = best.0.len();
     while length > 0 {

@@ -1,6 +1,7 @@
 //! The answer of `check` and `explore` as a document.
 
 pub mod points;
+pub mod vacuous;
 pub mod valuations;
 
 use crate::answer::Statistics;
@@ -52,17 +53,7 @@ pub fn headline(case: &Case<'_>) -> Headline {
             let inputs = if case.program.compares_inputs() { "for the same inputs, " } else { "" };
             (Tone::Good, format!("{inputs}{besides}{meaning}"))
         }
-        Verdict::Holds => {
-            let all = with_ruling(case, |ruling| matches!(ruling, Ruling::Holds(_)));
-            let (noun, names) = properties(case.program, &all);
-            let verb = if all.len() == 1 { "holds" } else { "hold" };
-            let scope = match answer.scope {
-                Scope::Bounded => small_instances(case),
-                _ if case.valuations.is_some() => "for all values of the unknown inputs, ",
-                _ => "",
-            };
-            (Tone::Good, format!("{scope}the {noun} {names} {verb} no matter when messages arrive"))
-        }
+        Verdict::Holds => (Tone::Good, holding_properties(case)),
         Verdict::Diffluent if has_faults(case) => {
             (Tone::Bad, "the outcome depends on faults, and on when messages arrive".to_string())
         }
@@ -79,6 +70,23 @@ pub fn headline(case: &Case<'_>) -> Headline {
         }
     };
     Headline::new(answer.verdict.name(), tone, meaning)
+}
+
+/// Returns a clause that names the properties that hold.
+fn holding_properties(case: &Case<'_>) -> String {
+    let all = with_ruling(case, |ruling| matches!(ruling, Ruling::Holds(_)));
+    let (of_some, of_all): (Vec<_>, Vec<_>) = all.into_iter().partition(|one| one.kind == PropertyKind::Reachable);
+    let clause = |(some, how): (Vec<&Property>, &str)| {
+        let ((noun, names), verb) = (properties(case.program, &some), if some.len() == 1 { "holds" } else { "hold" });
+        (!some.is_empty()).then(|| format!("the {noun} {names} {verb}{how}"))
+    };
+    let clauses = [(of_all, " no matter when messages arrive"), (of_some, "")].into_iter().filter_map(clause);
+    let scope = match case.answer.scope {
+        Scope::Bounded => small_instances(case),
+        _ if case.valuations.is_some() => "for all values of the unknown inputs, ",
+        _ => "",
+    };
+    format!("{scope}{}", clauses.collect::<Vec<_>>().join(", and "))
 }
 
 /// Returns a clause that names the violated properties.
@@ -131,12 +139,7 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> 
     parts.push(view::rows("answer", rows(case)));
     parts.extend(models(case));
     parts.extend(classification::details(case.sources, case.analysis, Shown::Verbose));
-    if !case.idle.is_empty() {
-        let places = case.idle.iter().map(|rule| Text::place(case.sources, rule.span)).collect();
-        parts.push(
-            Part::new("rules", vec![Block::List(places)]).heading("Rules that never apply").shown(Shown::Verbose),
-        );
-    }
+    parts.extend(vacuous::counts(case));
     parts.extend(explanations(case));
     if let Some(points) = case.points {
         parts.push(points::part(case, points));
@@ -158,6 +161,15 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> 
 
 /// Returns the sentences below the headline: what happens, and where.
 fn summary(case: &Case<'_>) -> Vec<Text> {
+    let examples = case.answer.property_runs().iter().filter(|run| run.property.kind == PropertyKind::Reachable);
+    let mut sentences = vacuous::all_unreached(case);
+    sentences.extend(refutation_or_limit(case));
+    sentences.extend(examples.map(|found| format!("In some run, {}", last_step(case.program, found)).into()));
+    sentences
+}
+
+/// Returns the sentences about the runs that refute a goal, or about the limit that was reached.
+fn refutation_or_limit(case: &Case<'_>) -> Vec<Text> {
     let (program, answer) = (case.program, case.answer);
     if let Some(found) = answer.violations.first() {
         return violated(program, found);
@@ -204,8 +216,8 @@ fn summary(case: &Case<'_>) -> Vec<Text> {
 /// Returns the sentences that say where a run violates a property.
 pub fn violated(program: &Program, found: &ReplayedViolation) -> Vec<Text> {
     let records = &found.violation.records;
-    let facts = listed(&found.violation.facts, MAX_FACTS);
     if found.property.kind.is_eventual() {
+        let facts = listed(&found.violation.facts, MAX_FACTS);
         let what = match &found.violation.facts[..] {
             [] => format!("`{}` has no fact", program.relation(found.property.relation).name),
             [_] => format!("{facts} is true"),
@@ -216,13 +228,7 @@ pub fn violated(program: &Program, found: &ReplayedViolation) -> Vec<Text> {
             format!("In a fair run, {what} after step {at}, and again in each repetition of the loop.").into(),
         ];
     }
-    let becomes = if found.violation.facts.len() == 1 { "becomes" } else { "become" };
-    let last = found.schedule.steps().last().map(|step| gets(program, step));
-    let last = last.map_or_else(String::new, |(node, messages)| match messages.as_str() {
-        "nothing" => format!(", a step of {node} without messages"),
-        _ => format!(", when {node} gets {}", messages.trim_start_matches('{').trim_end_matches('}')),
-    });
-    let mut sentences = vec![format!("{facts} {becomes} true at step {}{last}.", records.len()).into()];
+    let mut sentences = vec![last_step(program, found).into()];
     let picture = runs::violation(program, found).picture(program);
     let late: BTreeSet<&String> = (picture.messages.iter())
         .filter(|message| message.delivered.is_none() && !message.is_lost && message.sent + 1 < records.len())
@@ -234,6 +240,18 @@ pub fn violated(program: &Program, found: &ReplayedViolation) -> Vec<Text> {
         sentences.push(format!("At that point, {} {is} still in flight.", listed(&late, 4)).into());
     }
     sentences
+}
+
+/// Returns a sentence about the facts of a property that are true at the end of a finite run.
+fn last_step(program: &Program, found: &ReplayedViolation) -> String {
+    let facts = listed(&found.violation.facts, MAX_FACTS);
+    let becomes = if found.violation.facts.len() == 1 { "becomes" } else { "become" };
+    let last = found.schedule.steps().last().map(|step| gets(program, step));
+    let last = last.map_or_else(String::new, |(node, messages)| match messages.as_str() {
+        "nothing" => format!(", a step of {node} without messages"),
+        _ => format!(", when {node} gets {}", messages.trim_start_matches('{').trim_end_matches('}')),
+    });
+    format!("{facts} {becomes} true at step {}{last}.", found.violation.records.len())
 }
 
 /// Returns a sentence about the first step of a node that receives different messages in two runs.
@@ -335,8 +353,11 @@ fn questions(case: &Case<'_>) -> Vec<Row> {
         Ruling::FailsFor(other) => format!("{fails} for `{other}`"),
     };
     let row = |(index, property): (usize, &Property)| {
-        let is_finally = property.kind == PropertyKind::Finally;
-        let holds = if is_finally { "holds (from some step on, it always has a fact)" } else { "holds" };
+        let holds = match property.kind {
+            PropertyKind::Finally => "holds (from some step on, it always has a fact)",
+            PropertyKind::Reachable => "holds (some run has a fact)",
+            PropertyKind::Never | PropertyKind::FinallyNever => "holds",
+        };
         view::property(program, property, &state(Goal::Property(index), holds, "violated"))
     };
     let mut rows: Vec<Row> = program.properties.iter().enumerate().map(row).collect();
@@ -404,8 +425,14 @@ fn models<'a>(case: &Case<'_>) -> Option<Part<'a>> {
 
 fn basis(case: &Case<'_>) -> String {
     let answered_for_all = case.valuations.filter(|_| case.answer.known.cut.is_none());
+    let is_reachable =
+        |goal| matches!(goal, Goal::Property(at) if case.program.properties[at].kind == PropertyKind::Reachable);
     match case.answer.basis {
         Basis::Theorem(theorem) => view::theorem(&theorem),
+        basis if case.answer.verdict == Verdict::Holds && case.answer.goals.iter().all(is_reachable) => {
+            let each = if case.answer.examples.is_empty() { " in each case" } else { "" };
+            format!("{basis}: a replayed run proves each property{each}")
+        }
         Basis::Explored if case.instances.is_some() && case.instance.is_none() => {
             "explored: every order of messages, for every instance within the bounds".to_string()
         }
@@ -428,7 +455,7 @@ fn basis(case: &Case<'_>) -> String {
 /// Returns the explanations that `--why` requests. Violations come first, like in the rest of the answer.
 fn explanations<'a>(case: &Case<'a>) -> Vec<Part<'a>> {
     let mut violations = 0;
-    let violating = case.answer.violations.len();
+    let violating = case.answer.property_runs().len();
     let mut part = |explained: &Explained<'a>| {
         let fact = &explained.fact;
         let (run, heading) = match explained.run {
@@ -482,7 +509,7 @@ fn minimized<'a>(case: &Case<'_>) -> Option<Part<'a>> {
 /// Returns the commands that replay the runs, and what to try next.
 fn next<'a>(case: &Case<'_>) -> Part<'a> {
     let (program, answer) = (case.program, case.answer);
-    let violating: Vec<String> = answer.violations.iter().map(|found| found.schedule.show(program)).collect();
+    let violating: Vec<String> = answer.property_runs().iter().map(|found| found.schedule.show(program)).collect();
     let pair = answer.witness.iter().flat_map(|witness| witness.schedules.each_ref().map(|run| run.show(program)));
     let schedules: Vec<String> = if violating.is_empty() { pair.collect() } else { violating };
     let commands = if schedules.is_empty() {

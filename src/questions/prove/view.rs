@@ -1,6 +1,7 @@
 //! The answer of `prove` as a document.
 
 use crate::answer::Statistics;
+use crate::check::view::vacuous::all_unreached;
 use crate::check::view::{first_difference, outcome, violated, violated_properties};
 use crate::prove::obligations;
 use crate::prove::proof::Proof;
@@ -45,9 +46,9 @@ pub fn headline(proof: &Proof<'_>) -> Headline {
 pub fn document<'a>(proof: &Proof<'a>, statistics: &Statistics) -> Document<'a> {
     let Proof { program, sources, found, .. } = *proof;
     let case = proof.case();
-    let (mut summary, mut pictures, mut schedules) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut summary, mut pictures, mut schedules) = (all_unreached(&case), Vec::new(), Vec::new());
     if let Some(violation) = case.answer.violations.first() {
-        summary = violated(case.program, violation);
+        summary.extend(violated(case.program, violation));
         pictures.push(runs::violation(case.program, violation).picture(case.program));
         schedules.push(violation.schedule.show(case.program));
     } else if let Some((witness, pair)) = case.answer.witness.as_ref().zip(runs::witness(&case)) {

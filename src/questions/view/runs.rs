@@ -3,7 +3,7 @@
 use crate::check::Case;
 use crate::faults::asynchronous::Counterexample;
 use analysis::Analysis;
-use dedalus::program::Program;
+use dedalus::program::{Program, PropertyKind};
 use dedalus::schedule::critical;
 use dedalus::source::SourceMap;
 use report::document::{Block, Document, Headline, Part, Row, Shown};
@@ -16,24 +16,29 @@ pub fn of_case<'a>(case: &Case<'a>) -> Vec<Recorded<'a>> {
     violations(case).into_iter().chain(witness(case).into_iter().flatten()).collect()
 }
 
-/// Returns a run for each violated property.
+/// Returns a run for each violated property, or else for each `reachable` property that holds.
 pub fn violations<'a>(case: &Case<'a>) -> Vec<Recorded<'a>> {
-    let several = case.answer.violations.len() > 1;
+    let several = case.answer.property_runs().len() > 1;
     let run = |found: &'a ReplayedViolation| {
         let run = violation(case.program, found);
         if several { run } else { Recorded { title: String::new(), ..run } }
     };
-    case.answer.violations.iter().map(run).collect()
+    case.answer.property_runs().iter().map(run).collect()
 }
 
-/// Returns a run that violates a property.
+/// Returns a run that violates a property, or shows a `reachable` one.
 pub fn violation<'a>(program: &Program, found: &'a ReplayedViolation) -> Recorded<'a> {
     let Violation { records, stem, facts, .. } = &found.violation;
     let is_eventual = found.property.kind.is_eventual();
     let part = if is_eventual { "run" } else { "last step" };
-    let title = format!("The {part} violates `{}`", program.show_property(&found.property));
+    let is_example = found.property.kind == PropertyKind::Reachable;
+    let title = format!(
+        "The {part} {} `{}`",
+        if is_example { "shows" } else { "violates" },
+        program.show_property(&found.property)
+    );
     // The violation belongs to the whole loop, and not to its last step.
-    let violated = if is_eventual { &[][..] } else { facts };
+    let violated = if is_eventual || is_example { &[][..] } else { facts };
     Recorded { title, records, stem: *stem, fact: None, differs_at: None, violated }
 }
 

@@ -16,15 +16,16 @@ use questions::answer::{self, CheckObject};
 use questions::check::explained::explained;
 use questions::check::minimize::minimize;
 use questions::check::points::{first_race, points, unsearched};
-use questions::check::vacuous::{idle, vacuous};
+use questions::check::vacuous::{doubtful, examine, unreached};
 use questions::check::{Case, environment, view};
 use questions::sarif;
 use questions::view::runs;
 use report::formats::Drawable;
 use report::terminal;
 use search::explore::Progress;
-use semantics::budget::{Bound, Budget};
+use semantics::budget::Bound;
 use verify::family::{Watcher, readable};
+use verify::probe::Effort;
 use verify::read::Read;
 use verify::{Answer, Basis, Verdict, instances, valuations};
 use witness::file::WitnessFile;
@@ -102,11 +103,14 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided, session: &mut Session) ->
     let Asking { command, question, plan, ref budget, .. } = *asking;
     let names = [asking.program.names(), decided.options(&asking.program).shell_words()];
     let is_refuted = matches!(decided.answer.verdict, Verdict::Diffluent | Verdict::Violated);
-    if is_refuted && (question.explains() || question.points || question.shrink) {
-        secure(asking, &decided.case(command, &names), session);
-    }
     let is_single = decided.instances.is_none() && decided.valuations.is_none();
     let Loaded { program, analysis, .. } = &decided.loaded;
+    let effort = if session.verbosity == Verbosity::Verbose { Effort::Thorough } else { Effort::Brief };
+    let examines = is_single && (effort == Effort::Thorough || !doubtful(program, &decided.answer).is_empty())
+        || !unreached(program, &decided.answer).is_empty();
+    if examines || is_refuted && (question.explains() || question.points || question.shrink) {
+        secure(asking, &decided.case(command, &names), session);
+    }
     // Without a counterexample, an answer about many instances has no instance to run.
     let points = question.points.then(|| {
         if is_single || is_refuted {
@@ -124,13 +128,13 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided, session: &mut Session) ->
             .flatten();
     let explained = question.explains().then(|| explained(program, answer, budget));
     let fewer = question.shrink.then(|| minimize(program, answer, budget, plan)).flatten();
-    let idle = if is_single && session.verbosity == Verbosity::Verbose { idle(program, budget) } else { Vec::new() };
+    let vacuity = examines.then(|| examine((program, analysis), answer, plan.search.reductions, effort, budget));
     let case = Case {
         explained: explained.as_deref(),
         points: points.as_ref(),
         race: race.as_ref(),
         fewer: fewer.as_ref(),
-        idle: &idle,
+        vacuity: vacuity.as_ref(),
         ..decided.case(command, &names)
     };
     conclude(asking, &case, session)
@@ -158,6 +162,7 @@ fn conclude(asking: &Asking<'_>, case: &Case<'_>, session: &mut Session) -> Exit
     }
     let mut exit = exit_of(case.answer);
     warn(case, session);
+    session.report_placeless(missing_run(asking, case).as_slice());
     if let Some(path) = &question.witness
         && let Some(file) = witness_file(case)
         && !session.write_file(path, &file.to_json())
@@ -175,7 +180,7 @@ fn conclude(asking: &Asking<'_>, case: &Case<'_>, session: &mut Session) -> Exit
 
 /// Returns the file with the runs of an answer, or `None` if it has none.
 pub fn witness_file(case: &Case<'_>) -> Option<WitnessFile> {
-    (case.answer.witness.is_some() || !case.answer.violations.is_empty()).then(|| WitnessFile {
+    (case.answer.witness.is_some() || !case.answer.property_runs().is_empty()).then(|| WitnessFile {
         instance: case.instance.map(str::to_string),
         valuation: case.valuations.and_then(valuations::Searched::valuation).map(str::to_string),
         ..WitnessFile::new(case.program, case.command, answer::witness(case), answer::invariants(case))
@@ -216,10 +221,21 @@ fn warn(case: &Case<'_>, session: &mut Session) {
         session.diagnostics.iter().map(|finding| codes::Code(finding.code)).filter(|code| code.questions_answer());
     let is_explained = causes.any(|code| code != codes::NEVER_DERIVED);
     session.report_placeless(empty_outcome(case).filter(|_| !is_explained).as_slice());
-    let is_one_instance = case.instances.is_none() && case.valuations.is_none();
-    if matches!(case.answer.verdict, Verdict::Confluent | Verdict::Holds) && is_one_instance && !is_explained {
-        session.report(case.sources, vacuous_property(case).as_slice());
-    }
+    session.report(case.sources, view::vacuous::dead_rules(case).filter(|_| !is_explained).as_slice());
+    session.report(case.sources, view::vacuous::reached_limits(case).as_slice());
+}
+
+/// Returns a warning if options need a run, and the answer has none because only `reachable` is violated.
+fn missing_run(asking: &Asking<'_>, case: &Case<'_>) -> Option<Diagnostic> {
+    let (question, answer) = (asking.question, case.answer);
+    let needs_run = question.shrink || answer.witness.is_none() && (question.why || question.witness.is_some());
+    (needs_run && answer.verdict == Verdict::Violated && answer.violations.is_empty()).then(|| {
+        Diagnostic::new(
+            codes::NO_RUN,
+            "there is no run to explain, shrink or save: no run has what `reachable` asks for",
+        )
+        .help("`--property` selects other properties")
+    })
 }
 
 /// Returns a warning if the program is confluent only because no output fact becomes permanently true.
@@ -234,18 +250,6 @@ fn empty_outcome(case: &Case<'_>) -> Option<Diagnostic> {
     Some(Diagnostic::new(codes::EMPTY_OUTCOME, message).help(format!(
         "to keep an outcome, write a rule such as `{keep};`, and check that the rules before it can fire"
     )))
-}
-
-/// Returns a warning if a property holds only because a rule never applies.
-fn vacuous_property(case: &Case<'_>) -> Option<Diagnostic> {
-    let found = vacuous(case.program, &Budget::default())?;
-    let property = case.program.show_property(found.property);
-    let name = &case.program.relation(found.rule.head.relation).name;
-    let message = format!("`{property}` holds only because this rule for `{name}` never applies");
-    Some(
-        Diagnostic::at(codes::VACUOUS_PROPERTY, found.rule.span, message, "derives nothing in any run")
-            .help("check the numbers and names in this rule, and where the facts that it reads are sent"),
-    )
 }
 
 fn exit_of(answer: &Answer) -> Exit {

@@ -5,6 +5,7 @@ use crate::session::{Session, json_text};
 use clap::Parser;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
+use dedalus::program::PropertyKind;
 use dedalus::schedule::{Schedule, critical};
 use dedalus::syntax::load::Input;
 use explorer::walk::{Walk, walk};
@@ -80,8 +81,9 @@ fn read(limits: &[String]) -> Result<(check::Arguments, Option<Walk>), String> {
 pub fn verdict(case: &Case<'_>, statistics: &Statistics, report: &str, session: &Session) -> String {
     let run = |label: String, schedule: &Schedule, at: Option<usize>| json!({ "label": label, "schedule": schedule.show(case.program), "at": at });
     let mut runs = Vec::new();
-    for found in &case.answer.violations {
-        let label = format!("Load the run that violates `{}`", case.program.show_property(&found.property));
+    for found in case.answer.property_runs() {
+        let verb = if found.property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
+        let label = format!("Load the run that {verb} `{}`", case.program.show_property(&found.property));
         runs.push(run(label, &found.schedule, None));
     }
     if let Some([first, second]) = case.answer.witness.as_ref().map(|witness| &witness.schedules)

@@ -11,6 +11,7 @@ use dedalus::schedule::parse::parse_fact;
 use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::load::Input;
 use engine::reduce::Reductions;
+use questions::check::vacuous::with_answer;
 use report::words::{listed, shown};
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
@@ -205,8 +206,9 @@ impl<'b> Checked<'b> {
             Expectation::Diffluent(facts) => self.other_verdict(Verdict::Diffluent).or_else(|| self.uncontested(facts)),
             Expectation::Violated(names) => self.other_verdict(Verdict::Violated).or_else(|| {
                 let missing = unmet(names, |name| self.rulings(name).contains(&Some(false)))?;
-                let (program, violations) = (self.program()?.0, &self.answer.as_ref()?.violations);
-                let violated: Vec<String> = violations.iter().map(|one| program.show_property(&one.property)).collect();
+                let program = self.program()?.0;
+                let violated = with_answer(program, self.answer.as_ref()?, false).into_iter();
+                let violated: Vec<String> = violated.map(|one| program.show_property(one)).collect();
                 Some(format!("expected {missing} to be violated, found {}", listed(&violated, 12)))
             }),
             Expectation::Holds(names) if names.is_empty() || self.answer.is_none() => {

@@ -49,4 +49,12 @@ table! {
         "`check`, `explore`, `run`, `replay` and `test` support `timer`, `may`, `history`, `reachable`, `restarted` and\n\
          `crashed`. A command or an option that does not support one of them refuses the program, and does not ignore\n\
          the word.";
+    LIMIT_ENDS_RUN = "W2130", "a limit that may end a livelock",
+        "A comparison limits a counter, such as a ballot number, and some run reaches this limit. A livelock in which the\n\
+         counter grows ends there, so `finally` can hold although the real system goes on forever. If the limit belongs\n\
+         to the real system, such as a number of retries, the answer is right. Otherwise, model the protocol without the\n\
+         counter: for example, store who has the latest promise instead of its ballot.";
+    NO_RUN = "W2131", "an option that needs a run, for an answer without one",
+        "`reachable r;` is violated if no run has a fact of r. No single run shows that, so `--why`, `--shrink` and\n\
+         `--witness` have nothing to explain, shrink or save. The answer names a rule on the way to r that never applies.";
 }

@@ -67,9 +67,10 @@ table! {
          declares more, so the runs say nothing about the program as it is.\n\n\
          unsure: watershed replay register.ded --schedule witness.json\n\
          sure:   watershed replay register.ded --schedule witness.json --delivery one";
-    VACUOUS_PROPERTY = "W0707", "a property that holds because a rule never applies",
-        "Each violation needs a fact of this rule, but the rule derives nothing in any run, whatever the order of\n\
-         messages. So the answer says little. Usually, a number or a name in the rule is wrong.\n\n\
+    VACUOUS_PROPERTY = "W0707", "a property that may hold because a rule never applies",
+        "The body of this rule is true in no step of any run, whatever the order of messages. So a part of the protocol\n\
+         was not checked. Usually, a number or a name is wrong, or the instance is too small. `reachable` makes sure\n\
+         that something can happen, and `--verbose` lists how often each rule applies.\n\n\
          unsure: nodes a, b;   all(#a) :- seen(#a, N), N > 2;   seen(#a, count<M>) :- hello(#a, M);\n\
          sure:   nodes a, b;   all(#a) :- seen(#a, N), N > 1;   seen(#a, count<M>) :- hello(#a, M);";
     NO_ZERO = "W0210", "a count of no rows, which gives no fact",

@@ -1,0 +1,240 @@
+//! Finds out whether bodies of rules are true in some reachable step, after the questions of a program are decided.
+//!
+//! Each body gets a *probe*: a rule with this body, for a new relation that no rule reads and that is declared with
+//! `never`. Probes change no run. A body is true in some step exactly if its probe is violated.
+//!
+//! 1. Random runs with exact message counts and without reductions strike off the probes that they violate. Usually,
+//!    these are all, and that is much cheaper than a search.
+//! 2. A search decides the other probes. Simplifications and reductions preserve `never`, so they hide no violation.
+//! 3. If that search reaches its limit, the ground program may still show that a probe has no fact. It has every fact
+//!    that some run can derive.
+//!
+//! All work is counted and not timed. It depends on the size of the search that answered the questions of the program.
+
+use crate::instance::Options;
+use crate::instance::searcher::Alone;
+use crate::knowledge::Status;
+use crate::simplify::Solver;
+use dedalus::program::environment::NOWHERE;
+use dedalus::program::{
+    Destination, Expr, Head, HeadTerm, Kind, Program, Property, PropertyKind, Relation, RelationId, Rule, RuleKind,
+};
+use engine::eval::ground::Ground;
+use engine::reduce::Reductions;
+use engine::system::asynchronous::{Asynchronous, Counting};
+use rand::rngs::ChaCha8Rng;
+use rand::{RngExt, SeedableRng};
+use rustc_hash::FxHashSet;
+use search::explore::Progress;
+use search::system::{Choice, Stop, System};
+use semantics::budget::Budget;
+use std::ops::ControlFlow;
+
+/// The random runs take this many steps for each transition of the answer, within [`MIN_STEPS`] and [`MAX_STEPS`].
+const STEPS_PER_TRANSITION: usize = 8;
+const MIN_STEPS: usize = 1 << 8;
+const MAX_STEPS: usize = 1 << 13;
+
+/// The maximum number of steps of one random run, for each node.
+const RUN_STEPS: usize = 64;
+
+/// A random run ends after this many steps for each node that change nothing.
+const IDLE_STEPS: usize = 3;
+
+/// A random run ends in a state in which a node has more choices than this.
+const MAX_CHOICES: usize = 1 << 8;
+
+/// The maximum number of facts in a step. The search for the answer may have left out rules that derive far more.
+const MAX_FACTS: usize = 1 << 16;
+
+/// A search for probes may always take this many transitions.
+const MIN_TRANSITIONS: usize = 1 << 15;
+
+/// How much work probes may take.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Effort {
+    /// A small share of the search for the answer. The random runs end as soon as all bodies were true.
+    Brief,
+    /// A few times as much as the search for the answer.
+    Thorough,
+}
+
+/// Whether a body is true in some reachable step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Truth {
+    /// It is true in this many distinct local steps of the random runs. With 0, only the search has found such a step.
+    Sometimes(usize),
+    /// It is true in no step of any run.
+    Never,
+    /// A limit was reached first.
+    Unknown,
+}
+
+/// The result of [`Prober::probe`].
+#[derive(Debug, Clone, Default)]
+pub struct Probed {
+    /// The result for each body.
+    pub truths: Vec<Truth>,
+    /// The number of distinct local steps in the random runs.
+    pub steps: usize,
+}
+
+/// An instance, and the limits for probing it.
+#[derive(Debug, Clone, Copy)]
+pub struct Prober<'a> {
+    /// The program.
+    pub program: &'a Program,
+    /// The reductions that a search may use.
+    pub reductions: Reductions,
+    /// The number of transitions that the answer took.
+    pub transitions: usize,
+    /// How much work is allowed in comparison.
+    pub effort: Effort,
+    /// The limits of the user.
+    pub budget: &'a Budget,
+}
+
+impl Prober<'_> {
+    /// Finds out whether the bodies of `rules` are ever true. A head only says whether its rule is an observer rule.
+    pub fn probe(&self, rules: &[Rule]) -> Probed {
+        let mut probed = Probed { truths: vec![Truth::Unknown; rules.len()], steps: 0 };
+        if rules.is_empty() {
+            return probed;
+        }
+        let share =
+            if self.effort == Effort::Brief { self.transitions / 64 } else { self.transitions.saturating_mul(4) };
+        let mut budget = Budget {
+            max_transitions: share.max(MIN_TRANSITIONS).min(self.budget.max_transitions),
+            max_facts: MAX_FACTS.min(self.budget.max_facts),
+            ..self.budget.half()
+        };
+        if self.walk(&with_probes(self.program, rules), &budget, &mut probed).is_ok() {
+            while self.search(rules, &mut budget, &mut probed.truths).is_continue() {}
+        }
+        probed
+    }
+
+    /// Takes random steps in a program with probes, and counts their violations. Grounding would cost more than it saves.
+    fn walk(&self, program: &Program, budget: &Budget, probed: &mut Probed) -> Result<(), Stop> {
+        let mut system = Asynchronous::grounded(program, None, budget, &Counting::default(), Reductions::NONE);
+        system.limit_choices(Some(MAX_CHOICES));
+        let (mut generator, mut seen) = (ChaCha8Rng::seed_from_u64(0), FxHashSet::default());
+        let (mut state, mut next, mut choices) = (Vec::new(), Vec::new(), Vec::new());
+        let (nodes, observes) = (program.nodes.len(), !program.observers.is_empty());
+        let (mut left, mut idle) = (0, 0);
+        for _ in 0..self.transitions.saturating_mul(STEPS_PER_TRANSITION).clamp(MIN_STEPS, MAX_STEPS) {
+            if left == 0 || idle > IDLE_STEPS * nodes {
+                budget.check()?;
+                system.initial(&mut state);
+                (left, idle) = (RUN_STEPS * nodes, 0);
+            }
+            if system.enabled(&state, &mut choices).is_err() || choices.is_empty() {
+                left = 0;
+                continue;
+            }
+            let choice = draw(&mut choices, &mut generator);
+            let is_violated = system.step(&state, choice, &mut next)?;
+            let is_new = seen.insert((choice.node, system.local_state(&state, choice.node), choice.inbox));
+            probed.steps = seen.len();
+            if is_violated && (is_new || observes) {
+                for index in system.violated_invariants(&state, choice)? {
+                    let truth = &mut probed.truths[index as usize];
+                    let before = if let Truth::Sometimes(steps) = *truth { steps } else { 0 };
+                    *truth = Truth::Sometimes(before + usize::from(is_new));
+                }
+                if self.effort == Effort::Brief && !probed.truths.contains(&Truth::Unknown) {
+                    break;
+                }
+            }
+            (left, idle) = (left - 1, if next == state { idle + 1 } else { 0 });
+            std::mem::swap(&mut state, &mut next);
+        }
+        Ok(())
+    }
+
+    /// Searches for the bodies that are still unknown, and takes the work from `budget`. Continues if another search can
+    /// decide more.
+    fn search(&self, rules: &[Rule], budget: &mut Budget, truths: &mut [Truth]) -> ControlFlow<()> {
+        let (open, mut truths): (Vec<Rule>, Vec<&mut Truth>) = rules
+            .iter()
+            .zip(truths)
+            .filter(|(_, truth)| **truth == Truth::Unknown)
+            .map(|(a, b)| (a.clone(), b))
+            .unzip();
+        if open.is_empty() || budget.check().is_err() {
+            return ControlFlow::Break(());
+        }
+        let program = with_probes(self.program, &open);
+        let mut supervisor = |now: Progress| if now.alarm { ControlFlow::Break(()) } else { ControlFlow::Continue(()) };
+        let options = Options { reductions: self.reductions, ..Options::DEFAULT };
+        let found = Solver::new(budget, options, &mut Alone::default(), &mut supervisor).solve(&program);
+        for (truth, status) in truths.iter_mut().zip(&found.properties) {
+            match status {
+                Status::Fails(_) => **truth = Truth::Sometimes(0),
+                Status::Holds(_) if found.cut.is_none() => **truth = Truth::Never,
+                Status::Holds(_) | Status::Open => {}
+            }
+        }
+        *budget = budget.after(found.figures.states, found.figures.transitions);
+        if found.has_violation() && found.bound().is_none() {
+            return ControlFlow::Continue(());
+        }
+        if truths.iter().any(|truth| **truth == Truth::Unknown)
+            && let Some(ground) = Ground::new(&program, budget)
+        {
+            let atoms = program.node_ids().flat_map(|node| ground.atoms(node));
+            let possible: FxHashSet<RelationId> = atoms.map(|fact| fact.relation).collect();
+            // Observer rules are not grounded.
+            let is_impossible = |relation| !program.relation(relation).observer && !possible.contains(&relation);
+            let probes = truths.into_iter().zip(program.nevers());
+            probes.filter(|&(_, probe)| is_impossible(probe)).for_each(|(truth, _)| *truth = Truth::Never);
+        }
+        ControlFlow::Break(())
+    }
+}
+
+/// Returns a random choice. Faults and inputs are limited, so most steps leave them for later.
+fn draw(choices: &mut Vec<Choice>, generator: &mut ChaCha8Rng) -> Choice {
+    if generator.random_range(0..4u32) > 0 && choices.iter().any(|choice| choice.incidents == 0) {
+        choices.retain(|choice| choice.incidents == 0);
+    }
+    choices[generator.random_range(0..choices.len())]
+}
+
+/// Returns `program` with a probe for each rule as its only questions.
+fn with_probes(program: &Program, rules: &[Rule]) -> Program {
+    let mut probed = Program { properties: Vec::new(), outputs: Vec::new(), choices: Vec::new(), ..program.clone() };
+    let is_observer = |rule: &Rule| program.relation(rule.head.relation).observer;
+    if !rules.iter().any(is_observer) {
+        (probed.observers, probed.environment.history, probed.environment.crashed) = (Vec::new(), Vec::new(), None);
+    }
+    let [stratum, observer_stratum] =
+        [&program.strata, &program.observer_strata].map(|strata| strata.iter().max().map_or(0, |last| last + 1));
+    for rule in rules {
+        let (relation, observer, span) = (RelationId(probed.relations.len() as u32), is_observer(rule), rule.span);
+        probed.relations.push(Relation {
+            name: format!("probe {}", relation.0),
+            arity: 0,
+            kind: Kind::Idb,
+            lattice: None,
+            observer,
+            builtin: false,
+            normalised: false,
+            span,
+        });
+        probed.strata.push(if observer { 0 } else { stratum });
+        probed.observer_strata.push(if observer { observer_stratum } else { 0 });
+        probed.integers.push(Vec::new());
+        probed.properties.push(Property { kind: PropertyKind::Never, relation, span, promise: None });
+        let mut head = Head { relation, destination: Destination::Here, terms: Vec::new(), span };
+        if observer {
+            head.terms.push(HeadTerm::Expr(Expr::Constant(NOWHERE)));
+            probed.environment.unlocated.push(relation);
+            probed.environment.history.extend((rule.kind == RuleKind::Inductive).then_some(relation));
+            probed.observers.push(Rule { head, ..rule.clone() });
+        } else {
+            probed.rules.push(Rule { kind: RuleKind::Deductive, head, ..rule.clone() });
+        }
+    }
+    probed
+}
