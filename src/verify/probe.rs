@@ -6,14 +6,14 @@
 //! 1. Random runs with exact message counts and without reductions strike off the probes that they violate. Usually,
 //!    these are all, and that is much cheaper than a search.
 //! 2. A search decides the other probes. Simplifications and reductions preserve `never`, so they hide no violation.
-//! 3. If that search reaches its limit, the ground program may still show that a probe has no fact. It has every fact
-//!    that some run can derive.
+//! 3. If that search is too large, the ground program may still show that a probe has no fact. It has every fact that
+//!    some run can derive.
 //!
 //! All work is counted and not timed. It depends on the size of the search that answered the questions of the program.
 
 use crate::instance::Options;
 use crate::instance::searcher::Alone;
-use crate::knowledge::Status;
+use crate::knowledge::{Cut, Status};
 use crate::simplify::Solver;
 use dedalus::program::environment::NOWHERE;
 use dedalus::program::{
@@ -47,15 +47,18 @@ const MAX_CHOICES: usize = 1 << 8;
 /// The maximum number of facts in a step. The search for the answer may have left out rules that derive far more.
 const MAX_FACTS: usize = 1 << 16;
 
-/// A search for probes may always take this many transitions.
-const MIN_TRANSITIONS: usize = 1 << 15;
+/// A search with this many transitions takes a moment only.
+const SMALL: usize = 1 << 15;
+
+/// The searches for probes may be as large as this many searches for the answer. Probes weaken reductions.
+const SEARCHES: usize = 4;
 
 /// How much work probes may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Effort {
-    /// A small share of the search for the answer. The random runs end as soon as all bodies were true.
+    /// The random runs end as soon as all bodies were true. A search follows only if that for the answer was small.
     Brief,
-    /// A few times as much as the search for the answer.
+    /// A search follows whatever the size, and may take a few times as long as that for the answer.
     Thorough,
 }
 
@@ -101,17 +104,35 @@ impl Prober<'_> {
         if rules.is_empty() {
             return probed;
         }
-        let share =
-            if self.effort == Effort::Brief { self.transitions / 64 } else { self.transitions.saturating_mul(4) };
         let mut budget = Budget {
-            max_transitions: share.max(MIN_TRANSITIONS).min(self.budget.max_transitions),
+            max_transitions: self.transitions.saturating_mul(SEARCHES).max(SMALL).min(self.budget.max_transitions),
             max_facts: MAX_FACTS.min(self.budget.max_facts),
             ..self.budget.half()
         };
-        if self.walk(&with_probes(self.program, rules), &budget, &mut probed).is_ok() {
-            while self.search(rules, &mut budget, &mut probed.truths).is_continue() {}
+        if self.walk(&with_probes(self.program, rules), &budget, &mut probed).is_err() {
+            return probed;
+        }
+        let mut goes_on = self.effort == Effort::Thorough || self.transitions <= SMALL;
+        while goes_on && let Some((program, truths)) = self.open(rules, &mut probed.truths, &budget) {
+            goes_on = self.search(&program, truths, &mut budget);
+        }
+        if let Some((program, truths)) = self.open(rules, &mut probed.truths, &budget) {
+            rule_out(&program, truths, &budget);
         }
         probed
+    }
+
+    /// Returns the program with probes for the bodies that are still unknown, and their results. Returns `None` if no work
+    /// is left or possible.
+    fn open<'t>(
+        &self,
+        rules: &[Rule],
+        truths: &'t mut [Truth],
+        budget: &Budget,
+    ) -> Option<(Program, Vec<&'t mut Truth>)> {
+        let open = rules.iter().zip(truths).filter(|(_, truth)| **truth == Truth::Unknown);
+        let (rules, truths): (Vec<Rule>, Vec<&mut Truth>) = open.map(|(rule, truth)| (rule.clone(), truth)).unzip();
+        (!rules.is_empty() && budget.check().is_ok()).then(|| (with_probes(self.program, &rules), truths))
     }
 
     /// Takes random steps in a program with probes, and counts their violations. Grounding would cost more than it saves.
@@ -152,44 +173,35 @@ impl Prober<'_> {
         Ok(())
     }
 
-    /// Searches for the bodies that are still unknown, and takes the work from `budget`. Continues if another search can
-    /// decide more.
-    fn search(&self, rules: &[Rule], budget: &mut Budget, truths: &mut [Truth]) -> ControlFlow<()> {
-        let (open, mut truths): (Vec<Rule>, Vec<&mut Truth>) = rules
-            .iter()
-            .zip(truths)
-            .filter(|(_, truth)| **truth == Truth::Unknown)
-            .map(|(a, b)| (a.clone(), b))
-            .unzip();
-        if open.is_empty() || budget.check().is_err() {
-            return ControlFlow::Break(());
-        }
-        let program = with_probes(self.program, &open);
-        let mut supervisor = |now: Progress| if now.alarm { ControlFlow::Break(()) } else { ControlFlow::Continue(()) };
+    /// Searches a program with probes, and takes the work from `budget`. Returns whether a violation may have ended the
+    /// search, so that another one can decide more.
+    fn search(&self, program: &Program, truths: Vec<&mut Truth>, budget: &mut Budget) -> bool {
+        let is_single = truths.len() == 1;
+        let mut supervisor =
+            |now: Progress| if now.alarm && is_single { ControlFlow::Break(()) } else { ControlFlow::Continue(()) };
         let options = Options { reductions: self.reductions, ..Options::DEFAULT };
-        let found = Solver::new(budget, options, &mut Alone::default(), &mut supervisor).solve(&program);
-        for (truth, status) in truths.iter_mut().zip(&found.properties) {
+        let found = Solver::new(budget, options, &mut Alone::default(), &mut supervisor).solve(program);
+        for (truth, status) in truths.into_iter().zip(&found.properties) {
             match status {
-                Status::Fails(_) => **truth = Truth::Sometimes(0),
-                Status::Holds(_) if found.cut.is_none() => **truth = Truth::Never,
+                Status::Fails(_) => *truth = Truth::Sometimes(0),
+                Status::Holds(_) if found.cut.is_none() => *truth = Truth::Never,
                 Status::Holds(_) | Status::Open => {}
             }
         }
         *budget = budget.after(found.figures.states, found.figures.transitions);
-        if found.has_violation() && found.bound().is_none() {
-            return ControlFlow::Continue(());
+        found.has_violation() && found.cut == Some(Cut::Dismissed)
+    }
+}
+
+/// Finds the probes that have no fact in the ground program. Observer rules are not grounded.
+fn rule_out(program: &Program, truths: Vec<&mut Truth>, budget: &Budget) {
+    let Some(ground) = Ground::new(program, budget) else { return };
+    let atoms = program.node_ids().flat_map(|node| ground.atoms(node));
+    let possible: FxHashSet<RelationId> = atoms.map(|fact| fact.relation).collect();
+    for (truth, probe) in truths.into_iter().zip(program.nevers()) {
+        if !program.relation(probe).observer && !possible.contains(&probe) {
+            *truth = Truth::Never;
         }
-        if truths.iter().any(|truth| **truth == Truth::Unknown)
-            && let Some(ground) = Ground::new(&program, budget)
-        {
-            let atoms = program.node_ids().flat_map(|node| ground.atoms(node));
-            let possible: FxHashSet<RelationId> = atoms.map(|fact| fact.relation).collect();
-            // Observer rules are not grounded.
-            let is_impossible = |relation| !program.relation(relation).observer && !possible.contains(&relation);
-            let probes = truths.into_iter().zip(program.nevers());
-            probes.filter(|&(_, probe)| is_impossible(probe)).for_each(|(truth, _)| *truth = Truth::Never);
-        }
-        ControlFlow::Break(())
     }
 }
 

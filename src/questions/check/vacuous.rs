@@ -35,6 +35,8 @@ pub struct Vacuity<'p> {
     pub steps: usize,
     /// The rules that should apply and never do. Causes come before their effects.
     pub dead: Vec<DeadRule<'p>>,
+    /// The number of rules that were not seen to apply, if a thorough search may tell whether they do.
+    pub unseen: usize,
     /// The comparisons that limit a counter, and stop some run.
     pub limits: Vec<Span>,
     /// For violated `reachable` properties, the first rule on the way that never applies.
@@ -98,6 +100,8 @@ pub fn examine<'p>(
     }
     if effort == Effort::Thorough {
         (found.counts, found.steps) = (rules.into_iter().zip(probed.truths).collect(), probed.steps);
+    } else {
+        found.unseen = probed.truths.iter().filter(|&&truth| truth == Truth::Unknown).count();
     }
     found
 }

@@ -16,7 +16,7 @@ use dedalus::schedule::{Schedule, ScheduledStep, show_input};
 use report::document::{Block, Document, Headline, Part, Row, Shown, Text};
 use report::reasons::{Picture, of_run};
 use report::style::Tone;
-use report::words::{listed, shown, shown_models};
+use report::words::{counted, listed, shown, shown_models};
 use std::collections::BTreeSet;
 use verify::answer::ReplayedViolation;
 use verify::knowledge::Reason;
@@ -571,6 +571,10 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
             "a timer overtakes a message forever: if timeouts are eventually long enough, declare `timely;`"
                 .to_string(),
         );
+    }
+    if let Some(unseen) = case.vacuity.map(|found| found.unseen as u64).filter(|&unseen| unseen > 0) {
+        steps
+            .push(format!("`--verbose` searches for uses of {} that random runs did not use", counted(unseen, "rule")));
     }
     let has_open = answer.goals.iter().any(|goal| answer.ruling(goal) == Ruling::Open);
     if answer.verdict == Verdict::Violated && case.command == "check" && has_open && answer.known.bound().is_none() {

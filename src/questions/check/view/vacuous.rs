@@ -14,8 +14,17 @@ use verify::probe::Truth;
 const MAX_RULES: usize = 12;
 
 /// Returns a piece of the program in one line.
+fn one_line(sources: &SourceMap, span: Span) -> String {
+    sources.text(span).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
 fn quoted(sources: &SourceMap, span: Span) -> String {
-    format!("`{}`", sources.text(span).split_whitespace().collect::<Vec<_>>().join(" "))
+    format!("`{}`", one_line(sources, span))
+}
+
+/// Returns whether the literal is a negated atom, whose position leaves out the negation.
+fn is_negated(dead: &DeadRule<'_>) -> bool {
+    dead.rule.negative.iter().any(|atom| atom.span == dead.literal)
 }
 
 /// Returns a clause that says why a rule never applies.
@@ -23,7 +32,8 @@ fn reason(sources: &SourceMap, dead: &DeadRule<'_>) -> String {
     let DeadRule { rule, literal, lacking } = *dead;
     let is_alone = lacking.is_some() || rule.positive.len() + rule.conditions.len() + rule.negative.len() <= 1;
     let together = if is_alone { "" } else { " together with the rest of the body" };
-    format!("{} is never true{together}", quoted(sources, literal))
+    let negation = if is_negated(dead) { "notin " } else { "" };
+    format!("`{negation}{}` is never true{together}", one_line(sources, literal))
 }
 
 fn never_applies(sources: &SourceMap, dead: &DeadRule<'_>) -> String {
@@ -35,6 +45,7 @@ pub fn dead_rules(case: &Case<'_>) -> Option<Diagnostic> {
     let (first, others) = case.vacuity?.dead.split_first()?;
     let label = |dead: &DeadRule<'_>| match dead.lacking {
         Some(_) => "never true",
+        None if is_negated(dead) => "true whenever the rest of the body is",
         None => "never true together with the rest of the body",
     };
     let mut message = format!("the rule {}", never_applies(case.sources, first));
