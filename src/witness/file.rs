@@ -321,7 +321,10 @@ pub fn check_claimed_violation(
         return Err(ClaimError::NotDeclared(*property));
     }
     check_faults(program, schedule)?;
-    check_violation(program, schedule, &property.as_searched(), budget)
+    check_violation(program, schedule, &property.as_searched(), budget).map_err(|error| match error {
+        ClaimError::NotViolated(_) => ClaimError::NotViolated(*property),
+        other => other,
+    })
 }
 
 impl Claims {

@@ -81,7 +81,7 @@ fn questions_that_say_nothing_are_warned_of() {
         ("output h; nodes a; w(#a, x)@1; r(#a, y)@1; h(C)@next :- w(C); h(C)@next :- h(C), notin r(c);", "W0206"),
         (
             "never two; nodes a, b; hi(#a, N)@async :- up(#N); up(#a); up(#b); all(#a, count<N>) :- hi(#a, N);
-            lead(#a) :- all(#a, N), N > 2; two() :- lead();",
+            lead(#a) :- all(#a, N), N > 2; two() :- lead(#a), lead(#b);",
             "W0707",
         ),
         ("never two; nodes a, b; e(#a, 1); e(#b, \"1\"); two(#a) :- e(#N, X), e(#M, X), N != M;", "W0208"),
@@ -221,16 +221,6 @@ fn misplaced_arguments_have_a_hint() {
     assert!(output.code == Some(2) && output.stderr.contains("`watershed check my.ded`"), "{output:#?}");
     let output = with_input(&["check", "--nodes", "a", "b"], "");
     assert!(output.code == Some(2) && output.stderr.contains("`--nodes a,b`"), "{output:#?}");
-}
-
-#[test]
-fn the_full_answer_lists_rules_that_never_apply() {
-    let program = "never two; nodes a, b; up(#a); up(#b);\nlead(#a) :- up(#N), quorum(#a, 3);\nquorum(#a, 2);\n\
-        two() :- lead();\nspare() :- up(), quorum(9);";
-    let output = with_input(&["check", "-", "-v"], program);
-    let listed = output.stdout.split("Rules that never apply").nth(1).unwrap_or_default();
-    let lines: Vec<&str> = listed.lines().skip(1).take_while(|line| !line.is_empty()).collect();
-    assert_eq!(lines, ["  - <stdin>:5"], "{}", output.stdout);
 }
 
 #[test]

@@ -87,7 +87,7 @@ pub fn examine<'p>(
     let rules = protocol(program);
     let probed = prober.probe(&bodies(&rules));
     if !doubtful.is_empty() {
-        found.dead = explained(&prober, &without_faults_as_cause(&prober, never(&rules, &probed.truths)));
+        found.dead = dead_despite_restart(&prober, &never(&rules, &probed.truths));
         let is_effect = |dead: &DeadRule<'_>| {
             let other = |other: &DeadRule<'_>| Some(other.rule.head.relation) == dead.lacking;
             found.dead.iter().any(other)
@@ -160,15 +160,17 @@ fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
     program.rules.iter().chain(&program.observers)
 }
 
-/// If the program is written for restarts and none is allowed, keeps only the rules that do not apply after one either.
-fn without_faults_as_cause<'p>(prober: &Prober<'_>, dead: Vec<&'p Rule>) -> Vec<&'p Rule> {
+/// Explains rules that never apply. If the program is written for restarts and none is allowed, keeps only those that do
+/// not apply with a restart either. A restart only adds runs, so their explanations are also true without it.
+fn dead_despite_restart<'p>(prober: &Prober<'_>, dead: &[&'p Rule]) -> Vec<DeadRule<'p>> {
     let program = prober.program;
     let is_prepared = program.environment.restarted.is_some() || !program.durable.is_empty();
     if dead.is_empty() || !is_prepared || program.faults.restarts > 0 {
-        return dead;
+        return explained(prober, dead);
     }
     let program = &Program { faults: FaultLimits { restarts: 1, ..program.faults.clone() }, ..program.clone() };
-    never(&dead, &Prober { program, ..*prober }.probe(&bodies(&dead)).truths)
+    let prober = Prober { program, ..*prober };
+    explained(&prober, &never(dead, &prober.probe(&bodies(dead)).truths))
 }
 
 /// Finds the literal that keeps each of these rules from applying.

@@ -4,7 +4,7 @@ use crate::budget::Bound;
 use crate::eval::EvalError;
 use crate::simulate::Impossible;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program, Property, RelationId, Rule};
+use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program, Property, PropertyKind, RelationId, Rule};
 
 /// A step of a schedule that cannot be taken.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -302,7 +302,8 @@ impl ClaimError {
             ClaimError::NotFinite => "a schedule that violates an invariant must not have a loop".to_string(),
             ClaimError::NotViolated(property) => {
                 let part = if property.kind.is_eventual() { "loop" } else { "last step" };
-                format!("the {part} of the schedule does not violate `{}`", program.show_property(property))
+                let verb = if property.kind == PropertyKind::Reachable { "show" } else { "violate" };
+                format!("the {part} of the schedule does not {verb} `{}`", program.show_property(property))
             }
             ClaimError::OtherOutcome { fact, claimed } => {
                 let fact = program.show_global_fact(fact);
