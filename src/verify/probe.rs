@@ -48,7 +48,7 @@ const MAX_CHOICES: usize = 1 << 8;
 const MAX_FACTS: usize = 1 << 16;
 
 /// A search with this many transitions takes a moment only.
-const SMALL: usize = 1 << 15;
+pub const SMALL: usize = 1 << 15;
 
 /// The searches for probes may be as large as this many searches for the answer. Probes weaken reductions.
 const SEARCHES: usize = 4;

@@ -25,7 +25,7 @@ use report::terminal;
 use search::explore::Progress;
 use semantics::budget::Bound;
 use verify::family::{Watcher, readable};
-use verify::probe::Effort;
+use verify::probe::{Effort, SMALL};
 use verify::read::Read;
 use verify::{Answer, Basis, Verdict, instances, valuations};
 use witness::file::WitnessFile;
@@ -108,7 +108,9 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided, session: &mut Session) ->
     let effort = if session.verbosity == Verbosity::Verbose { Effort::Thorough } else { Effort::Brief };
     let examines = is_single && (effort == Effort::Thorough || !doubtful(program, &decided.answer).is_empty())
         || !unreached(program, &decided.answer).is_empty();
-    if examines || is_refuted && (question.explains() || question.points || question.shrink) {
+    // Beside a small search, preparing the answer for the watchdog would cost more than the examination.
+    let may_be_ended = budget.deadline.is_some() || decided.answer.known.figures.transitions > SMALL;
+    if examines && may_be_ended || is_refuted && (question.explains() || question.points || question.shrink) {
         secure(asking, &decided.case(command, &names), session);
     }
     // Without a counterexample, an answer about many instances has no instance to run.
