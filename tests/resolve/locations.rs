@@ -1,6 +1,7 @@
 //! Locations of rule bodies and heads in both spellings. Also tests the roles of rules, and the rules that are refused.
 
 use super::reading::{diagnostics, findings, findings_with, program, read_with, relation};
+use dedalus::program::environment::NOWHERE;
 use dedalus::program::resolve::Options;
 use dedalus::program::{Destination, Expr, HeadTerm, NegatedTerm, Term, Value};
 
@@ -147,10 +148,9 @@ fn implicit_locations_of_observers() {
     assert!(found.is_empty(), "{found:?}");
     let program = program.expect("in order");
     let seen = &program.observers[1];
-    // `two(#_, Y)` binds the location of the rule. `two(Y)` and the head are at that location, and no other atom binds
-    // it.
+    // `two(#_, Y)` binds the location of the rule. `two(Y)` is at that location, and the head has none.
     let Term::Variable(own) = seen.positive[0].terms[0] else { panic!("a made-up variable") };
-    assert!(matches!(seen.head.terms[0], HeadTerm::Expr(Expr::Variable(v)) if v == own));
+    assert!(matches!(seen.head.terms[0], HeadTerm::Expr(Expr::Constant(NOWHERE))));
     assert!(matches!(seen.negative[0].terms[0], NegatedTerm::Expr(Expr::Variable(v)) if v == own));
     assert!(seen.variables[own.0 as usize].starts_with('_'));
     assert_eq!(

@@ -99,9 +99,10 @@ pub fn settle(program: &Program, oracle: &mut Oracle<'_>) -> Result<Vec<Output>,
     }
 }
 
-/// Returns for each relation whether an output, a property, a declared race or a runtime error depends on it.
+/// Returns for each relation whether an output, a property, a declared race or a runtime error depends on it. With
+/// `timely`, any rule can keep the system busy, so all relations are relevant.
 pub fn relevant(program: &Program) -> Vec<bool> {
-    let mut relevant = vec![false; program.relations.len()];
+    let mut relevant = vec![program.is_timely(); program.relations.len()];
     let rules = || program.rules.iter().chain(&program.observers);
     let erring = rules().filter(|rule| rule.can_err).map(|rule| rule.head.relation);
     let compared = program.outputs.iter().chain(&program.choices).copied();

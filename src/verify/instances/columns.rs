@@ -65,6 +65,11 @@ impl Columns {
         }
         for (number, program) in programs.iter().enumerate() {
             Reader { columns: &mut columns, program, number }.read_program();
+            for rule in &program.environment.cancellations {
+                for (own, &column) in rule.columns.iter().enumerate() {
+                    columns.join(columns.place(number, rule.helper, own), columns.place(number, rule.timer, column));
+                }
+            }
         }
         if let [one, other] = programs {
             columns.compare(one, other);

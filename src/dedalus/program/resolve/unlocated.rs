@@ -177,7 +177,7 @@ pub fn unequal_conditions(program: &Program) -> Option<Diagnostic> {
     let [pre, post] = [program.relation_named("pre")?, program.relation_named("post")?];
     let is_unlocated = |relation| program.environment.unlocated.contains(&relation);
     let (without, with) = if is_unlocated(pre) { (pre, post) } else { (post, pre) };
-    (is_unlocated(without) && !is_unlocated(with) && program.properties.is_empty()).then(|| {
+    (is_unlocated(without) && !is_unlocated(with)).then(|| {
         let [without, with] = [without, with].map(|relation| program.relation(relation));
         let message = format!("`{}` has a location, but `{}` has none", with.name, without.name);
         Diagnostic::at(codes::OBSERVER_LOCATION, without.span, message, "expected a location")
