@@ -107,8 +107,9 @@ pub fn applies(
     polarity: &Polarity,
     counters: &[Counter],
 ) -> Option<Theorem> {
-    // Both theorems require that each local step ends.
-    if counters.iter().any(|counter| counter.extent == Extent::OneStep) {
+    // Both theorems require that each local step ends, and neither knows timers or inputs.
+    let has_environment = !program.environment.timers.is_empty() || !program.environment.inputs.is_empty();
+    if has_environment || counters.iter().any(|counter| counter.extent == Extent::OneStep) {
         None
     } else if classification.class == Class::DedalusPlus {
         Some(DEDALUS_PLUS)

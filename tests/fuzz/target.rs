@@ -204,7 +204,7 @@ fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer
         points: None,
         race: None,
         fewer: None,
-        idle: &[],
+        vacuity: None,
         instances: None,
         instance: None,
         valuations: None,

@@ -148,10 +148,10 @@ fn implicit_locations_of_observers() {
     assert!(found.is_empty(), "{found:?}");
     let program = program.expect("in order");
     let seen = &program.observers[1];
-    // `two(#_, Y)` binds the location of the rule. `two(Y)` is at that location, and the head has none.
+    // `two(Y)` binds the location of the rule. The head has none, and the negated atom is about all nodes.
     let Term::Variable(own) = seen.positive[0].terms[0] else { panic!("a made-up variable") };
     assert!(matches!(seen.head.terms[0], HeadTerm::Expr(Expr::Constant(NOWHERE))));
-    assert!(matches!(seen.negative[0].terms[0], NegatedTerm::Expr(Expr::Variable(v)) if v == own));
+    assert!(matches!(seen.negative[0].terms[0], NegatedTerm::Existential(_)));
     assert!(seen.variables[own.0 as usize].starts_with('_'));
     assert_eq!(
         findings("nodes a; up(#a); never none; two(#X) :- up(#X), up(#Y);\nnone() :- notin two();"),

@@ -39,6 +39,12 @@ pub fn assign<'a>(
                     anywhere.push((atom.relation, atom.span));
                 }
             }
+            // `notin p(#_)` is about all nodes, so it does not name the location of the body.
+            Role::Observer if is_hash && matches!(place.own, Place::Anonymous) => {
+                if place.own_literal.is_some_and(|at| matches!(draft.body[at], Literal::Negative(_))) {
+                    (place.own, place.own_literal) = (Place::Unwritten, None);
+                }
+            }
             Role::Observer => {}
         }
         rules.remove_locations(draft, diagnostics);
@@ -90,13 +96,16 @@ impl Rules<'_> {
         self.environment.unlocated.contains(&atom.relation)
     }
 
-    /// Returns whether an atom without `#` cannot be at the location of the body: the body has several, or only that of a
-    /// crashed node.
+    /// Returns whether an atom without `#` cannot be at the location of the body: the body has several, or it is that of a
+    /// crashed node, or `notin crashed(#n)` names it.
     fn has_no_own_node(&self, draft: &Draft<'_>, place: &BodyLocation<'_>) -> bool {
-        let is_written = |atom: &Located<'_>| !matches!(atom.place, Place::Unwritten);
-        let is_crashed = |literal: &Literal<'_>| matches!(literal, Literal::Positive(atom) if Some(atom.relation) == self.environment.crashed);
-        let mut located = draft.body.iter().filter(|literal| literal.atom().is_some_and(is_written)).peekable();
-        place.across.is_some_and(|across| !across.head) || located.peek().is_some() && located.all(is_crashed)
+        let is_crashed = |atom: &Located<'_>| Some(atom.relation) == self.environment.crashed;
+        let is_about_other = |literal: &Literal<'_>| match literal {
+            Literal::Positive(atom) => is_crashed(atom),
+            Literal::Negative(atom) => is_crashed(atom) && matches!(atom.place, Place::Constant(_)),
+            Literal::Comparison(..) | Literal::Member(..) => false,
+        };
+        place.across.is_some_and(|across| !across.head) || draft.body.iter().any(is_about_other)
     }
 
     /// Gives the atoms of relations without a location the location `_`, and the head [`NOWHERE`].
