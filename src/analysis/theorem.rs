@@ -109,7 +109,9 @@ pub fn applies(
 ) -> Option<Theorem> {
     // Both theorems require that each local step ends, and neither knows timers or inputs.
     let has_environment = !program.environment.timers.is_empty() || !program.environment.inputs.is_empty();
-    if has_environment || counters.iter().any(|counter| counter.extent == Extent::OneStep) {
+    // They also take the facts of derived relations to be the same in all instances.
+    let facts_vary = program.computed_facts.is_some();
+    if has_environment || facts_vary || counters.iter().any(|counter| counter.extent == Extent::OneStep) {
         None
     } else if classification.class == Class::DedalusPlus {
         Some(DEDALUS_PLUS)
