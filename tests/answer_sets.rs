@@ -28,7 +28,7 @@ use walk::Trace;
 const LIMITS: (usize, usize) = (6, 200);
 
 fn load_program(input: Input) -> Program {
-    let loaded = load(&[input]);
+    let loaded = verify::read::with_facts(load(&[input]), &Default::default());
     let (program, mut diagnostics) = resolve(&loaded.sources, &loaded.trees, &Options::default());
     diagnostics.extend(loaded.diagnostics);
     assert!(!any_error(&diagnostics), "{}", render::render(&loaded.sources, &diagnostics, false));

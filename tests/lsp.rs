@@ -100,6 +100,25 @@ fn hover_shows_columns_kind_class_and_polarity() {
 }
 
 #[test]
+fn hover_explains_roles_timers_history_and_inputs() {
+    let text = "const n = 2;\nnodes server[n];\ntimer tick;\nhistory seen;\nnever seen;\nmay 1 go(#N) :- server(#N, N);\n\
+                tick()@async :- go();\nseen(N) :- tick(#N);\n";
+    let mut client = session(text);
+    for (part, expected) in [
+        ("server[", "server(#N, N)"),
+        ("n];", "const n = 2;"),
+        ("timer tick", "`delete` cancels it"),
+        ("may 1", "at all nodes together"),
+        ("tick()", "**Kind:** a timer"),
+        ("seen(N)", "1 column and no location"),
+        ("go()", "an input that may come"),
+    ] {
+        let hover = client.request("textDocument/hover", on(URI, text, part));
+        assert!(hover["contents"]["value"].as_str().is_some_and(|shown| shown.contains(expected)), "{part}: {hover}");
+    }
+}
+
+#[test]
 fn names_lead_to_their_definitions_and_uses() {
     let mut client = session(REGISTER);
     let mut find = |method: &str, part| {

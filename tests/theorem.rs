@@ -29,7 +29,7 @@ fn the_explored_model_is_the_datalog_model() {
     files.sort();
     let mut compared = 0;
     for file in files {
-        let loaded = load(&[Input::from_argument(&file)]);
+        let loaded = verify::read::with_facts(load(&[Input::from_argument(&file)]), &Default::default());
         let (Some(program), _) = resolve(&loaded.sources, &loaded.trees, &Default::default()) else { continue };
         if analysis::analyse(&program).classification.class != Class::DedalusPlus {
             continue;

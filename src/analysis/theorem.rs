@@ -107,8 +107,8 @@ pub fn applies(
     polarity: &Polarity,
     counters: &[Counter],
 ) -> Option<Theorem> {
-    // Both theorems require that each local step ends.
-    if counters.iter().any(|counter| counter.extent == Extent::OneStep) {
+    // Both theorems require that each local step ends, and that all instances have the same facts of derived relations.
+    if program.computed_facts.is_some() || counters.iter().any(|counter| counter.extent == Extent::OneStep) {
         None
     } else if classification.class == Class::DedalusPlus {
         Some(DEDALUS_PLUS)

@@ -214,7 +214,15 @@ impl Session {
     /// Loads a program, and also returns it without its instance.
     pub fn load_bare(&mut self, options: &ProgramOptions) -> Option<(Loaded, Bare)> {
         let (read, bare) = read_bare(&options.inputs(), &self.resolving(&options.reading));
-        Some((self.loaded(read)?, bare?))
+        let loaded = self.loaded(read)?;
+        self.allows_all_instances(&loaded, "a search of all instances").then_some((loaded, bare?))
+    }
+
+    /// Returns whether `what` can answer for all instances of a program. If not, reports an error.
+    pub fn allows_all_instances(&mut self, loaded: &Loaded, what: &str) -> bool {
+        let refusal = loaded.program.refuses_all_instances(what);
+        self.report(&loaded.sources, refusal.as_slice());
+        refusal.is_none()
     }
 
     fn loaded(&mut self, read: Read) -> Option<Loaded> {

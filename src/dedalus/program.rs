@@ -19,6 +19,7 @@ pub mod resolve;
 pub mod rule;
 pub mod scalar;
 
+use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 pub use crate::value::{Constant, SymbolId, Symbols, Value};
 pub use delivery::Delivery;
@@ -55,6 +56,8 @@ pub struct Program {
     pub symbols: Symbols,
     /// The names that `const` declares, sorted. They stand for other values, so a generated symbol must avoid them.
     pub constant_names: Vec<String>,
+    /// The values from `--const`, such as `n=5`, in order of their names.
+    pub given_constants: Vec<String>,
     /// All relations in order of first appearance, indexed by [`RelationId`].
     pub relations: Vec<Relation>,
     /// The operational rules in source order, indexed by [`RuleId`]. Rules that normalization made superfluous are
@@ -90,6 +93,9 @@ pub struct Program {
     /// The facts of the program, sorted and without duplicates. A fact that holds at every node has one entry for each
     /// node.
     pub facts: Vec<InitialFact>,
+    /// The first fact of a derived relation that has a body. Other instances have other such facts, so no result about
+    /// the rules and `facts` holds for all instances.
+    pub computed_facts: Option<Span>,
     /// The output relations, without duplicates. They have the order of their declaration or of the command line. If
     /// there is neither, these are all IDB relations in order of first appearance, except observer relations.
     pub outputs: Vec<RelationId>,
@@ -115,6 +121,15 @@ impl Program {
     /// Returns the relation with this identifier.
     pub fn relation(&self, id: RelationId) -> &Relation {
         &self.relations[id.0 as usize]
+    }
+
+    /// Returns an error if the program has [`Program::computed_facts`]. `what` is the command or the option that asks about
+    /// all instances.
+    pub fn refuses_all_instances(&self, what: &str) -> Option<Diagnostic> {
+        let message = format!("{what} does not support a fact with a body for a derived relation");
+        let finding =
+            Diagnostic::at(codes::FACTS_DEPEND_ON_INSTANCE, self.computed_facts?, message, "depends on the instance");
+        Some(finding.help("check single instances with `--const` or `--instance`, or derive these facts from an event"))
     }
 
     /// Returns whether a column of some relation merges.

@@ -10,9 +10,31 @@ use dedalus::source::SourceMap;
 use questions::answer::PolarityObject;
 use questions::view::classification::changes;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 /// The maximum number of reasons to show why a program is not in a smaller class.
 const MOST_REASONS: usize = 3;
+
+/// What the words for the environment of a protocol mean.
+const WORDS: [(&str, &str); 6] = [
+    (
+        "nodes",
+        "`nodes replica[3], lock;` declares the network. A role also gives the facts `replica(replica1)` and so on.",
+    ),
+    ("timer", "An `@async` rule sets a timer, and `delete` cancels it. So does a restart, unless it is `durable`."),
+    ("timely", "Timeouts are eventually long enough: from some point on, timers fire only in a quiet system."),
+    ("history", "History remembers what has happened. It has no location, and only properties depend on it."),
+    ("reachable", "This property holds if some run has a fact of the relation."),
+    ("may", "An input that may come while the body is true. The number limits how often, at all nodes together."),
+];
+
+/// Returns the byte range and the meaning of the word that starts an item, if `offset` is in it.
+pub fn keyword(document: &Document, offset: usize) -> Option<(Range<usize>, String)> {
+    let (start, item) = (document.item_range(offset)?.start, document.item(offset)?);
+    let first = item.split(|c: char| !c.is_ascii_alphanumeric()).next()?;
+    let (word, meaning) = WORDS.iter().find(|(word, _)| *word == first && offset <= start + word.len())?;
+    Some((start..start + word.len(), meaning.to_string()))
+}
 
 /// Returns a relation with its columns, as a declaration writes them, or else a rule, or else a fact.
 pub fn signature<'a>(places: &[(&'a Document, &'a Occurrence)]) -> Option<&'a str> {
@@ -66,12 +88,16 @@ fn facts(checked: &program::Program, sources: &SourceMap, analysis: &Analysis, i
         more => format!("{more} columns"),
     };
     let kind = match relation.kind {
+        _ if checked.is_history(id) => "history, which remembers what has happened",
+        _ if checked.is_timer(id) => "a timer",
+        _ if checked.environment.inputs.iter().any(|rule| rule.relation == id) => "an input that may come",
         _ if relation.observer => "an observer relation, which reads all nodes",
         Source::Static => "an input whose facts hold at every step",
         Source::Event => "an input whose facts hold at single steps (event)",
         Source::Idb => "derived by rules",
     };
-    let mut text = format!("**Columns:** {columns} and the location  \n**Kind:** {kind}");
+    let location = if checked.environment.unlocated.contains(&id) { "no location" } else { "the location" };
+    let mut text = format!("**Columns:** {columns} and {location}  \n**Kind:** {kind}");
     if let Some(object) = PolarityObject::new(checked, sources, analysis, id) {
         text.push_str(&format!("\n\n**Over time:** {}", changes(&object.flags, object.standing)));
     }

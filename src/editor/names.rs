@@ -5,7 +5,7 @@
 use dedalus::source::Span;
 use dedalus::syntax::ast::{
     Aggregate, Argument, Ast, Atom, Clause, ClauseKind, Declaration, Expr, ExprKind, Function, Item, ItemKind, Literal,
-    LiteralKind, MergeType, Name, Rule, Shorthand, Term, TermKind, Time,
+    LiteralKind, Member, MergeType, Name, Rule, Shorthand, Term, TermKind, Time,
 };
 use dedalus::syntax::lexer::unescape;
 use std::borrow::Cow;
@@ -132,10 +132,21 @@ impl Names<'_> {
         }
     }
 
+    fn member(&mut self, member: &Member) {
+        match member {
+            Member::Node(node) => self.term(node, Role::Declared),
+            Member::Role(name, size) => {
+                self.add(Kind::Relation, Role::Declared, name.span);
+                self.term(size, Role::Used);
+            }
+        }
+    }
+
     fn declaration(&mut self, declaration: &Declaration) {
         use Role::{Declared, Used};
         match declaration {
             Declaration::Nodes(nodes) => nodes.iter().for_each(|node| self.term(node, Declared)),
+            Declaration::Roles(members) => members.iter().for_each(|member| self.member(member)),
             Declaration::Serial(nodes) => nodes.iter().for_each(|node| self.term(node, Used)),
             Declaration::Drift(steps) => self.term(steps, Used),
             Declaration::Assume(assumptions) => {

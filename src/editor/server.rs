@@ -353,13 +353,15 @@ impl<W: Write> Server<W> {
         };
         Ok(match method {
             "textDocument/hover" => {
-                let found = name_at(at(&params)?);
-                let shown = found.zip(self.analyzed.program(name)).and_then(|(found, program)| {
-                    let range = encoding.range(text, found.occurrence.bytes.clone());
-                    let markdown = hover::text(&found, program)?;
-                    Some(json!({ "contents": { "kind": "markdown", "value": markdown }, "range": range }))
-                });
-                written(&shown)
+                let position = at(&params)?;
+                let shown = match name_at(position) {
+                    Some(found) => (self.analyzed.program(name))
+                        .and_then(|program| Some((found.occurrence.bytes.clone(), hover::text(&found, program)?))),
+                    None => hover::keyword(document, encoding.offset(text, position)),
+                };
+                written(&shown.map(|(bytes, markdown)| {
+                    json!({ "contents": { "kind": "markdown", "value": markdown }, "range": encoding.range(text, bytes) })
+                }))
             }
             "textDocument/definition" => {
                 let position = at(&params)?;

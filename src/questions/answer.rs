@@ -157,6 +157,9 @@ pub struct CheckObject {
     /// The maximum number of steps that a node can take more than another, if it is limited.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drift: Option<u32>,
+    /// The values from `--const`, such as `n=5`. Only if there are any.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub constants: Vec<String>,
     /// The maximum number of faults of each kind, if runs can have faults.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub faults: Option<FaultLimitsObject>,
@@ -311,6 +314,7 @@ impl CheckObject {
                 .map(|node| program.show_node(node))
                 .collect(),
             drift: program.delivery.drift,
+            constants: program.given_constants.clone(),
             faults: FaultLimitsObject::new(program),
             models_found: findings.models_found,
             contested_complete: complete,

@@ -101,7 +101,9 @@ pub struct Technique {
 impl Technique {
     /// Creates the method, unless the problem has a feature that it does not support, or no network to run.
     pub(crate) fn start(&self, problem: &Problem<'_>) -> Option<Box<dyn Method>> {
-        let can_work = self.covers_all_instances || problem.has_instance();
+        // Reasoning about all instances takes the facts of derived relations as fixed.
+        let can_work =
+            if self.covers_all_instances { problem.program.computed_facts.is_none() } else { problem.has_instance() };
         (can_work && problem.program.is_within(self.supports)).then(self.create)
     }
 }

@@ -1,6 +1,7 @@
 //! Reads files, and returns a checked and analyzed program.
 
 pub mod bare;
+mod initial;
 pub mod open;
 
 use crate::read::bare::Bare;
@@ -30,19 +31,19 @@ pub struct Read {
 
 /// Loads `inputs` as one program, checks it and analyzes it.
 pub fn read(inputs: &[Input], options: &resolve::Options) -> Read {
-    read_loaded(load(inputs), options)
+    read_loaded(with_facts(load(inputs), options), options)
 }
 
 /// Like [`read()`], but also returns the syntax trees of the program.
 pub fn read_trees(inputs: &[Input], options: &resolve::Options) -> (Read, Vec<Ast>) {
-    let loaded = load(inputs);
+    let loaded = with_facts(load(inputs), options);
     let trees = loaded.trees.clone();
     (read_loaded(loaded, options), trees)
 }
 
 /// Like [`read_trees`], but also returns the program without its instance.
 pub fn read_trees_bare(inputs: &[Input], options: &resolve::Options) -> (Read, Vec<Ast>, Option<Bare>) {
-    let loaded = load(inputs);
+    let loaded = with_facts(load(inputs), options);
     let trees = loaded.trees.clone();
     let read = read_loaded(loaded.clone(), options);
     let bare = read.program.as_ref().map(|(program, _)| Bare::new(&loaded, program, options));
@@ -51,7 +52,7 @@ pub fn read_trees_bare(inputs: &[Input], options: &resolve::Options) -> (Read, V
 
 /// Like [`read()`], but also returns the program without its instance.
 pub fn read_bare(inputs: &[Input], options: &resolve::Options) -> (Read, Option<Bare>) {
-    let loaded = load(inputs);
+    let loaded = with_facts(load(inputs), options);
     let read = read_loaded(loaded.clone(), options);
     let bare = read.program.as_ref().map(|(program, _)| Bare::new(&loaded, program, options));
     (read, bare)
@@ -62,7 +63,7 @@ pub fn read_given(inputs: &[Input], options: &resolve::Options, instance: &str) 
     let loaded = load(inputs);
     // The nodes that can fail are nodes of the instance.
     let faults = resolve::Faults { nodes: None, ..options.faults.clone() };
-    let mut read = read_loaded(loaded.clone(), &resolve::Options { faults, ..options.clone() });
+    let mut read = read_loaded(with_facts(loaded.clone(), options), &resolve::Options { faults, ..options.clone() });
     let Some((program, _)) = &read.program else { return (read, Vec::new()) };
     let (given, trees) = Bare::new(&loaded, program, options).with_given(instance);
     read.diagnostics.extend(given.diagnostics);
@@ -71,7 +72,7 @@ pub fn read_given(inputs: &[Input], options: &resolve::Options, instance: &str) 
 
 /// Like [`read()`], but also returns the program with its unknown inputs. There may be none.
 pub fn read_open(inputs: &[Input], options: &resolve::Options) -> (Read, Option<Open>) {
-    let loaded = load(inputs);
+    let loaded = with_facts(load(inputs), options);
     let mut read = read_loaded(loaded.clone(), options);
     let open = match (read.open.take(), &read.program) {
         (Some(open), _) => Some(*open),
@@ -81,6 +82,12 @@ pub fn read_open(inputs: &[Input], options: &resolve::Options) -> (Read, Option<
         (None, None) => None,
     };
     (read, open)
+}
+
+/// Replaces the facts that have a body by plain facts. The resolver accepts only these.
+pub fn with_facts(mut loaded: Loaded, options: &resolve::Options) -> Loaded {
+    initial::write_out(&loaded.sources, &mut loaded.trees, options, &mut loaded.diagnostics);
+    loaded
 }
 
 fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
@@ -103,6 +110,7 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
     let marked = || loaded.sources.files().any(|(_, file)| file.text.contains('#'));
     let respelled = broken && !trees.iter().any(Ast::marks_locations) && marked();
     if !without_file && !respelled {
+        resolving.retain(|finding| !diagnostics.contains(finding));
         diagnostics.extend(resolving);
     }
     let located = unknowns.facts.iter().filter(|fact| fact.location.is_some());

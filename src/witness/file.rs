@@ -48,6 +48,9 @@ pub struct WitnessFile {
     /// The maximum number of faults of each kind. Only if runs can have faults.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub faults: Option<FaultLimitsObject>,
+    /// The values from `--const`, such as `n=5`. Only if there are any.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub constants: Vec<String>,
     /// The network and the facts that replace those of the program, if the command searched small instances.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
@@ -246,6 +249,7 @@ impl WitnessFile {
                 .collect(),
             drift: program.delivery.drift,
             faults: FaultLimitsObject::new(program),
+            constants: program.given_constants.clone(),
             instance: None,
             valuation: None,
             witness,
@@ -359,6 +363,9 @@ impl Claims {
 /// The parts of a witness file that replace the program's own facts and network, or its unknown inputs.
 #[derive(Debug, Clone, Default, Deserialize)]
 pub struct Given {
+    /// The same as [`WitnessFile::constants`].
+    #[serde(default)]
+    pub constants: Vec<String>,
     /// The same as [`WitnessFile::instance`].
     #[serde(default)]
     pub instance: Option<String>,

@@ -113,7 +113,7 @@ fn classified(text: &str, trail: &mut Trail) -> Option<(SourceMap, Program, Anal
         assert_eq!(again.without_spans(), tree.clone().without_spans(), "printing changed the tree:\n{printed}");
     }
     let mut trees = [tree];
-    let expansion = expand(&mut trees, &[(0, Reverse(0))]);
+    let expansion = expand(&mut trees, &[(0, Reverse(0))], &[]);
     codes(&sources, &expansion, trail);
     let sound = sound && !any_error(&expansion);
     let (program, diagnostics) = resolve::resolve(&sources, &trees, &resolve::Options::default());

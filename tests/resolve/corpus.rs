@@ -35,7 +35,7 @@ fn the_corpus_is_in_order() {
             assert!(read.open.is_some() && errors.len() == 1, "{}: {errors:#?}", file.display());
             continue;
         }
-        let loaded = load(&[Input::Path(file.clone())]);
+        let loaded = verify::read::with_facts(load(&[Input::Path(file.clone())]), &Default::default());
         let (_, mut found) = resolve(&loaded.sources, &loaded.trees, &Options::default());
         found.extend(loaded.diagnostics);
         let text = std::fs::read_to_string(&file).expect("a text");

@@ -49,7 +49,8 @@ fn reworded(file: &Path, shift: usize) -> String {
 
 /// Returns everything that a verdict depends on, or `None` if the program has errors.
 fn meaning(file: &Path, text: String) -> Option<String> {
-    let loaded = load(&[Input::Text { name: file.display().to_string(), text }]);
+    let loaded =
+        verify::read::with_facts(load(&[Input::Text { name: file.display().to_string(), text }]), &Default::default());
     let (unknowns, _) = Unknowns::collect(&loaded.trees);
     let trees = unknowns.stand_ins(&loaded.trees).apply(&loaded.trees);
     let program = resolve(&loaded.sources, &trees, &Options::default()).0.filter(|_| loaded.diagnostics.is_empty())?;

@@ -14,6 +14,7 @@ fn identifier() -> impl Strategy<Value = String> {
         "[a-z]([.@][a-z0-9]){1,2}",
         prop::sample::select(vec!["nodes", "output", "include", "notin", "not", "count", "next", "loop"])
             .prop_map(String::from),
+        prop::sample::select(vec!["timer", "timely", "history", "reachable", "may"]).prop_map(String::from),
     ]
 }
 
@@ -132,6 +133,7 @@ fn item_kind() -> impl Strategy<Value = ItemKind> {
         1 => "(?s).{0,8}".prop_map(|value| ItemKind::Include(StringLiteral { value, span: NOWHERE })),
         1 => vec(term(constant()), 1..4).prop_map(|nodes| ItemKind::Declaration(Declaration::Nodes(nodes))),
         1 => names().prop_map(|list| ItemKind::Declaration(Declaration::Output(list))),
+        4 => environment(),
         1 => names().prop_map(|list| ItemKind::Declaration(Declaration::Event(list))),
         1 => names().prop_map(|list| ItemKind::Declaration(Declaration::Choice(list))),
         1 => (prop::sample::select(PropertyKind::ALL.to_vec()), names())
@@ -158,6 +160,24 @@ fn item_kind() -> impl Strategy<Value = ItemKind> {
             ItemKind::Declaration(Declaration::Seal(Box::new(left), Box::new(right)))
         }),
     ]
+}
+
+/// Creates roles, timers, history and `may` rules.
+fn environment() -> impl Strategy<Value = ItemKind> {
+    let role = || (name(identifier()), term(constant())).prop_map(|(name, size)| Member::Role(name, size));
+    let members = || vec(prop_oneof![role(), term(constant()).prop_map(Member::Node)], 0..3);
+    let declaration = prop_oneof![
+        (members(), role(), members())
+            .prop_map(|(before, role, after)| Declaration::Roles([before, vec![role], after].concat())),
+        vec(relation(), 1..4).prop_map(Declaration::Timer),
+        vec(relation(), 1..4).prop_map(Declaration::History),
+        Just(Declaration::Timely(NOWHERE)),
+    ];
+    let input = (prop::option::of(term(constant())), atom(), vec(literal(), 0..3)).prop_map(|(limit, head, body)| {
+        let (shorthand, head) = (Some(Shorthand::May(limit)), Atom { time: None, ..head });
+        ItemKind::Rule(Box::new(Rule { shorthand, head, body, closing_comments: Vec::new() }))
+    });
+    prop_oneof![declaration.prop_map(ItemKind::Declaration), input]
 }
 
 fn shorthand() -> impl Strategy<Value = Shorthand> {

@@ -89,6 +89,9 @@ fn obligations(names: &[String], loaded: &Loaded, budget: &Budget, session: &mut
         session.report_placeless(&[Diagnostic::new(codes::NOT_EXPORTED, why.to_string()).help(help)]);
         session.refuse("export", names.to_vec(), Format::Text)
     };
+    if !session.allows_all_instances(loaded, "the export of proof obligations") {
+        return session.refuse("export", names.to_vec(), Format::Text);
+    }
     if let Some(theorem) = loaded.analysis.theorem {
         let why = format!("there are no proof obligations: by theorem {}, the program is confluent", theorem.name);
         return refuse(session, &why, "`watershed prove` explains why the theorem applies");

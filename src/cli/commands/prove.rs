@@ -80,7 +80,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
 fn load(program: &ProgramOptions, session: &mut Session) -> Option<(Loaded, Option<Bare>)> {
     let reading = &program.reading;
     if reading.instance.is_some() || reading.nodes.is_some() || reading.valuation.is_some() {
-        return session.load(program).map(|loaded| (loaded, None));
+        let loaded = session.load(program)?;
+        return session.allows_all_instances(&loaded, "`prove`").then_some((loaded, None));
     }
     session.load_bare(program).map(|(loaded, bare)| (loaded, Some(bare)))
 }

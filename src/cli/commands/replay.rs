@@ -114,19 +114,21 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
     }
 }
 
-/// Returns the program with the instance or the values from the witness file, unless `--instance` or `--valuation` is
-/// given.
+/// Returns the program with the instance, the values and the constants from the witness file, unless options give them.
 fn with_instance(arguments: &Arguments) -> ProgramOptions {
     let mut program = arguments.program.clone();
     let path = Path::new(&arguments.schedule);
-    if program.reading.instance.is_none()
-        && program.reading.valuation.is_none()
-        && path.is_file()
+    if path.is_file()
         && let Ok((_, text)) = read_text(&Input::Path(path.to_path_buf()))
     {
         let given = file::given(&text);
-        program.reading.instance = given.instance;
-        program.reading.valuation = given.valuation;
+        let reading = &mut program.reading;
+        if reading.instance.is_none() && reading.valuation.is_none() {
+            (reading.instance, reading.valuation) = (given.instance, given.valuation);
+        }
+        let name = |constant: &str| constant.split('=').next().map(|name| name.trim().to_string());
+        let named: Vec<_> = reading.constants.iter().map(|constant| name(constant)).collect();
+        reading.constants.extend(given.constants.into_iter().filter(|constant| !named.contains(&name(constant))));
     }
     program
 }

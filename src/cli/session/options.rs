@@ -34,6 +34,9 @@ pub struct ReadingOptions {
     /// Replace the network of the program by these nodes, such as `a,b,c`
     #[arg(long, value_name = "NODES")]
     pub nodes: Option<String>,
+    /// Give another value to a `const` of the program, such as `n=5`. Can be repeated
+    #[arg(long = "const", value_name = "NAME=VALUE")]
+    pub constants: Vec<String>,
     /// Compare the facts of these relations instead of the declared outputs, such as `r,s`
     #[arg(long, value_name = "RELATIONS")]
     pub output: Option<String>,
@@ -85,7 +88,7 @@ pub struct FaultOptions {
     /// [default: 0]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     duplications: Option<String>,
-    /// Nodes that can fail, such as `a,b` [default: all nodes]
+    /// Nodes or roles that can fail, such as `a,b` [default: all nodes]
     #[arg(long, value_name = "NODES")]
     faulty: Option<String>,
 }
@@ -144,7 +147,8 @@ impl ProgramOptions {
             return vec![served.clone()];
         }
         let includes = self.reading.include.iter().cloned().map(Input::Includes);
-        self.files.iter().map(Input::from_argument).chain(includes).collect()
+        let constants = self.reading.constants.iter().cloned().map(Input::Constant);
+        self.files.iter().map(Input::from_argument).chain(includes).chain(constants).collect()
     }
 
     /// Returns the names of the files, as the user wrote them.
@@ -158,6 +162,9 @@ impl ProgramOptions {
     /// Returns the arguments that pass the same program to another command, quoted for a shell.
     pub fn shell_words(&self) -> Vec<String> {
         let mut words: Vec<String> = self.files.iter().map(|file| escape::shell(&file.to_string_lossy())).collect();
+        for constant in &self.reading.constants {
+            words.extend(["--const".to_string(), escape::shell(constant)]);
+        }
         for (option, value) in [
             ("--instance", &self.reading.instance),
             ("--valuation", &self.reading.valuation),

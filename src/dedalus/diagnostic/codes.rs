@@ -6,7 +6,7 @@
 //! - `05` facts and network, `06` usage and files, `07` schedules and witnesses, `08` runtime errors
 //! - `09` fault injection, `10` component graphs, `11` export, `12` unknown inputs
 //! - `13` points of order, `14` coordination, `15` artifacts, `16` pictures, `17` lattices, `18` shorthands
-//! - `19` logs, `20` the page in the browser, `21` timers, inputs and history
+//! - `19` logs, `20` the page in the browser, `21` timers, inputs, history and roles
 
 use super::Severity;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -61,6 +61,7 @@ impl Code {
             UNDECLARED_TIMER,
             STAYS_BUSY,
             RACING_INPUT,
+            NO_INITIAL_FACTS,
             PROCESSES_LOST,
             CHECKPOINT_NOT_WRITTEN,
         ];
@@ -93,6 +94,7 @@ mod lattices;
 mod logs;
 mod pictures;
 mod points;
+mod roles;
 mod searching;
 mod serving;
 mod shorthands;
@@ -102,8 +104,8 @@ mod unknowns;
 
 pub use {
     artifacts::*, coordination::*, environment::*, export::*, faults::*, files::*, flow::*, large_searches::*,
-    lattices::*, logs::*, pictures::*, points::*, searching::*, serving::*, shorthands::*, surprises::*, table::Entry,
-    table::TABLE, unknowns::*,
+    lattices::*, logs::*, pictures::*, points::*, roles::*, searching::*, serving::*, shorthands::*, surprises::*,
+    table::Entry, table::TABLE, unknowns::*,
 };
 
 table! {
@@ -288,7 +290,7 @@ table! {
          right:  win(#G, X)@next :- move(#G, X, Y), notin win(#G, Y);";
     RULE_AT_A_STEP = "E0404", "a rule whose head has a numbered step",
         "Only facts can be given at a numbered step. The head of a rule has no suffix (same step), `@next` (next\n\
-         step) or `@async` (some later step).\n\n\
+         step) or `@async` (some later step). Only a fact with `@1` can have a body, of static relations.\n\n\
          wrong:  start(#X)@3 :- node_up(#X);\n\
          right:  tick(#x)@3;      start(#X) :- tick(#X), node_up(#X);";
     ROUND_IN_BODY = "E0405", "a rule that reads a numbered step",

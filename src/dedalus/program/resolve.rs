@@ -170,6 +170,7 @@ fn checked(
     let replaced = options.nodes.is_some();
     let network::Network { nodes, inferred } =
         network::network(&drafts, given.as_deref(), replaced, senders, &constants, diagnostics);
+    diagnostics.extend(network::replaced_roles(&drafts, given.as_deref(), &definitions, &constants));
     let (spelling, in_rounds) = (drafts.spelling, options.synchronous);
     let instance = facts::Instance { nodes: &nodes, relations: &relations, integers: &integers, spelling, in_rounds };
     let facts = facts::facts(&drafts, &instance, &constants, diagnostics);
@@ -189,6 +190,8 @@ fn checked(
         spelling,
         symbols: constants.symbols,
         constant_names: definitions.names().map(str::to_string).collect(),
+        given_constants: definitions.given,
+        computed_facts: facts::computed(trees, &drafts, &relations),
         relations,
         rules: operational,
         observers,

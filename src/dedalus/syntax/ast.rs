@@ -49,6 +49,8 @@ pub struct Ast {
     pub helpers: Vec<String>,
     /// The `const` declarations of the program, after they were written out. Only its first tree has them.
     pub definitions: Definitions,
+    /// The heads of the facts with a body, after they were replaced by plain facts.
+    pub computed: Vec<Name>,
 }
 
 /// An item of a program, with its comments.
@@ -64,6 +66,14 @@ pub struct Item {
     pub trailing: Vec<Comment>,
     /// Whether an empty line directly precedes the item, after its leading comments.
     pub spaced: bool,
+}
+
+impl Item {
+    /// Returns the item as a rule, if it is a fact with `@1` and a body.
+    pub fn fact_with_body(&self) -> Option<&Rule> {
+        let ItemKind::Rule(rule) = &self.kind else { return None };
+        (rule.shorthand.is_none() && matches!(rule.head.time, Some((Time::At(1), _)))).then_some(rule)
+    }
 }
 
 /// The kinds of item.
@@ -102,6 +112,8 @@ pub struct Name {
 pub enum Declaration {
     /// `nodes n1, n2;`: the nodes of the network, which must be constants.
     Nodes(Vec<Term>),
+    /// `nodes replica[3], lock;`: a network with at least one role.
+    Roles(Vec<Member>),
     /// `output r, s;`: the output relations.
     Output(Vec<Name>),
     /// `input r(loc, value), …;`: the columns of input (EDB) relations.
@@ -146,6 +158,15 @@ pub enum Declaration {
     Record(Name, Vec<(Name, Option<MergeType>)>),
     /// `join newest((T, V), (U, W)) = (T, V) :- T > U;`, or a clause of a function.
     Clause(Box<Clause>),
+}
+
+/// An element of a `nodes` declaration with roles.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Member {
+    /// `lock`: one node.
+    Node(Term),
+    /// `replica[3]`: a role, with the number of its nodes.
+    Role(Name, Term),
 }
 
 /// A clause of a declared join or function.

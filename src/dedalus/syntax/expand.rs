@@ -1,4 +1,4 @@
-//! Writes out the shorthands `const`, `keep`, `once` and `table` (semantics §1, *Shorthands*).
+//! Writes out the shorthands `const`, `keep`, `once`, `table` and roles (semantics §1, *Shorthands*).
 //!
 //! The loader does this before anything else reads a program. So the rest of the tool knows only plain rules, and its
 //! theorems, proofs and searches apply to them. Generated rules have the position of the shorthand.
@@ -10,6 +10,7 @@ mod constants;
 pub mod environment;
 mod once;
 pub mod promises;
+mod roles;
 mod table;
 
 use super::ast::{
@@ -20,6 +21,7 @@ use super::visit::read::{Part, parts};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::{SourceMap, Span};
 pub use constants::Definitions;
+pub use roles::Role;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use table::Tables;
@@ -28,14 +30,16 @@ use table::Tables;
 /// from there. The greatest rank wins.
 pub type Rank = (usize, Reverse<usize>);
 
-/// Writes out all shorthands in the trees of a program. `ranks` has the rank of each tree.
-pub fn expand(trees: &mut [Ast], ranks: &[Rank]) -> Vec<Diagnostic> {
+/// Writes out all shorthands in the trees of a program. `ranks` has the rank of each tree, and `given` the texts after
+/// `--const`.
+pub fn expand(trees: &mut [Ast], ranks: &[Rank], given: &[&str]) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
-    if !trees.iter().flat_map(|tree| &tree.items).any(is_shorthand) {
+    if given.is_empty() && !trees.iter().flat_map(|tree| &tree.items).any(is_shorthand) {
         return diagnostics;
     }
-    let definitions = Definitions::declared(trees, ranks, &mut diagnostics);
+    let mut definitions = Definitions::declared(trees, ranks, given, &mut diagnostics);
     trees.iter_mut().for_each(|tree| definitions.apply(tree));
+    definitions.roles = roles::expand(trees, &definitions, &mut diagnostics);
     let mut relations = Relations::of(trees);
     let mut tables = Tables::declared(trees, &mut relations, &mut diagnostics);
     let timers = timers(trees);
@@ -52,7 +56,9 @@ pub fn expand(trees: &mut [Ast], ranks: &[Rank]) -> Vec<Diagnostic> {
                     tree.items.push(item);
                     continue;
                 }
-                ItemKind::Rule(rule) if tables.has(&rule.head.name.text) || is_change(rule) => {
+                ItemKind::Rule(rule)
+                    if tables.has(&rule.head.name.text) && item.fact_with_body().is_none() || is_change(rule) =>
+                {
                     tables.rules(rule, &mut diagnostics)
                 }
                 ItemKind::Rule(rule) if rule.shorthand == Some(Shorthand::Once) => {
@@ -116,7 +122,10 @@ fn is_shorthand(item: &Item) -> bool {
     match &item.kind {
         ItemKind::Rule(rule) => rule.shorthand.is_some(),
         ItemKind::Declaration(declaration) => {
-            matches!(declaration, Declaration::Const(_) | Declaration::Keep(_) | Declaration::Table(_))
+            matches!(
+                declaration,
+                Declaration::Const(_) | Declaration::Keep(_) | Declaration::Roles(_) | Declaration::Table(_)
+            )
         }
         ItemKind::Include(_) | ItemKind::Fact(_) => false,
     }

@@ -161,6 +161,8 @@ impl Lexer<'_> {
             (b')', _) => self.token(RightParen, 1),
             (b'{', _) => self.token(LeftBrace, 1),
             (b'}', _) => self.token(RightBrace, 1),
+            (b'[', _) => self.token(TokenKind::LeftBracket, 1),
+            (b']', _) => self.token(TokenKind::RightBracket, 1),
             (b',', _) => self.token(Comma, 1),
             (b';', _) => self.token(Semicolon, 1),
             (b'.', _) => self.token(Dot, 1),
@@ -316,7 +318,7 @@ impl Lexer<'_> {
     /// Reports a sequence of characters that start no token as one error.
     fn stray(&mut self) {
         let rest = &self.text[self.at..];
-        let starts_token = |c: char| c.is_ascii_alphanumeric() || " \t\r\n\"_:<=!>(){},;.@#+-*/%|¬←".contains(c);
+        let starts_token = |c: char| c.is_ascii_alphanumeric() || " \t\r\n\"_:<=!>(){}[],;.@#+-*/%|¬←".contains(c);
         let of_tla = ["/\\", "\\/"].into_iter().find(|operator| rest.starts_with(operator));
         let length = of_tla.map_or_else(|| rest.find(starts_token).unwrap_or(rest.len()), str::len);
         let run = &rest[..length];

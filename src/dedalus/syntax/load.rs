@@ -42,6 +42,8 @@ pub enum Input {
     },
     /// A directory, not text. The program may include the files below it.
     Includes(PathBuf),
+    /// Another value for a `const` of the program, such as `n=5`.
+    Constant(String),
     /// The text of a file that is open in an editor. It replaces the file on disk if the program contains that file.
     Edited {
         /// The path of the file.
@@ -115,7 +117,7 @@ pub fn load(inputs: &[Input]) -> Loaded {
                 loader.readable.allow(directory);
                 continue;
             }
-            Input::Path(_) | Input::Stdin | Input::Isolated { .. } => continue,
+            Input::Path(_) | Input::Stdin | Input::Isolated { .. } | Input::Constant(_) => continue,
         };
         // A text need not have a file.
         let Ok(path) = files::canonicalize(name) else { continue };
@@ -124,10 +126,14 @@ pub fn load(inputs: &[Input]) -> Loaded {
             None => drop(loader.seen.insert(path)),
         }
     }
-    let mut stdin_read = false;
+    let (mut stdin_read, mut constants) = (false, Vec::new());
     for (number, input) in inputs.iter().enumerate() {
         let (name, directory, text) = match input {
             Input::Includes(_) | Input::Edited { .. } => continue,
+            Input::Constant(text) => {
+                constants.push(text.as_str());
+                continue;
+            }
             Input::Isolated { name, text, others } => {
                 loader.add_isolated(name, text, others, number);
                 continue;
@@ -150,7 +156,7 @@ pub fn load(inputs: &[Input]) -> Loaded {
         }
     }
     let Loader { mut loaded, ranks, .. } = loader;
-    let of_shorthands = expand::expand(&mut loaded.trees, &ranks);
+    let of_shorthands = expand::expand(&mut loaded.trees, &ranks, &constants);
     if !loaded.lacks_file() {
         loaded.diagnostics.extend(of_shorthands);
     }
@@ -177,6 +183,7 @@ pub fn read_text(input: &Input) -> Result<(String, String), Box<Diagnostic>> {
     let (name, text) = match input {
         Input::Stdin => ("<stdin>".to_string(), read_all(io::stdin().lock())),
         Input::Text { name, text } | Input::Isolated { name, text, .. } => (name.clone(), check_size(text)),
+        Input::Constant(text) => ("<const>".to_string(), check_size(text)),
         Input::Edited { path, text } => (path.display().to_string(), check_size(text)),
         Input::Path(path) | Input::Includes(path) => (path.display().to_string(), read_path(path)),
     };

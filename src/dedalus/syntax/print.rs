@@ -8,8 +8,8 @@
 
 use super::ast::{
     Aggregate, Argument, Assumption, Ast, Atom, BinaryOperator, Clause, Comment, Comparator, Declaration, Expr,
-    ExprKind, Function, Item, ItemKind, Lattice, Literal, LiteralKind, MergeType, Name, Place, Rule, Shorthand, Table,
-    Term, TermKind, Time,
+    ExprKind, Function, Item, ItemKind, Lattice, Literal, LiteralKind, Member, MergeType, Name, Place, Rule, Shorthand,
+    Table, Term, TermKind, Time,
 };
 use crate::value::{Constant, in_quotes};
 use std::fmt::{self, Display, Formatter, Write as _};
@@ -125,6 +125,7 @@ impl Display for Declaration {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Declaration::Nodes(nodes) => declared(f, "nodes", nodes),
+            Declaration::Roles(members) => declared(f, "nodes", members),
             Declaration::Output(names) => declared(f, "output", names),
             Declaration::Event(names) => declared(f, "event", names),
             Declaration::Choice(names) => declared(f, "choice", names),
@@ -179,6 +180,15 @@ impl Display for Declaration {
                 keys.iter().try_for_each(|key| write!(f, "{key}, "))?;
                 write!(f, "{column}: {merge})")
             }
+        }
+    }
+}
+
+impl Display for Member {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            Member::Node(node) => node.fmt(f),
+            Member::Role(name, size) => write!(f, "{name}[{size}]"),
         }
     }
 }

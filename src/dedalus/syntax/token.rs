@@ -22,6 +22,10 @@ pub enum TokenKind {
     LeftBrace,
     /// `}`
     RightBrace,
+    /// `[`
+    LeftBracket,
+    /// `]`
+    RightBracket,
     /// `,`
     Comma,
     /// `;`

@@ -5,8 +5,8 @@
 //! facts are present.
 
 use super::ast::{
-    Argument, Assumption, Ast, Atom, BinaryOperator, Comparator, Declaration, Expr, ExprKind, ItemKind, LiteralKind,
-    TermKind, Time,
+    Argument, Assumption, Ast, Atom, BinaryOperator, Comparator, Declaration, Expr, ExprKind, Item, ItemKind,
+    LiteralKind, TermKind, Time,
 };
 use super::visit::{change, read};
 use crate::diagnostic::{Diagnostic, codes};
@@ -280,7 +280,14 @@ impl Valuation {
 impl Ast {
     /// Returns whether an atom of a rule or fact has a location with `#`.
     pub fn marks_locations(&self) -> bool {
-        self.items.iter().any(|item| match &item.kind {
+        self.items.iter().any(Item::marks_locations)
+    }
+}
+
+impl Item {
+    /// Returns whether this is a rule or a fact in which an atom has a location with `#`.
+    pub fn marks_locations(&self) -> bool {
+        match &self.kind {
             ItemKind::Fact(fact) => fact.atom.location.is_some(),
             ItemKind::Rule(rule) => {
                 rule.head.location.is_some()
@@ -290,7 +297,7 @@ impl Ast {
                     })
             }
             ItemKind::Include(_) | ItemKind::Declaration(_) => false,
-        })
+        }
     }
 }
 

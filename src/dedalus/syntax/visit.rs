@@ -5,8 +5,8 @@
 
 use super::ast::{
     Aggregate, Argument, Assumption, Ast, Atom, Clause, Comment, Declaration, Expr, ExprKind, Fact, Function, Item,
-    ItemKind, Lattice, Literal, LiteralKind, MergeType, Name, Rule, Shorthand, StringLiteral, Table, Term, TermKind,
-    Time,
+    ItemKind, Lattice, Literal, LiteralKind, Member, MergeType, Name, Rule, Shorthand, StringLiteral, Table, Term,
+    TermKind, Time,
 };
 use crate::source::{FileId, Span};
 
@@ -105,6 +105,17 @@ macro_rules! traversal {
                 fn declaration(&mut self, declaration: &'a $($mutable)? Declaration) {
                     match declaration {
                         Declaration::Nodes(nodes) | Declaration::Serial(nodes) => self.each(nodes, Self::term),
+                        Declaration::Roles(members) => {
+                            for member in members {
+                                match member {
+                                    Member::Node(node) => self.term(node),
+                                    Member::Role(name, size) => {
+                                        self.relation(name);
+                                        self.term(size);
+                                    }
+                                }
+                            }
+                        }
                         Declaration::Drift(steps) => self.term(steps),
                         Declaration::Timely(span) => self.span(span),
                         Declaration::Assume(assumptions) => {

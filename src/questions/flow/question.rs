@@ -82,7 +82,7 @@ fn directory(input: &Input) -> PathBuf {
     let path = match input {
         Input::Path(path) | Input::Includes(path) | Input::Edited { path, .. } => path.as_path(),
         Input::Text { name, .. } | Input::Isolated { name, .. } => Path::new(name),
-        Input::Stdin => Path::new(""),
+        Input::Stdin | Input::Constant(_) => Path::new(""),
     };
     path.parent().map(Path::to_path_buf).unwrap_or_default()
 }
@@ -118,6 +118,10 @@ fn derived(description: SourceMap, named: &[(String, Span)], directory: &Path, i
     let described = read.program.filter(|_| !any_error(&diagnostics)).and_then(|(program, analysis)| {
         if program.nodes.is_empty() {
             diagnostics.push(no_nodes(description.span));
+            return None;
+        }
+        if let Some(finding) = program.refuses_all_instances("`flow`") {
+            diagnostics.push(finding);
             return None;
         }
         let analysis = Analysis { polarity: strict(&program, &analysis), ..analysis };

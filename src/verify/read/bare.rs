@@ -3,7 +3,7 @@
 //! An instance is a text, like a file with facts. So it is read and checked like any text of a user, and its errors are
 //! shown in the same way.
 
-use crate::read::Read;
+use crate::read::{Read, initial};
 use analysis::analyse;
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{Destination, Expr, Kind, Program, Relation, Spelling, Term, Value, resolve};
@@ -48,6 +48,7 @@ impl Bare {
         for tree in &mut trees {
             tree.items.retain(|item| match &item.kind {
                 ItemKind::Fact(fact) => !is_edb(&fact.atom.name.text),
+                ItemKind::Rule(rule) if item.fact_with_body().is_some() => !is_edb(&rule.head.name.text),
                 ItemKind::Declaration(Declaration::Nodes(_)) => false,
                 _ => true,
             });
@@ -111,6 +112,10 @@ impl Bare {
             |message: String| Diagnostic::at(codes::NOT_AN_INSTANCE, item.span, message, "not part of an instance");
         let atom = match &item.kind {
             ItemKind::Declaration(Declaration::Nodes(_)) => return None,
+            ItemKind::Declaration(Declaration::Roles(_)) => {
+                let help = "list its nodes and its facts, or change its size in the program with `--const`";
+                return Some(refuse("an instance cannot declare a role".into()).help(help));
+            }
             ItemKind::Fact(fact) => &fact.atom,
             _ => return Some(refuse("an instance can only have a network and facts".into()).help(self.inputs())),
         };
@@ -165,6 +170,7 @@ impl Bare {
             let file = sources.add("<location>", format!("watershed_located(#{});", sources.text(node)));
             trees.push(parser::parse(&sources, file).0);
         }
+        initial::write_out(&sources, &mut trees, &self.options, &mut diagnostics);
         let (unknowns, misplaced) = Unknowns::collect(&trees);
         let (program, resolving) = resolve::resolve(&sources, &unknowns.stand_ins(&trees).apply(&trees), &self.options);
         diagnostics.extend(misplaced);

@@ -4,13 +4,13 @@ const list = (rule) => seq(rule, repeat(seq(",", rule)));
 
 const declarations = [
   "nodes", "output", "input", "event", "choice", "never", "finally", "durable", "serial", "fifo", "drift", "assume",
-  "key", "const", "keep",
+  "key", "const", "keep", "timer", "timely", "history", "reachable",
 ];
 
 // All words that start an item. They are also names of relations and symbols.
 const words = [
   ...declarations, "include", "table", "lattice", "join", "function", "monotone", "morphism", "seal", "maybe", "once",
-  "delete",
+  "delete", "may",
 ];
 
 module.exports = grammar({
@@ -25,12 +25,16 @@ module.exports = grammar({
   rules: {
     program: ($) => repeat(seq($._item, choice(";", "."))),
 
-    _item: ($) => choice($.include, $.declaration, $.table, $.lattice, $.clause, $.seal, $.rule, $.fact),
+    _item: ($) => choice($.include, $.declaration, $.table, $.lattice, $.clause, $.seal, $.may, $.rule, $.fact),
 
     include: ($) => seq("include", $.string),
 
     declaration: ($) =>
-      prec.dynamic(-1, seq(choice(...declarations), optional("never"), optional(list(choice($._expression, $.comparison))))),
+      prec.dynamic(-1, seq(choice(...declarations), optional("never"), optional(list($._declared)))),
+
+    _declared: ($) => choice($._expression, $.comparison, $.role),
+
+    role: ($) => seq(field("name", $._name), "[", field("size", $._constant), "]"),
 
     table: ($) => seq("table", $.identifier, "(", optional($._names), optional(seq("->", $._names)), ")"),
 
@@ -67,6 +71,8 @@ module.exports = grammar({
     fact: ($) => seq(optional("maybe"), $.atom),
 
     rule: ($) => seq(optional(choice("once", "delete")), field("head", $.atom), $._body),
+
+    may: ($) => seq("may", optional(field("limit", choice($.integer, $._name))), field("head", $.atom), optional($._body)),
 
     _body: ($) => seq($._arrow, list(choice($.atom, $.negation, $.exact, $.comparison, $.member))),
 

@@ -241,7 +241,13 @@ fn write(path: &Path, found: &Counterexample, session: &mut Session) -> bool {
     let program = program_beside(path);
     let file = WitnessFile::new(&found.program, "faults", None, Vec::new());
     let outcome = OutcomeObject::new(&found.program, &found.run, &found.claim());
-    let file = WitnessFile { program: vec![program.display().to_string()], outcome: Some(outcome), ..file };
+    // The written program has no constants.
+    let file = WitnessFile {
+        program: vec![program.display().to_string()],
+        constants: Vec::new(),
+        outcome: Some(outcome),
+        ..file
+    };
     may_write_program(&program, session)
         && session.write_file(&program, &format!("{MARK}{}", found.text))
         && session.write_file(path, &file.to_json())

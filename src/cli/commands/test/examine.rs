@@ -98,7 +98,9 @@ pub fn examine(
         let message = match expectation {
             Expectation::Faults(expected) => super::faults::failure(expected, synchronous.as_ref(), budget),
             Expectation::With(text, expected) => {
-                let options = expectation::options(text).expect("internal error: options that were valid are invalid");
+                let (options, constants) =
+                    expectation::options(text).expect("internal error: options that were valid are invalid");
+                let inputs = [&inputs[..], &constants].concat();
                 let checked = others.entry(text).or_insert_with(|| Checked::new(read(&inputs, &options), plan, budget));
                 checked.failure(expected).map(|message| format!("with `{text}`: {message}"))
             }

@@ -19,6 +19,7 @@ use clap::Parser;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Order, resolve};
 use dedalus::source::{FileId, SourceMap, Span};
+use dedalus::syntax::load::Input;
 
 /// An expected answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -131,7 +132,7 @@ fn stated(line: &str, here: Span) -> Option<Result<Expectation, Diagnostic>> {
         }
         Some(with) if options(with).is_some() => Some(Ok(Expectation::With(with.to_string(), Box::new(expectation)))),
         Some(with) => wrong(
-            format!("expected options for faults or deliveries, found `{with}`"),
+            format!("expected options for faults, deliveries or constants, found `{with}`"),
             "examples: `// expect[--omissions 1 --faulty a]: violated`, `// expect[fifo]: confluent`",
         ),
     }
@@ -149,13 +150,18 @@ struct Options {
     delivery: Option<String>,
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..65536))]
     drift: Option<u32>,
+    #[arg(long = "const")]
+    constants: Vec<String>,
 }
 
-/// Parses the options of an expectation. Returns `None` if they are invalid.
-pub fn options(text: &str) -> Option<resolve::Options> {
-    let Options { faults, network, delivery, drift } = Options::try_parse_from(text.split_whitespace()).ok()?;
+/// Parses the options of an expectation. The inputs are the values of constants. Returns `None` if they are invalid.
+pub fn options(text: &str) -> Option<(resolve::Options, Vec<Input>)> {
+    let Options { faults, network, delivery, drift, constants } =
+        Options::try_parse_from(text.split_whitespace()).ok()?;
     let (order, serial) = (network.and_then(|name| Order::named(&name)), delivery.map(|name| name == "one"));
-    Some(resolve::Options { faults: faults.limits().ok()?, order, serial, drift, ..resolve::Options::default() })
+    let options =
+        resolve::Options { faults: faults.limits().ok()?, order, serial, drift, ..resolve::Options::default() };
+    Some((options, constants.into_iter().map(Input::Constant).collect()))
 }
 
 fn expectation(words: &str) -> Option<Expectation> {

@@ -68,6 +68,7 @@ pub fn read(
             Declaration::Event(_)
             | Declaration::Input(_)
             | Declaration::Nodes(_)
+            | Declaration::Roles(_)
             | Declaration::Assume(_)
             | Declaration::Durable(_)
             | Declaration::Serial(_)

@@ -119,7 +119,9 @@ pub fn limits(
         }
         found.map(|node| NodeId(node as u32))
     };
-    let nodes = named.as_ref().map(|names| names.iter().filter_map(&mut node).collect());
+    let role = |name: &String| definitions.roles.iter().find(|role| role.name.text == *name);
+    let members = |name| role(name).map_or(std::slice::from_ref(name), |role| &role.nodes);
+    let nodes = named.as_ref().map(|names| names.iter().flat_map(members).filter_map(&mut node).collect());
     let [omissions, crashes, restarts, duplications] = [*omissions, *crashes, *restarts, *duplications];
     FaultLimits { omissions, crashes, restarts, duplications, nodes, lossy: None }
 }

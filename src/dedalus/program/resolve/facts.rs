@@ -6,7 +6,8 @@ use super::integers::{IntegerColumns, symbol_in_fact};
 use super::relations::{Drafts, FactDraft, Place, entangled, step_zero, unknown_step};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Fact, InitialFact, NodeId, Relation, Spelling, Value, When};
-use crate::syntax::ast::{Argument, Time};
+use crate::source::Span;
+use crate::syntax::ast::{Argument, Ast, Time};
 
 /// The parts of the program that facts are checked against.
 pub struct Instance<'p> {
@@ -71,6 +72,12 @@ pub fn facts(
     facts.sort_unstable();
     facts.dedup_by(|later, first| (later.node, later.when, &later.fact) == (first.node, first.when, &first.fact));
     facts
+}
+
+/// Returns the position of the first fact of a derived relation that had a body.
+pub fn computed(trees: &[Ast], drafts: &Drafts<'_>, relations: &[Relation]) -> Option<Span> {
+    let is_derived = |name: &str| drafts.named(name).is_some_and(|id| !relations[id.0 as usize].is_edb());
+    trees.iter().flat_map(|tree| &tree.computed).find(|name| is_derived(&name.text)).map(|name| name.span)
 }
 
 enum Location {

@@ -131,6 +131,22 @@ pub fn network(
     Network { nodes, inferred }
 }
 
+/// Returns an error if the program has roles, and `--nodes` names another network than the declared one.
+pub fn replaced_roles(
+    drafts: &Drafts<'_>,
+    given: Option<&[TermKind]>,
+    definitions: &Definitions,
+    constants: &Constants<'_>,
+) -> Option<Diagnostic> {
+    let role = &definitions.roles.first()?.name;
+    let given: FxHashSet<Value> = given?.iter().filter_map(|name| constants.value(name)).collect();
+    let declared: FxHashSet<Value> = declaration(drafts, constants, &mut Vec::new())?.into_iter().collect();
+    (given != declared).then(|| {
+        Diagnostic::at(codes::ROLES_REPLACED, role.span, "`--nodes` cannot replace a network with roles", "a role")
+            .help(format!("write `const n = 3; nodes {role}[n];`, and change the size with `--const n=5`"))
+    })
+}
+
 /// Warns about an address without facts whose name is almost that of a node: a letter is missing, added or moved.
 fn misspelt_address(address: &Address, nodes: &[Value], constants: &Constants<'_>) -> Option<Diagnostic> {
     let name = |value: &Value| value.symbol().map(|id| constants.symbols.name(id));

@@ -1,19 +1,27 @@
 //! Names for values: `const quorum = 2;`.
 
-use super::Rank;
+use super::{Rank, Role};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::source::Span;
+use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{Ast, Declaration, ItemKind, TermKind, Time};
+use crate::syntax::parser;
 use crate::syntax::visit::change::{Part, parts};
 use std::collections::BTreeMap;
 
-/// The value of each name that `const` declares. No value is such a name itself.
+/// The names that stand for values or for nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Definitions(BTreeMap<String, TermKind>);
+pub struct Definitions {
+    /// The value of each name that `const` declares. No value is such a name itself.
+    values: BTreeMap<String, TermKind>,
+    /// The values from `--const`, such as `n=5`, in order of their names.
+    pub given: Vec<String>,
+    /// The roles, in order of declaration.
+    pub roles: Vec<Role>,
+}
 
 impl Definitions {
-    /// Reads the declarations of a program. `ranks` has the rank of each tree.
-    pub(super) fn declared(trees: &[Ast], ranks: &[Rank], diagnostics: &mut Vec<Diagnostic>) -> Self {
+    /// Reads the declarations of a program. `ranks` has the rank of each tree, and `given` the texts after `--const`.
+    pub(super) fn declared(trees: &[Ast], ranks: &[Rank], given: &[&str], diagnostics: &mut Vec<Diagnostic>) -> Self {
         let mut written: BTreeMap<&str, (Rank, Span, &TermKind)> = BTreeMap::new();
         for (tree, &rank) in trees.iter().zip(ranks) {
             for item in &tree.items {
@@ -33,6 +41,11 @@ impl Definitions {
                 }
             }
         }
+        let declared: Vec<&str> = written.keys().copied().collect();
+        let given = given_values(given, &declared, diagnostics);
+        for (name, (.., value)) in &mut written {
+            *value = given.get(*name).unwrap_or(value);
+        }
         let mut values = BTreeMap::new();
         for (&name, &(_, span, first)) in &written {
             // A constant may stand for another one. Only a cycle makes a chain longer than the list.
@@ -46,7 +59,8 @@ impl Definitions {
                 }
             }
         }
-        Definitions(values)
+        let given = given.iter().map(|(name, value)| format!("{name}={value}")).collect();
+        Definitions { values, given, roles: Vec::new() }
     }
 
     /// Returns the definitions of a program whose shorthands are written out.
@@ -56,12 +70,12 @@ impl Definitions {
 
     /// Iterates over the declared names.
     pub fn names(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str)
+        self.values.keys().map(String::as_str)
     }
 
     /// Replaces all declared names in a tree by their values.
     pub fn apply(&self, tree: &mut Ast) {
-        if !self.0.is_empty() {
+        if !self.values.is_empty() {
             parts(&mut tree.items, |part| self.replace(part));
         }
     }
@@ -72,7 +86,7 @@ impl Definitions {
             Part::Term(term, _) => self.replace_term(term),
             Part::Time(time) => {
                 let Time::Named(name) = &*time else { return };
-                let value = self.0.get(name).and_then(|value| value.constant()?.integer());
+                let value = self.values.get(name).and_then(|value| value.constant()?.integer());
                 if let Some(step) = value.and_then(|step| u64::try_from(step).ok()) {
                     *time = Time::At(step);
                 }
@@ -83,8 +97,44 @@ impl Definitions {
 
     /// Replaces a term by its value if it is a declared name.
     pub fn replace_term(&self, term: &mut TermKind) {
-        if let Some(value) = term.symbol().and_then(|name| self.0.get(name)) {
+        if let Some(value) = term.symbol().and_then(|name| self.values.get(name)) {
             *term = value.clone();
         }
     }
+}
+
+/// Reads the texts after `--const`. Each must give a value to one of the `declared` names.
+fn given_values(texts: &[&str], declared: &[&str], diagnostics: &mut Vec<Diagnostic>) -> BTreeMap<String, TermKind> {
+    let mut values = BTreeMap::new();
+    for text in texts {
+        let (message, help) = match given_value(text) {
+            None => (
+                format!("expected a name and a value after `--const`, found `{text}`"),
+                "write an integer or a symbol, and repeat the option for each name: `--const n=5`".to_string(),
+            ),
+            Some((name, _)) if !declared.contains(&name.as_str()) => (
+                format!("`--const` names `{name}`, but the program declares no such constant"),
+                match declared {
+                    [] => format!("declare it in the program: `const {name} = 1;`"),
+                    _ => format!("the program has these constants: {}", declared.join(", ")),
+                },
+            ),
+            Some((name, value)) => match values.insert(name.clone(), value) {
+                Some(_) => (format!("`--const` gives `{name}` two values"), "remove one of the two".to_string()),
+                None => continue,
+            },
+        };
+        diagnostics.push(Diagnostic::new(codes::BAD_CONSTANT, message).help(help));
+    }
+    values
+}
+
+fn given_value(text: &str) -> Option<(String, TermKind)> {
+    let mut sources = SourceMap::new();
+    let file = sources.add("<const>", format!("const {text};"));
+    let (tree, findings) = parser::parse(&sources, file);
+    let ([item], []) = (&tree.items[..], &findings[..]) else { return None };
+    let ItemKind::Declaration(Declaration::Const(list)) = &item.kind else { return None };
+    let [(name, value)] = &list[..] else { return None };
+    Some((name.text.clone(), value.kind.clone()))
 }

@@ -4,7 +4,7 @@ use super::atom::is_variable;
 use super::{MAX_NESTING, Parsed, Parser};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{
-    Argument, Assumption, Atom, Clause, ClauseKind, Declaration, Fact, ItemKind, Lattice, MergeType, Name,
+    Argument, Assumption, Atom, Clause, ClauseKind, Declaration, Fact, ItemKind, Lattice, Member, MergeType, Name,
     PropertyKind, Rule, Shorthand, StringLiteral, Table, Term, TermKind,
 };
 use crate::syntax::lexer::unescape;
@@ -201,7 +201,25 @@ impl Parser<'_> {
 
     fn nodes(&mut self) -> Parsed<Declaration> {
         self.advance();
-        self.list(|parser| parser.constant("a node")).map(Declaration::Nodes)
+        let members = self.list(Self::member_of_network)?;
+        let node = |member: &Member| if let Member::Node(node) = member { Some(node.clone()) } else { None };
+        let nodes: Option<Vec<Term>> = members.iter().map(node).collect();
+        Ok(nodes.map_or(Declaration::Roles(members), Declaration::Nodes))
+    }
+
+    fn member_of_network(&mut self) -> Parsed<Member> {
+        const HELP: &str = "a role has a name with a lower-case letter first, and a size: `nodes replica[3];`";
+        if self.kind_ahead(1) != TokenKind::LeftBracket {
+            return self.constant("a node").map(Member::Node);
+        }
+        if self.kind() == TokenKind::Identifier && is_variable(self.word()) {
+            return Err(self.unexpected("the name of a role", HELP));
+        }
+        let name = self.name("the name of a role", HELP)?;
+        self.advance();
+        let size = self.constant("a number of nodes")?;
+        self.expect(TokenKind::RightBracket, "`]`", HELP)?;
+        Ok(Member::Role(name, size))
     }
 
     /// Parses an integer or a symbol.

@@ -16,12 +16,13 @@
 (lattice "lattice" @keyword)
 (seal "seal" @keyword)
 (fact "maybe" @keyword)
+(may "may" @keyword)
 (rule ["once" "delete"] @keyword)
 (clause ["join" "function" "monotone" "morphism"] @keyword)
 (declaration
   [
     "nodes" "output" "input" "event" "choice" "never" "finally" "durable" "serial" "fifo" "drift" "assume" "key"
-    "const" "keep"
+    "const" "keep" "timer" "timely" "history" "reachable"
   ] @keyword)
 (negation ["notin" "not"] @keyword.operator)
 (exact "exact" @keyword.operator)
@@ -30,7 +31,8 @@
 (type (identifier) @type)
 (aggregate . (identifier) @function.builtin)
 (atom name: (identifier) @function)
+(role name: (identifier) @function)
 
 [":-" "<-" "←" "==" "=" "!=" "<" "<=" ">" ">=" "+" "-" "*" "/" "%" "|" "!" "¬"] @operator
 ["," ";" "." ":"] @punctuation.delimiter
-["(" ")" "{" "}"] @punctuation.bracket
+["(" ")" "{" "}" "[" "]"] @punctuation.bracket
