@@ -98,6 +98,8 @@ pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
         durable: Default::default(),
         helpers: Vec::new(),
         constant_names: Vec::new(),
+        given_constants: Vec::new(),
+        computed_facts: None,
         faults: Default::default(),
         facts: Vec::new(),
         outputs: Vec::new(),
