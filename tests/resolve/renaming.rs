@@ -28,6 +28,8 @@ fn reworded(file: &Path, shift: usize) -> String {
     let mut name = |value: String| format!("named_{}", number(&mut constants, value));
     for item in &mut tree.items {
         let mut variables = Vec::new();
+        // Before a body, only the number itself can follow `@`.
+        let keeps_step = item.fact_with_body().is_some();
         parts([item], |part| match part {
             Part::Term(TermKind::Variable(variable), _) | Part::Aggregated(variable) => {
                 let number = number(&mut variables, variable.clone());
@@ -35,7 +37,7 @@ fn reworded(file: &Path, shift: usize) -> String {
                 *variable = if number < HOSTILE.len() { hostile.to_string() } else { format!("V{number}") };
             }
             Part::Term(term @ TermKind::Constant(_), _) => *term = name(term.to_string()).into(),
-            Part::Time(time) => {
+            Part::Time(time) if !keeps_step => {
                 if let Time::At(step) = time {
                     *time = Time::Named(name(step.to_string()));
                 }
