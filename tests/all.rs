@@ -11,6 +11,7 @@ mod browser;
 mod cases;
 mod cli;
 mod conform;
+mod consistency;
 mod constructions;
 mod coordination;
 mod coordination_cost;

@@ -6,6 +6,7 @@ pub mod lexer;
 pub mod load;
 pub mod parser;
 pub mod print;
+pub mod ready_made;
 pub mod schedule_tree;
 pub mod token;
 pub mod unknowns;

@@ -5,6 +5,7 @@ use crate::program::Program;
 use crate::text::Encoding;
 use dedalus::diagnostic::{Diagnostic, Label, Severity, codes};
 use dedalus::escape;
+use dedalus::syntax::ready_made::is_ready_made;
 use lsp_types::{
     CodeAction, CodeActionKind, DiagnosticRelatedInformation, DiagnosticSeverity, Range as LspRange, TextEdit,
 };
@@ -14,7 +15,8 @@ use std::ops::Range;
 
 /// Returns the diagnostics of a program by URI, also for files without any.
 pub fn by_file(program: &Program, encoding: Encoding) -> BTreeMap<String, Vec<lsp_types::Diagnostic>> {
-    let mut found: BTreeMap<_, _> = program.files.iter().map(|file| (file.uri.clone(), Vec::new())).collect();
+    let files = program.files.iter().filter(|file| !is_ready_made(&file.file().name));
+    let mut found: BTreeMap<_, _> = files.map(|file| (file.uri.clone(), Vec::new())).collect();
     for diagnostic in &program.diagnostics {
         if let Some((uri, shown)) = shown(program, encoding, diagnostic) {
             found.entry(uri).or_default().push(shown);
@@ -24,18 +26,23 @@ pub fn by_file(program: &Program, encoding: Encoding) -> BTreeMap<String, Vec<ls
 }
 
 /// Returns the URI of the file in which a diagnostic appears, and the diagnostic as the protocol writes it. If it has
-/// no position, it appears at the start of the program.
+/// no position in a file that the editor can open, it appears at the start of the program.
 fn shown(program: &Program, encoding: Encoding, diagnostic: &Diagnostic) -> Option<(String, lsp_types::Diagnostic)> {
     let location = |label: &Label| {
         let bytes = label.span.start as usize..label.span.end as usize;
-        program.file(label.span.file).location(encoding, bytes)
+        let file = program.file(label.span.file);
+        (!is_ready_made(&file.file().name)).then(|| file.location(encoding, bytes))
     };
     let start = || Some(program.files.first()?.location(encoding, 0..0));
-    let place = diagnostic.primary.as_ref().map(location).or_else(start)?;
-    let related = diagnostic
-        .secondary
-        .iter()
-        .map(|label| DiagnosticRelatedInformation { location: location(label), message: escape::line(&label.text) });
+    let place = diagnostic
+        .primary
+        .as_ref()
+        .and_then(location)
+        .or_else(|| diagnostic.secondary.iter().find_map(location))
+        .or_else(start)?;
+    let related = diagnostic.secondary.iter().filter_map(|label| {
+        Some(DiagnosticRelatedInformation { location: location(label)?, message: escape::line(&label.text) })
+    });
     let help = diagnostic.help.iter().map(|help| format!("\nhelp: {}", escape::line(help)));
     let severity = match diagnostic.severity() {
         Severity::Error => DiagnosticSeverity::Error,
@@ -79,9 +86,10 @@ const CHANGES: [(&str, Change); 6] = [
 pub fn actions(program: &Program, document: &Document, encoding: Encoding, range: LspRange) -> Vec<Value> {
     let mut actions = Vec::new();
     for diagnostic in &program.diagnostics {
-        let Some(label) = &diagnostic.primary else { continue };
-        let Some((uri, shown)) = shown(program, encoding, diagnostic) else { continue };
-        if uri != document.uri || shown.range.end < range.start || range.end < shown.range.start {
+        let is_here = |label: &&Label| program.file(label.span.file).uri == document.uri;
+        let Some(label) = diagnostic.primary.as_ref().filter(is_here) else { continue };
+        let Some((_, shown)) = shown(program, encoding, diagnostic) else { continue };
+        if shown.range.end < range.start || range.end < shown.range.start {
             continue;
         }
         let place = label.span.start as usize..label.span.end as usize;
@@ -98,7 +106,7 @@ pub fn actions(program: &Program, document: &Document, encoding: Encoding, range
             };
             let edit = TextEdit::new(encoding.range(document.file(), bytes), text);
             let mut action = json!(action);
-            action["edit"] = json!({ "changes": { uri.as_str(): [edit] } });
+            action["edit"] = json!({ "changes": { document.uri.as_str(): [edit] } });
             actions.push(action);
         }
     }

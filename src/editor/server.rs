@@ -12,6 +12,7 @@ use crate::worker::Worker;
 use crate::{completion, diagnostics, hover};
 use dedalus::escape;
 use dedalus::syntax::load::{Input, load_alone};
+use dedalus::syntax::ready_made::is_ready_made;
 use lsp_server::{ErrorCode, Message, Notification, Request, RequestId, Response};
 use lsp_types::{
     CodeActionParams, Diagnostic, DidChangeTextDocumentParams, DidOpenTextDocumentParams, Position, Range,
@@ -325,6 +326,8 @@ impl<W: Write> Server<W> {
     /// Returns the current texts of the program to which a file belongs, the first file first.
     fn files(&self, name: &str) -> Vec<Arc<Document>> {
         let files = self.analyzed.program(name).map(|program| program.files.as_slice()).unwrap_or_default();
+        // The editor can neither open nor change the ready-made files, which come last.
+        let files = &files[..files.partition_point(|file| !is_ready_made(&file.file().name))];
         let current = |file: &Arc<Document>| self.documents.get(&file.file().name).unwrap_or(file).clone();
         let mut files: Vec<Arc<Document>> = files.iter().map(current).collect();
         if !files.iter().any(|file| file.file().name == name) {

@@ -9,6 +9,7 @@ use crate::session::quantity;
 use clap::Args;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::syntax::load::{Input, load};
+use dedalus::syntax::ready_made::is_ready_made;
 use explorer::page::EXAMPLE;
 use explorer::server::Server;
 use std::ffi::OsString;
@@ -66,7 +67,8 @@ fn texts(arguments: &Arguments, session: &mut Session) -> Option<Vec<(String, St
     let mut inputs = vec![Input::from_argument(file)];
     inputs.extend(arguments.include.iter().cloned().map(Input::Includes));
     let loaded = load(&inputs);
-    let texts: Vec<_> = loaded.sources.files().map(|(_, file)| (file.name.clone(), file.text.to_string())).collect();
+    let own = loaded.sources.files().filter(|(_, file)| !is_ready_made(&file.name));
+    let texts: Vec<_> = own.map(|(_, file)| (file.name.clone(), file.text.to_string())).collect();
     if texts.is_empty() || loaded.lacks_file() {
         session.report(&loaded.sources, &loaded.diagnostics);
         return None;

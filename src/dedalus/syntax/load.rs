@@ -2,7 +2,7 @@
 //!
 //! Files are identified by their canonical paths. So cycles of includes end, and a file that is named twice is read
 //! once. An include is looked up in the directory of the file that names it, then in the directory of the first file
-//! (semantics §1, §5).
+//! (semantics §1, §5). The names of [`ready_made`] files are not looked up.
 //!
 //! An included file must be a regular file below the directory of the first file or below an [`Input::Includes`], or
 //! a `.ded` file below the current directory. So a program from someone else cannot read other files of the user.
@@ -11,6 +11,7 @@ use super::ast::{Ast, ItemKind, StringLiteral};
 use super::expand::{self, Rank};
 use super::parser;
 use super::print::print;
+use super::ready_made;
 use crate::diagnostic::{Diagnostic, any_error, codes};
 use crate::files::{self, File};
 use crate::source::{FileId, SourceMap, Span};
@@ -74,6 +75,7 @@ impl Input {
 #[derive(Debug, Clone, Default)]
 pub struct Loaded {
     /// The texts of all files. Each input is followed by the files that it includes, directly or indirectly.
+    /// Ready-made files come last.
     pub sources: SourceMap,
     /// The syntax tree of each file, indexed by [`FileId`]. [`load`] writes out the shorthands.
     pub trees: Vec<Ast>,
@@ -155,8 +157,12 @@ pub fn load(inputs: &[Input]) -> Loaded {
             Err(problem) => loader.loaded.diagnostics.push(problem.diagnostic(&name, None)),
         }
     }
+    let hidden = loader.add_ready_made();
     let Loader { mut loaded, ranks, .. } = loader;
     let of_shorthands = expand::expand(&mut loaded.trees, &ranks, &constants);
+    if let Some(first) = loaded.trees.first_mut() {
+        first.helpers.extend(hidden);
+    }
     if !loaded.lacks_file() {
         loaded.diagnostics.extend(of_shorthands);
     }
@@ -205,6 +211,8 @@ struct Loader<'a> {
     /// The directory of the first input.
     first: Option<PathBuf>,
     readable: Readable,
+    /// The first include of each ready-made file, with the text of the file.
+    ready_made: Vec<(StringLiteral, &'static str)>,
 }
 
 /// The directories whose files a program may name. It may also name `.ded` files below the current directory. Only
@@ -313,7 +321,25 @@ impl Loader<'_> {
         }
     }
 
-    /// Parses a text and returns its includes in source order.
+    /// Parses the ready-made files that the program includes. Returns the names of their private relations.
+    fn add_ready_made(&mut self) -> Vec<String> {
+        let Some((first, _)) = self.ready_made.first() else { return Vec::new() };
+        // Their `#` would silently change what the first columns of the program mean.
+        if !self.loaded.trees.iter().any(Ast::marks_locations) {
+            self.loaded.diagnostics.push(Problem::Unmarked.diagnostic(&first.value, Some(first.span)));
+            return Vec::new();
+        }
+        let own = self.loaded.trees.len();
+        // The list grows, because these files include each other. Their constants count least.
+        while let Some((include, text)) = self.ready_made.get(self.loaded.trees.len() - own) {
+            let (name, text) = (ready_made::source_name(&include.value), text.to_string());
+            self.add(name, Path::new(""), text, (0, Reverse(usize::MAX)));
+        }
+        let (program, added) = self.loaded.trees.split_at_mut(own);
+        ready_made::hide(program, added)
+    }
+
+    /// Parses a text and returns its includes in source order, apart from those of ready-made files.
     fn add(&mut self, name: String, directory: &Path, text: String, rank: Rank) -> Vec<Pending> {
         let file: FileId = self.loaded.sources.add(name, text);
         let (tree, mut diagnostics) = parser::parse(&self.loaded.sources, file);
@@ -322,9 +348,16 @@ impl Loader<'_> {
             _ => None,
         });
         let (input, Reverse(depth)) = rank;
-        let rank_inside = (input, Reverse(depth + 1));
-        let pending = |include| Pending { include, directory: directory.to_path_buf(), rank: rank_inside };
-        let pending = includes.map(pending).collect();
+        let mut pending = Vec::new();
+        for include in includes {
+            match ready_made::text(&include.value) {
+                Some(_) if self.ready_made.iter().any(|(known, _)| known.value == include.value) => {}
+                Some(text) => self.ready_made.push((include, text)),
+                None => {
+                    pending.push(Pending { include, directory: directory.into(), rank: (input, Reverse(depth + 1)) })
+                }
+            }
+        }
         self.ranks.push(rank);
         self.loaded.trees.push(tree);
         self.loaded.diagnostics.append(&mut diagnostics);
@@ -364,7 +397,11 @@ fn not_found(include: &StringLiteral) -> Diagnostic {
         format!("cannot find the included file `{name}`"),
         "neither in the directory of this file nor in that of the first file",
     )
-    .help("the name is relative to the directory of the file that includes it")
+    .help(if name.starts_with("watershed/") {
+        ready_made::NAMES
+    } else {
+        "the name is relative to the directory of the file that includes it"
+    })
 }
 
 /// The reason why a file cannot be read as text.
@@ -385,6 +422,8 @@ enum Problem {
     Outside,
     /// An [`Input::Isolated`] includes a file that does not come with it.
     Isolated,
+    /// A program whose locations are first columns includes a ready-made file.
+    Unmarked,
 }
 
 impl From<io::Error> for Problem {
@@ -431,6 +470,11 @@ impl Problem {
                 codes::INCLUDE_REFUSED,
                 "a program in the browser cannot open more files".to_string(),
                 "add the `include` to your file, and start `watershed serve` again".to_string(),
+            ),
+            Problem::Unmarked => (
+                codes::INCLUDE_REFUSED,
+                "it writes locations with `#`, and the program does not".to_string(),
+                "write each location with `#`, as in `put(#client, x)`".to_string(),
             ),
             Problem::Outside => (
                 codes::INCLUDE_REFUSED,
