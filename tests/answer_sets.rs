@@ -126,7 +126,8 @@ fn answer_sets_are_the_runs_of_the_corpus() {
     for path in corpus() {
         let program = load_program(Input::Path(path.clone()));
         // The translation does not support restrictions on deliveries and steps, and only has integers and symbols.
-        if !program.is_restricted() && program.first_compound().is_none() {
+        // It knows no timers, inputs or history either.
+        if !program.is_restricted() && program.first_compound().is_none() && program.environment.words.is_empty() {
             compare(&mut solver, &path.display().to_string(), &program, &mut tally);
         }
     }

@@ -66,7 +66,8 @@ pub fn steps(program: &Program, lines: &[Value]) -> Vec<LoggedStep> {
 fn program(input: Input) -> Option<Program> {
     let program = read(&[input], &resolve::Options::default()).program?.0;
     let is_supported = program.order == Order::Any && program.delivery.drift.is_none() && !program.nodes.is_empty();
-    is_supported.then_some(program)
+    let has_only_messages = program.environment.timers.is_empty() && program.environment.inputs.is_empty();
+    (is_supported && has_only_messages).then_some(program)
 }
 
 /// Returns the programs of the corpus that `conform` supports.

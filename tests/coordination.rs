@@ -60,8 +60,9 @@ fn programs() -> Vec<Subject> {
     }
     names.sort();
     names.retain(|name| !SLOW.contains(&name.as_str()));
-    let is_supported =
-        |subject: &Subject| !subject.program.nodes.is_empty() && subject.program.first_compound().is_none();
+    let is_supported = |Subject { program, .. }: &Subject| {
+        !program.nodes.is_empty() && program.first_compound().is_none() && program.environment.words.is_empty()
+    };
     names.iter().filter_map(|name| load(name)).filter(is_supported).collect()
 }
 
@@ -163,6 +164,7 @@ fn the_corpus_is_coordinated() {
          - Prices are estimates: a message costs 1, a round 5 and a wait 1.\n\
          - *A run* has the messages and the rounds of one run in rounds. `+ n ∞` means n more messages in each round, forever.\n\
          - *States* are those of the search that checks the plan, with reductions. At most 20,000 are allowed.\n\
+         - Programs with timers, `may` or history are left out, because `coordinate` refuses them.\n\
          - `corfu/fill` and `corfu/trim` are left out. Their plan is a sequencer, and checking it takes half a minute.\n\
          \n\
          | program | class | as it is | a run | plan | price | rules | states | a run | P(S): price | rules | states | a run |\n\

@@ -126,3 +126,12 @@ fn long_chains_of_includes_are_followed() {
     let loaded = load_paths(d.path(), &["0.ded"]);
     assert_eq!((codes(&loaded).len(), loaded.trees.len()), (0, 2001));
 }
+
+#[test]
+fn a_text_without_files_can_include_ready_made_properties() {
+    let text = "include \"watershed/monotonic-reads\"; begins_read(#a, 1, x)@1;".to_string();
+    let loaded = load(&[Input::Isolated { name: "page.ded".to_string(), text, others: Vec::new() }]);
+    assert_eq!(loaded.diagnostics, []);
+    let names: Vec<&str> = loaded.sources.files().map(|(_, file)| file.name.as_str()).collect();
+    assert_eq!(names, ["page.ded", "<watershed/monotonic-reads>", "<watershed/sessions>", "<watershed/operations>"]);
+}

@@ -182,6 +182,24 @@ fn included_files_belong_to_the_program() {
 }
 
 #[test]
+fn ready_made_files_stay_out_of_the_editor() {
+    let text = "include \"watershed/linearizable\"; nodes a; begins_write(#a, x, 1)@1; ends_write(#a, x, 1)@2;\n\
+        begins_read(#a, 1, x)@2; ends_read(#a, 1, x, 1)@3;";
+    let mut client = session(text);
+    assert_eq!(client.codes(URI), Vec::<String>::new());
+    let found = client.request("textDocument/references", {
+        let mut params = on(URI, text, "ends_read");
+        params["context"] = json!({ "includeDeclaration": true });
+        params
+    });
+    assert_eq!(places(&found), ["register.ded:1:25"]);
+    // The warning is about a rule of the included file.
+    client.change(URI, Value::Null, &text.replace("ends_read", "end_read"));
+    assert!(client.codes(URI).contains(&"W0201".to_string()));
+    assert_eq!(client.diagnostics.len(), 1);
+}
+
+#[test]
 fn renaming_keeps_the_meaning_or_is_refused() {
     let mut client = session(REGISTER);
     let params = |part, new: &str| {
