@@ -77,6 +77,10 @@ fn the_corpus_agrees_with_check_and_with_random_runs() {
         let budget = limited(1_500);
         let mut simulation = Simulation::remembering(&program, &budget);
         for (id, relation) in (0..).zip(&program.relations).filter(|(_, relation)| !relation.is_edb()) {
+            // No program can name the helper relation of a `may` rule.
+            if program.input_rule(RelationId(id)).is_some() {
+                continue;
+            }
             let goal = Goal::parse(&program, &relation.name).expect("a goal");
             let never =
                 Property { kind: PropertyKind::Never, relation: RelationId(id), span: relation.span, promise: None };
