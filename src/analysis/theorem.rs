@@ -108,7 +108,10 @@ pub fn applies(
     counters: &[Counter],
 ) -> Option<Theorem> {
     // Both theorems require that each local step ends, and that all instances have the same facts of derived relations.
-    if program.computed_facts.is_some() || counters.iter().any(|counter| counter.extent == Extent::OneStep) {
+    // Neither knows timers or inputs.
+    let has_environment = !program.environment.timers.is_empty() || !program.environment.inputs.is_empty();
+    let is_endless = counters.iter().any(|counter| counter.extent == Extent::OneStep);
+    if has_environment || program.computed_facts.is_some() || is_endless {
         None
     } else if classification.class == Class::DedalusPlus {
         Some(DEDALUS_PLUS)
