@@ -118,7 +118,8 @@ fn the_corpus_agrees_with_check_and_with_random_runs() {
         for (at, record) in records.iter().enumerate().take(8) {
             simulation.deliver(&record.scheduled()).expect("a possible step");
             let Some(ahead) = records.get(at + 5) else { break };
-            for fact in ahead.derived.iter().filter(|fact| !program.relation(fact.relation).is_edb()) {
+            let is_goal = |relation| !program.relation(relation).is_edb() && program.input_rule(relation).is_none();
+            for fact in ahead.derived.iter().filter(|fact| is_goal(fact.relation)) {
                 let goal = Goal::parse(&program, &program.show_fact(ahead.node, fact)).expect("a goal");
                 let found = reach(&mut simulation, &goal, &budget);
                 assert!(!matches!(found, Ok(Reach::Impossible { .. })), "{path:?} {goal:?} after step {at}");

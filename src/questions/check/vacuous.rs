@@ -9,6 +9,7 @@ use dedalus::program::{
     Comparator, Condition, FaultLimits, Program, Property, PropertyKind, RelationId, Rule, RuleKind, Term,
 };
 use dedalus::source::Span;
+use dedalus::syntax::ready_made::is_ready_made;
 use engine::reduce::Reductions;
 use semantics::budget::Budget;
 use std::collections::{BTreeSet, VecDeque};
@@ -126,7 +127,8 @@ fn written<'p>(rules: impl Iterator<Item = &'p Rule>) -> Vec<&'p Rule> {
 /// Returns the rules of the protocol: the written rules that nodes evaluate, without those that only serve `never`.
 ///
 /// A relation is *forbidden* if it is declared with `never` or `finally never`, or if a rule turns any fact of it into a
-/// fact of a forbidden relation. Rules that derive it are not meant to apply, and neither are rules that need it.
+/// fact of a forbidden relation. Rules that derive it are not meant to apply, and neither are rules that need it. The
+/// rules of ready-made properties only serve `never`, too.
 fn protocol(program: &Program) -> Vec<&Rule> {
     let is_negative = |one: &&Property| matches!(one.kind, PropertyKind::Never | PropertyKind::FinallyNever);
     let mut open: Vec<RelationId> = program.properties.iter().filter(is_negative).map(|one| one.relation).collect();
@@ -140,7 +142,8 @@ fn protocol(program: &Program) -> Vec<&Rule> {
     let serves_never = |rule: &Rule| {
         forbidden.contains(&rule.head.relation) || rule.positive.iter().any(|atom| forbidden.contains(&atom.relation))
     };
-    written(program.rules.iter().filter(|rule| !serves_never(rule)))
+    let is_own = |rule: &Rule| !is_ready_made(&program.files[rule.span.file.0 as usize]);
+    written(program.rules.iter().filter(|rule| is_own(rule) && !serves_never(rule)))
 }
 
 /// Returns the relation that a rule reads, if the rule asks nothing else than that it has a fact.
