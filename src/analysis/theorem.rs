@@ -107,11 +107,11 @@ pub fn applies(
     polarity: &Polarity,
     counters: &[Counter],
 ) -> Option<Theorem> {
-    // Both theorems require that each local step ends, and neither knows timers or inputs.
+    // Both theorems require that each local step ends, and that all instances have the same facts of derived relations.
+    // Neither knows timers or inputs.
     let has_environment = !program.environment.timers.is_empty() || !program.environment.inputs.is_empty();
-    // They also take the facts of derived relations to be the same in all instances.
-    let facts_vary = program.computed_facts.is_some();
-    if has_environment || facts_vary || counters.iter().any(|counter| counter.extent == Extent::OneStep) {
+    let is_endless = counters.iter().any(|counter| counter.extent == Extent::OneStep);
+    if has_environment || program.computed_facts.is_some() || is_endless {
         None
     } else if classification.class == Class::DedalusPlus {
         Some(DEDALUS_PLUS)
