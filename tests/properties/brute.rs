@@ -106,44 +106,49 @@ struct State {
 /// The faults of a step.
 #[derive(Debug, Clone, Default)]
 struct Faults {
-    omitted: BTreeSet<NodeId>,
-    doubled: BTreeSet<NodeId>,
+    lost: BTreeSet<LocatedFact>,
+    doubled: BTreeSet<LocatedFact>,
     restarts: bool,
     crashes: bool,
 }
 
 impl Faults {
-    /// All faults that a step of `node` can have if it sends something to the nodes `to`.
-    fn possible(program: &Program, node: NodeId, to: &BTreeSet<NodeId>, left: [u32; 4]) -> Vec<Faults> {
+    /// All faults that a step of `node` can have if it sends these messages.
+    fn possible(program: &Program, node: NodeId, sent: &[&LocatedFact], left: [u32; 4]) -> Vec<Faults> {
         let mut all = vec![Faults::default()];
         if !program.faults.allow(node) {
             return all;
         }
-        for &to in to.iter().filter(|&&to| to != node) {
+        let is_allowed = |faults: &Faults| faults.counts().iter().zip(left).all(|(&count, left)| count <= left);
+        all.extend([Faults { restarts: true, ..Faults::default() }, Faults { crashes: true, ..Faults::default() }]);
+        all.retain(is_allowed);
+        for &message in sent.iter().filter(|message| message.node != node) {
             for faults in all.clone() {
-                let (mut omits, mut doubles) = (faults.clone(), faults);
-                omits.omitted.insert(to);
-                doubles.doubled.insert(to);
-                all.extend([omits, doubles]);
+                let (mut loses, mut doubles) = (faults.clone(), faults);
+                loses.lost.insert(message.clone());
+                doubles.doubled.insert(message.clone());
+                all.push(loses);
+                all.extend((!doubles.crashes).then_some(doubles));
             }
+            all.retain(is_allowed);
         }
-        all.extend(all.clone().into_iter().map(|faults| Faults { restarts: true, ..faults }));
-        all.push(Faults { crashes: true, ..Faults::default() });
-        all.retain(|faults| faults.counts().iter().zip(left).all(|(&count, left)| count <= left));
         all
     }
 
+    /// The numbers of omissions, crashes, restarts and duplications. What a crash loses is no omission.
     fn counts(&self) -> [u32; 4] {
-        [self.omitted.len() as u32, u32::from(self.crashes), u32::from(self.restarts), self.doubled.len() as u32]
+        let addressees = |messages: &BTreeSet<LocatedFact>| {
+            messages.iter().map(|message| message.node).collect::<BTreeSet<_>>().len() as u32
+        };
+        let omissions = if self.crashes { 0 } else { addressees(&self.lost) };
+        [omissions, u32::from(self.crashes), u32::from(self.restarts), addressees(&self.doubled)]
     }
 
-    /// The number of copies that are in flight after `node` sends a message to `to`.
-    fn copies(&self, node: NodeId, to: NodeId) -> usize {
-        if self.omitted.contains(&to) || (self.crashes && to != node) {
-            0
-        } else {
-            1 + usize::from(self.doubled.contains(&to))
-        }
+    /// Returns the first copies of the messages to a node, and then the second copies.
+    fn copies(&self, sent: &[&LocatedFact], to: NodeId) -> [BTreeSet<Fact>; 2] {
+        let first = sent.iter().filter(|message| message.node == to && !self.lost.contains(message));
+        let second = self.doubled.iter().filter(|message| message.node == to);
+        [first.map(|message| message.fact.clone()).collect(), second.map(|message| message.fact.clone()).collect()]
     }
 }
 
@@ -235,9 +240,9 @@ pub fn explore(program: &Program, limits: Limits) -> Result<Explored, Refused> {
                     input.extend(boot_facts(program, node));
                 }
                 let step = Naive::new(program, 10_000).step(node, &input).map_err(|_| Refused::Fault)?;
-                let live = |to: &NodeId| !state.nodes[to.0 as usize].crashed;
-                let to: BTreeSet<NodeId> = step.sent.iter().map(|message| message.node).filter(live).collect();
-                for faults in Faults::possible(program, node, &to, state.left) {
+                let is_live = |message: &&LocatedFact| !state.nodes[message.node.0 as usize].crashed;
+                let sent: Vec<&LocatedFact> = step.sent.iter().filter(is_live).collect();
+                for faults in Faults::possible(program, node, &sent, state.left) {
                     let mut next = state.clone();
                     for (left, count) in next.left.iter_mut().zip(faults.counts()) {
                         *left -= count;
@@ -254,15 +259,11 @@ pub fn explore(program: &Program, limits: Limits) -> Result<Explored, Refused> {
                     if observing {
                         here.latest = Some(seen_by_observers(program, &step.derived));
                     }
-                    let mut by_addressee: BTreeMap<NodeId, BTreeSet<Fact>> = BTreeMap::new();
-                    for LocatedFact { node: to, fact } in step.sent.iter().filter(|message| live(&message.node)) {
-                        by_addressee.entry(*to).or_default().insert(fact.clone());
-                    }
                     let mut fits = true;
-                    for (to, facts) in by_addressee {
-                        for _ in 0..faults.copies(node, to) {
+                    for to in program.node_ids().filter(|&to| to != node || !faults.crashes) {
+                        for facts in faults.copies(&sent, to) {
                             let held = &mut next.nodes[to.0 as usize].buffer;
-                            let exceeded = send(program, held, node.0 as usize, facts.clone(), limits.copies);
+                            let exceeded = send(program, held, node.0 as usize, facts, limits.copies);
                             explored.exceeded |= exceeded;
                             fits &= !exceeded || limits.excess == Excess::Saturate;
                         }
@@ -470,16 +471,16 @@ fn seen_by_observers(program: &Program, derived: &BTreeSet<Fact>) -> BTreeSet<Fa
 /// Returns the `never` properties that a step or the snapshot after it violates.
 fn violated(program: &Program, derived: &BTreeSet<Fact>, after: &State) -> BTreeSet<usize> {
     let mut held: BTreeSet<_> = derived.iter().map(|fact| fact.relation).collect();
-    held.extend(observed(program, after).into_iter().flatten());
+    held.extend(observed(program, after, |_| true).into_iter().flatten());
     let nevers = (0..).zip(&program.properties).filter(|(_, property)| property.kind == PropertyKind::Never);
     nevers.filter(|(_, property)| held.contains(&property.relation)).map(|(index, _)| index).collect()
 }
 
-/// Returns the observer relations with a fact in the global snapshot of a state. Returns `None` if some node has not
-/// taken a step.
-fn observed(program: &Program, state: &State) -> Option<BTreeSet<RelationId>> {
-    let snapshot: Vec<Option<&BTreeSet<Fact>>> = state.nodes.iter().map(|node| node.latest.as_ref()).collect();
-    snapshot.iter().all(Option::is_some).then(|| {
+/// Returns the observer relations with a fact in the global snapshot of the nodes that are seen. Returns `None` if some
+/// node has not taken a step.
+fn observed(program: &Program, state: &State, is_seen: fn(&NodeState) -> bool) -> Option<BTreeSet<RelationId>> {
+    let snapshot: Vec<_> = state.nodes.iter().map(|node| node.latest.as_ref().filter(|_| is_seen(node))).collect();
+    state.nodes.iter().all(|node| node.latest.is_some()).then(|| {
         let observed = naive::observe(program, &snapshot).expect("observer rules of generated programs cannot err");
         observed.into_iter().map(|fact| fact.relation).collect()
     })

@@ -38,6 +38,7 @@ impl Explored {
     }
 
     /// Returns the `finally` properties for which some fair run visits a contradicting snapshot infinitely often.
+    /// They see running nodes only.
     pub(super) fn eventually_violated(&self, program: &Program) -> BTreeSet<usize> {
         let eventual = (0..).zip(&program.properties).filter(|(_, property)| property.kind.is_eventual());
         let eventual: Vec<(usize, &Property)> = eventual.collect();
@@ -46,8 +47,9 @@ impl Explored {
         let states: BTreeSet<usize> = fair.map(|edge| self.transitions[edge].from).collect();
         let mut violated = BTreeSet::new();
         for state in states.into_iter().map(|state| &self.states[state]) {
-            let Some(mut held) = observed(program, state) else { continue };
-            held.extend(state.nodes.iter().flat_map(|node| &node.latest).flatten().map(|fact| fact.relation));
+            let Some(mut held) = observed(program, state, |node| !node.crashed) else { continue };
+            let running = state.nodes.iter().filter(|node| !node.crashed);
+            held.extend(running.flat_map(|node| &node.latest).flatten().map(|fact| fact.relation));
             let wrong = eventual.iter().filter(|(_, property)| {
                 held.contains(&property.relation) == (property.kind == PropertyKind::FinallyNever)
             });
