@@ -1,47 +1,80 @@
-//! Checks random programs that mix properties, restrictions, faults, shorthands, lattices and unknown inputs. The
-//! binary must give the same answers as a plain enumeration of all runs, which evaluates shorthands directly.
+//! Checks random programs that mix properties, restrictions, faults, timers, history, inputs, shorthands, lattices and
+//! unknown inputs. The binary must give the same answers as a plain enumeration of all runs, which evaluates shorthands
+//! directly.
 //!
-//! `WATERSHED_RANDOM` is the number of programs, and `WATERSHED_SEED` is the seed of the first one.
+//! `WATERSHED_RANDOM` is the number of programs, and `WATERSHED_SEED` is the seed of the first one. `WATERSHED_FOCUS`
+//! names a feature that all programs have, such as `timers` or `crashes`. Without it, programs mix the features freely.
 
 mod enumerate;
 mod evaluate;
 mod generate;
+mod judge;
 mod print;
 mod program;
 
 use crate::cli::invocation::{strings, with_input};
-use enumerate::Truth;
-use program::{Faults, Program, Property, RuleKind, Storage};
+use generate::Feature;
+use judge::Truth;
+use program::{CRASHED, Faults, NOWHERE, Program, Property, RESTARTED, RelationId, RuleKind, Storage, Term};
 use rayon::prelude::*;
 use serde_json::Value;
 use std::collections::BTreeSet;
+
+/// The maximum number of transitions of a program, over all its valuations.
+const MAX_TRANSITIONS: usize = 12_000;
 
 /// What happened for one program.
 #[derive(Default)]
 struct Report {
     /// For each case, whether it applies to the program. All reports of compared programs have the same cases.
-    cases: Vec<(&'static str, bool)>,
+    cases: Vec<(String, bool)>,
     /// Whether some command left a question open that it had to answer.
     open: bool,
     /// Whether the definition gives the verdict only.
     verdict_only: bool,
+    /// Whether the enumeration is cut, so that it can only show that an answer overlooks a run.
+    is_cut: bool,
     failures: Vec<String>,
 }
 
+/// Returns the features that enough programs must have with a good verdict, and enough with a bad one.
+fn features(program: &Program, truth: &Truth) -> Vec<(&'static str, bool)> {
+    let rule = |wanted: fn(RuleKind) -> bool| program.rules.iter().any(|rule| wanted(rule.kind));
+    vec![
+        ("timers", program.has_storage(Storage::Timer)),
+        ("cancelled timer", rule(|kind| kind == RuleKind::Cancel)),
+        ("timely", program.timely),
+        ("history", program.has_storage(Storage::History)),
+        ("may", program.has_may()),
+        ("reachable", program.properties().any(|(_, property)| *property == Property::Reachable)),
+        ("omissions", program.faults.omissions > 0),
+        ("crashes", program.faults.crashes > 0),
+        ("restarts", program.faults.restarts > 0),
+        ("duplications", program.faults.duplications > 0),
+        ("restarted()", program.reads(RESTARTED, |_| true)),
+        ("crashed(#N)", program.reads(CRASHED, |_| true)),
+        ("head without a location", program.rules.iter().any(|rule| rule.head.location == Term::Node(NOWHERE))),
+        ("fair run that never rests", truth.is_lively),
+    ]
+}
+
 /// Returns the cases that enough programs must have.
-fn cases(program: &Program, truth: &Truth) -> Vec<(&'static str, bool)> {
+fn cases(program: &Program, truth: &Truth) -> Vec<(String, bool)> {
     let property = |wanted: fn(&Property) -> bool, violated: bool| {
-        program.properties().any(|(id, property)| wanted(property) && truth.violated.contains(&id) == violated)
+        program.properties().any(|(id, property)| wanted(property) && holds(program, truth, id) == Some(!violated))
     };
     let rule = |wanted: fn(RuleKind) -> bool| program.rules.iter().any(|rule| wanted(rule.kind));
-    let storage = |wanted: Storage| program.relations.iter().any(|relation| relation.storage == wanted);
+    let storage = |wanted: Storage| program.has_storage(wanted);
     let symbolic = program.valuation.is_none();
     let verdict = verdict(program, truth);
-    vec![
+    let cases = [
         ("verdict violated", verdict == "violated"),
         ("verdict diffluent", verdict == "diffluent"),
         ("verdict confluent", verdict == "confluent"),
         ("verdict holds", verdict == "holds"),
+        ("timely leaves no run", verdict == "inconclusive" && !truth.is_cut),
+        ("may without a limit", rule(|kind| kind == RuleKind::May(None))),
+        ("may with confluence", program.has_may() && program.asks_confluence()),
         ("never holds", property(|property| *property == Property::Never, false)),
         ("never is violated", property(|property| *property == Property::Never, true)),
         ("finally holds", property(|property| *property == Property::Finally, false)),
@@ -55,14 +88,10 @@ fn cases(program: &Program, truth: &Truth) -> Vec<(&'static str, bool)> {
         ("observer rule", rule(|kind| kind == RuleKind::Observer)),
         ("choice", program.has_choice()),
         ("choice with faults", program.has_choice() && program.faults != Faults::default()),
-        ("choice explains several models", program.has_choice() && truth.confluent && truth.models.len() > 1),
+        ("choice explains several models", program.has_choice() && !truth.diffluent && truth.models.len() > 1),
         ("serial", !program.serial.is_empty()),
         ("fifo", !program.connections.is_empty()),
         ("drift", program.drift.is_some()),
-        ("omissions", program.faults.omissions > 0),
-        ("crashes", program.faults.crashes > 0),
-        ("restarts", program.faults.restarts > 0),
-        ("duplications", program.faults.duplications > 0),
         ("durable", program.relations.iter().any(|relation| relation.durable)),
         ("--faulty", program.faulty.is_some()),
         ("once", rule(|kind| kind == RuleKind::Once)),
@@ -78,15 +107,43 @@ fn cases(program: &Program, truth: &Truth) -> Vec<(&'static str, bool)> {
         ("?v", symbolic && program.has_unknown_constant() || !cfg!(feature = "z3")),
         ("maybe", symbolic && program.maybe().is_some() || !cfg!(feature = "z3")),
         ("--valuation", !symbolic || !cfg!(feature = "z3")),
-    ]
+    ];
+    let mut cases = Vec::from(cases.map(|(case, applies)| (case.to_string(), applies)));
+    for (feature, has) in features(program, truth) {
+        cases.push((format!("{feature}: holds or confluent"), has && matches!(verdict, "holds" | "confluent")));
+        cases.push((format!("{feature}: violated or diffluent"), has && matches!(verdict, "violated" | "diffluent")));
+    }
+    cases
+}
+
+/// Returns whether the property of a relation holds. Returns `None` if `timely` or a cut leaves this open.
+fn holds(program: &Program, truth: &Truth, relation: RelationId) -> Option<bool> {
+    let holds = !truth.violated.contains(&relation);
+    let is_open = match program.relations[relation].property {
+        Some(Property::Reachable) => !holds && truth.is_cut,
+        Some(Property::Finally | Property::FinallyNever) => holds && (truth.is_cut || truth.is_trapped),
+        _ => holds && truth.is_cut,
+    };
+    (!is_open).then_some(holds)
+}
+
+/// Returns whether the program is confluent. Returns `None` if `timely` or a cut leaves this open.
+fn is_confluent(program: &Program, truth: &Truth) -> Option<bool> {
+    // A run without faults that the cut removes may have the outcome of a run with faults.
+    let may_be_explained = truth.is_cut && program.has_choice() && program.faults != Faults::default();
+    let is_open = if truth.diffluent { may_be_explained } else { truth.is_cut || truth.is_trapped };
+    (!is_open).then_some(!truth.diffluent)
 }
 
 fn verdict(program: &Program, truth: &Truth) -> &'static str {
-    match (truth.violated.is_empty(), program.asks_confluence(), truth.confluent) {
-        (false, _, _) => "violated",
-        (true, false, _) => "holds",
-        (true, true, false) => "diffluent",
-        (true, true, true) => "confluent",
+    let properties: Vec<_> = program.properties().map(|(id, _)| holds(program, truth, id)).collect();
+    match program.asks_confluence().then(|| is_confluent(program, truth)) {
+        _ if properties.contains(&Some(false)) => "violated",
+        Some(Some(false)) => "diffluent",
+        _ if properties.contains(&None) => "inconclusive",
+        Some(None) => "inconclusive",
+        Some(Some(true)) => "confluent",
+        None => "holds",
     }
 }
 
@@ -99,12 +156,16 @@ fn has_undefined_rows(program: &Program, truth: &Truth) -> bool {
 
 /// Compares one answer with the truth. Returns whether it leaves a question open that it has to answer.
 fn compare(program: &Program, truth: &Truth, command: &[&str], answer: &Value) -> Result<bool, String> {
-    let expected = verdict(program, truth);
-    if answer["verdict"] != expected && answer["verdict"] != "inconclusive" {
-        return Err(format!("the verdict is {}, but must be {expected}", answer["verdict"]));
+    let (given, expected) = (&answer["verdict"], verdict(program, truth));
+    let is_certain = !truth.is_cut || expected == "violated" && given != "diffluent";
+    if is_certain && given != expected && given != "inconclusive" {
+        return Err(format!("the verdict is {given}, but must be {expected}"));
     }
     if has_undefined_rows(program, truth) {
-        return Ok(answer["verdict"] == "inconclusive");
+        return Ok(given == "inconclusive");
+    }
+    if answer["basis"] == "bound:timely" && !truth.is_trapped && !truth.is_cut {
+        return Err("every run has a timely continuation".to_string());
     }
     let invariants = answer["invariants"].as_array().ok_or("the answer has no invariants")?;
     if invariants.len() != program.properties().count() {
@@ -114,25 +175,28 @@ fn compare(program: &Program, truth: &Truth, command: &[&str], answer: &Value) -
     for (id, _) in program.properties() {
         let name = program.relations[id].name.as_str();
         let entry = invariants.iter().find(|entry| entry["name"].as_str().is_some_and(|shown| shown.contains(name)));
-        questions.push((
-            name,
-            &entry.ok_or(format!("no property is about {name}"))?["holds"],
-            !truth.violated.contains(&id),
-        ));
+        let entry = entry.ok_or(format!("no property is about {name}"))?;
+        questions.push((name, entry["holds"].as_bool(), holds(program, truth, id)));
+        let steps = entry["schedule"].as_array().map(Vec::len);
+        let is_comparable = entry["holds"] == true && !truth.is_cut && program.valuations().len() == 1;
+        if let Some(least) = truth.distances.get(&id).filter(|&&least| is_comparable && steps != Some(least)) {
+            return Err(format!("the run to {name} has {steps:?} steps, but a shortest one has {least}"));
+        }
     }
     if program.asks_confluence() {
-        questions.push(("confluence", &answer["confluent"], truth.confluent));
+        questions.push(("confluence", answer["confluent"].as_bool(), is_confluent(program, truth)));
     } else if !answer["confluent"].is_null() {
         return Err("the program does not ask for confluence".to_string());
     }
-    if let Some((name, given, right)) = questions.iter().find(|(_, given, right)| given.as_bool() == Some(!right)) {
-        return Err(format!("the answer on {name} is {given}, but must be {right}"));
+    questions.retain(|(_, _, right)| right.is_some() || !truth.is_cut);
+    if let Some((name, given, right)) = questions.iter().find(|(_, given, right)| given.is_some() && given != right) {
+        return Err(format!("the answer on {name} is {given:?}, but must be {right:?}"));
     }
     compare_models(program, truth, answer)?;
     // A violation ends `check`, and it ends the search for values of unknown inputs.
     let may_stop = command[0] == "check" && !command.contains(&"--all") || program.valuations().len() > 1;
-    let stopped = may_stop && answer["verdict"] == "violated";
-    Ok(answer["verdict"] == "inconclusive" || !stopped && questions.iter().any(|(_, given, _)| given.is_null()))
+    let stopped = may_stop && given == "violated";
+    Ok(!truth.is_cut && (given != expected || !stopped && questions.iter().any(|(_, given, right)| given != right)))
 }
 
 /// Compares the ultimate models, if the answer lists all models of one instance.
@@ -145,7 +209,11 @@ fn compare_models(program: &Program, truth: &Truth, answer: &Value) -> Result<()
     let listed: BTreeSet<BTreeSet<String>> =
         listed.iter().map(|model| strings(model).into_iter().map(String::from).collect()).collect();
     let right = truth.models.iter().map(|model| model.iter().map(|fact| program.fact(fact)).collect()).collect();
-    if listed == right { Ok(()) } else { Err(format!("the models are {listed:?}, but must be {right:?}")) }
+    if listed == right || truth.is_cut && listed.is_superset(&right) {
+        Ok(())
+    } else {
+        Err(format!("the models are {listed:?}, but must be {right:?}"))
+    }
 }
 
 /// Returns the commands for a seed. Each command takes its turn without reductions or theorems.
@@ -157,17 +225,19 @@ fn commands(seed: u64) -> [Vec<&'static str>; 3] {
 }
 
 /// Checks the program of a seed. Returns `None` if it is too large for the enumeration.
-fn check(seed: u64) -> Option<Report> {
-    let program = generate::program(seed);
-    let truth = enumerate::truth(&program)?;
+fn check(seed: u64, focus: Option<Feature>) -> Option<Report> {
+    let program = generate::program(seed, focus);
+    let truth = judge::truth(&program, MAX_TRANSITIONS)?;
     let mut report = Report {
         cases: cases(&program, &truth),
         verdict_only: has_undefined_rows(&program, &truth),
+        is_cut: truth.is_cut,
         ..Report::default()
     };
     let (text, options) = (program.text(), program.options());
     for mut command in commands(seed) {
-        command.extend(["-", "--format=json", "--threads=1", "--max-states=200000"]);
+        let limit = if truth.is_cut { "--max-transitions=10000" } else { "--max-states=200000" };
+        command.extend(["-", "--format=json", "--threads=1", limit]);
         command.extend(options.iter().map(String::as_str));
         let output = with_input(&command, &text);
         let compared = match output.code {
@@ -196,14 +266,19 @@ fn from_environment(name: &str, default: u64) -> u64 {
 #[test]
 fn answers_are_those_of_a_plain_enumeration() {
     let (first, count) = (from_environment("WATERSHED_SEED", 0), from_environment("WATERSHED_RANDOM", 400));
-    let reports: Vec<Report> = (first..first + count).into_par_iter().filter_map(check).collect();
+    let focus = std::env::var("WATERSHED_FOCUS").ok().map(|name| {
+        let is_named = |feature: &Feature| format!("{feature:?}").eq_ignore_ascii_case(&name);
+        Feature::ALL.into_iter().find(is_named).expect("a feature")
+    });
+    let reports: Vec<Report> = (first..first + count).into_par_iter().filter_map(|seed| check(seed, focus)).collect();
     let (compared, skipped) = (reports.len(), count as usize - reports.len());
     let open = reports.iter().filter(|report| report.open).count();
     println!("{compared} programs compared, {skipped} too large, {open} with an open question");
     let verdict_only = reports.iter().filter(|report| report.verdict_only).count();
-    println!("{verdict_only} compared by their verdict only");
+    let cut = reports.iter().filter(|report| report.is_cut).count();
+    println!("{verdict_only} compared by their verdict only, {cut} with a part of their runs only");
     let mut rare = Vec::new();
-    for (index, &(case, _)) in reports.first().expect("a program that is small enough").cases.iter().enumerate() {
+    for (index, (case, _)) in reports.first().expect("a program that is small enough").cases.iter().enumerate() {
         let programs = reports.iter().filter(|report| report.cases[index].1).count();
         println!("{programs:>6}  {case}");
         let percent = if case.starts_with("verdict") { 5 } else { 1 };
@@ -212,10 +287,11 @@ fn answers_are_those_of_a_plain_enumeration() {
     let failures: Vec<&str> = reports.iter().filter_map(|report| report.failures.first()).map(String::as_str).collect();
     assert!(failures.is_empty(), "{} programs get wrong answers\n\n{}", failures.len(), failures.join("\n\n"));
     // The shares mean little for a few programs, such as the one of a seed that failed.
-    if count >= 400 {
+    if count >= 400 && focus.is_none() {
         assert!(rare.is_empty(), "too few programs have these cases: {rare:?}");
         assert!(skipped * 10 <= compared, "too many programs are too large");
         assert!(verdict_only * 10 <= compared, "too many programs have undefined rows");
+        assert!(cut * 5 <= compared, "too many programs are cut");
         assert!(open * 50 <= compared, "too many programs have an open question");
     }
 }

@@ -1,74 +1,80 @@
-//! Enumerates all runs of a program by the definition (semantics §2, §3 and §5), to check Watershed against it.
+//! Enumerates all runs of a program by the definition (semantics §2 and §5), to check Watershed against it.
 //!
-//! No message of a generated program depends on itself. So if the number of messages in flight is bounded, every run
-//! sends finitely many. A fair run then ends among *settled* states: no message is in flight, and each running node
-//! repeats a cycle of steps that send nothing. Conversely, some fair run passes a settled state again and again.
+//! A program that sends again and again has infinitely many states. Its graph is *cut*: it lacks the transitions that
+//! lead to many copies of a message. Each run of such a graph is still a run of the program.
 
 use super::evaluate::{Facts, Instance, Local, of};
-use super::program::{Fact, Faults, Node, Program, Property, RelationId};
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use super::program::{CRASHED, Fact, Faults, Node, Program, Property, RelationId, RuleKind, Storage};
+use std::collections::{BTreeMap, HashMap};
 use std::hash::Hash;
 use std::rc::Rc;
 
-/// The maximum number of transitions of a program, over all its valuations.
-const MAX_TRANSITIONS: usize = 12_000;
+/// The maximum number of copies of a message in flight to one node, not counting those from duplications.
+const MAX_COPIES: usize = 2;
 
-/// The maximum number of copies in flight to one node.
-const MAX_COPIES: usize = 6;
+/// The maximum number of messages and timers that wait for one node.
+const MAX_WAITING: usize = 7;
 
-/// The right answers for a program.
-#[derive(Debug)]
-pub struct Truth {
-    /// The relations whose property is violated under some valuation.
-    pub violated: BTreeSet<RelationId>,
-    /// Whether the program is confluent under every valuation.
-    pub confluent: bool,
-    /// The ultimate models of all fair runs.
-    pub models: BTreeSet<Facts>,
+/// The addressee of messages. If they are ordered, also their sender and their connection.
+type Channel = (Node, Option<(Node, usize)>);
+
+/// A message or a timer that can arrive now.
+type Waiting = (Channel, usize);
+
+/// The messages in flight: for each channel, a sequence of sorted multisets. An unordered channel has one multiset.
+type InFlight = BTreeMap<Channel, Vec<Vec<usize>>>;
+
+/// All reachable states and transitions.
+#[derive(Default)]
+pub struct Graph {
+    pub states: Vec<Summary>,
+    pub transitions: Vec<Transition>,
+    /// The relations whose property some step or snapshot decides, with the number of steps of a shortest such run.
+    pub witnessed: BTreeMap<RelationId, usize>,
+    pub is_cut: bool,
 }
 
-/// Answers the questions of a program. Returns `None` if the program is too large.
-pub fn truth(program: &Program) -> Option<Truth> {
-    let mut truth = Truth { violated: BTreeSet::new(), confluent: true, models: BTreeSet::new() };
-    let mut transitions_left = MAX_TRANSITIONS;
-    for valuation in program.valuations() {
-        let mut enumeration = Enumeration::new(Instance::new(program, valuation));
-        enumeration.visit_all(&mut transitions_left)?;
-        truth.violated.extend(enumeration.violated);
-        truth.confluent &= is_confluent(program, &enumeration.outcomes);
-        truth.models.extend(enumeration.outcomes.into_iter().map(|outcome| outcome.model));
+/// What fairness, outcomes and `finally` need to know about a state.
+pub struct Summary {
+    pub waiting: Vec<Waiting>,
+    pub crashed: Vec<Node>,
+    /// The faults that can still happen.
+    pub left: Faults,
+    pub inputs: [Vec<usize>; 3],
+    /// The snapshot of the running nodes.
+    pub seen: Option<Rc<Facts>>,
+}
+
+pub struct Transition {
+    pub from: usize,
+    pub to: usize,
+    pub node: Node,
+    pub arrived: Rc<[Waiting]>,
+    pub has_input: bool,
+    /// Whether a timer fires although the system is not quiet.
+    pub is_early: bool,
+    /// The facts of outputs and `choice` relations in this step.
+    pub outputs: Rc<Facts>,
+}
+
+impl Graph {
+    /// Returns `None` if there are too many transitions or waiting messages.
+    pub fn explore(instance: &Instance, max_transitions: usize) -> Option<Graph> {
+        let mut enumeration = Enumeration {
+            program: instance.program,
+            instance,
+            locals: Numbering::default(),
+            messages: Numbering::default(),
+            histories: Numbering::default(),
+            states: Numbering::default(),
+            steps: HashMap::new(),
+            memories: HashMap::new(),
+            snapshots: HashMap::new(),
+            graph: Graph::default(),
+        };
+        enumeration.visit_all(max_transitions)?;
+        Some(enumeration.graph)
     }
-    Some(truth)
-}
-
-/// How a fair run ends.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Outcome {
-    model: Facts,
-    /// The ultimate facts of `choice` relations.
-    chosen: Facts,
-    crashed: Vec<Node>,
-    has_faults: bool,
-}
-
-impl Outcome {
-    /// Returns whether two runs have the same ultimate outputs and choices at the nodes that crash in neither run.
-    fn agrees_with(&self, other: &Outcome) -> bool {
-        let crashed = |fact: &Fact| self.crashed.contains(&fact.node) || other.crashed.contains(&fact.node);
-        self.model
-            .symmetric_difference(&other.model)
-            .chain(self.chosen.symmetric_difference(&other.chosen))
-            .all(crashed)
-    }
-}
-
-fn is_confluent(program: &Program, outcomes: &BTreeSet<Outcome>) -> bool {
-    if !program.has_choice() {
-        return outcomes.iter().all(|one| outcomes.iter().all(|other| one.agrees_with(other)));
-    }
-    let (faulty, faultless): (Vec<_>, Vec<_>) = outcomes.iter().partition(|outcome| outcome.has_faults);
-    faultless.iter().all(|one| faultless.iter().all(|other| one.chosen != other.chosen || one.model == other.model))
-        && faulty.iter().all(|one| faultless.iter().any(|other| one.agrees_with(other)))
 }
 
 /// Gives a number to each different value, so that states are small.
@@ -77,11 +83,13 @@ struct Numbering<T> {
     numbers: HashMap<T, usize>,
 }
 
-impl<T: Clone + Eq + Hash> Numbering<T> {
-    fn new() -> Self {
+impl<T> Default for Numbering<T> {
+    fn default() -> Self {
         Self { values: Vec::new(), numbers: HashMap::new() }
     }
+}
 
+impl<T: Clone + Eq + Hash> Numbering<T> {
     fn number(&mut self, value: T) -> usize {
         *self.numbers.entry(value).or_insert_with_key(|value| {
             self.values.push(value.clone());
@@ -90,92 +98,218 @@ impl<T: Clone + Eq + Hash> Numbering<T> {
     }
 }
 
-/// The addressee of messages. If they are ordered, also their sender and their connection.
-type Channel = (Node, Option<(Node, usize)>);
-
-/// The messages in flight: for each channel, a sequence of sorted multisets. An unordered channel has one multiset.
-type InFlight = BTreeMap<Channel, Vec<Vec<usize>>>;
-
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 struct State {
-    locals: Vec<usize>,
+    locals: [usize; 3],
     /// For each node, the number of steps more than the slowest running node. Only counted with `drift`.
     lead: [u8; 3],
     crashed: Vec<Node>,
     in_flight: InFlight,
     /// The faults that can still happen.
     left: Faults,
+    history: usize,
+    /// The sorted indices of the `may` rules with a limit, once for each time that the rule was applied.
+    applied: Vec<usize>,
+    /// The facts that each node has got from `may` rules, in order. Only recorded for confluence.
+    inputs: [Vec<usize>; 3],
 }
 
 /// A local step, with numbers for its states and messages.
 struct NumberedStep {
+    number: usize,
     derived: Facts,
+    outputs: Rc<Facts>,
     sent: Vec<usize>,
+    offers: Vec<(usize, usize)>,
+    witnessed: Vec<RelationId>,
     next: usize,
     restarted: usize,
 }
 
-struct Enumeration<'p> {
-    instance: Instance<'p>,
-    locals: Numbering<Local>,
-    messages: Numbering<Fact>,
-    steps: HashMap<(usize, Vec<usize>), Rc<NumberedStep>>,
-    snapshots: HashMap<Vec<usize>, Rc<Facts>>,
-    violated: BTreeSet<RelationId>,
-    outcomes: BTreeSet<Outcome>,
+/// What a node gets in a step, and the state without it.
+struct Choice {
+    arrived: Vec<Waiting>,
+    input: Option<usize>,
+    rest: State,
 }
 
-impl<'p> Enumeration<'p> {
-    fn new(instance: Instance<'p>) -> Self {
-        Self {
-            instance,
-            locals: Numbering::new(),
-            messages: Numbering::new(),
-            steps: HashMap::new(),
-            snapshots: HashMap::new(),
-            violated: BTreeSet::new(),
-            outcomes: BTreeSet::new(),
-        }
-    }
+struct Enumeration<'p> {
+    program: &'p Program,
+    instance: &'p Instance<'p>,
+    locals: Numbering<Local>,
+    /// Messages, timers and inputs.
+    messages: Numbering<Fact>,
+    histories: Numbering<Facts>,
+    states: Numbering<State>,
+    steps: HashMap<(usize, Vec<usize>), Rc<NumberedStep>>,
+    /// The history after a step, by the step, the history before it and the crashed nodes.
+    memories: HashMap<(usize, usize, Vec<Node>), usize>,
+    snapshots: HashMap<(Vec<usize>, usize, Vec<Node>), Rc<Facts>>,
+    graph: Graph,
+}
 
-    /// Visits every reachable state. Returns `None` if there are too many transitions or copies.
-    fn visit_all(&mut self, transitions_left: &mut usize) -> Option<()> {
-        let program = self.instance.program;
-        let locals = (0..program.nodes).map(|node| self.locals.number(Local::initial(node))).collect();
-        let initial =
-            State { locals, lead: [0; 3], crashed: Vec::new(), in_flight: InFlight::new(), left: program.faults };
-        let mut seen = HashSet::from([initial.clone()]);
-        let mut open = vec![initial];
-        while let Some(state) = open.pop() {
-            self.judge(&state);
+impl Enumeration<'_> {
+    /// Visits every reachable state, breadth first.
+    fn visit_all(&mut self, max_transitions: usize) -> Option<()> {
+        let program = self.program;
+        let locals = [0, 1, 2].map(|node| self.locals.number(Local::initial(node)));
+        let history = self.histories.number(Facts::new());
+        self.states.number(State { locals, history, left: program.faults, ..State::default() });
+        let mut depths = vec![0];
+        while let Some(state) = self.states.values.get(self.graph.states.len()).cloned() {
+            let from = self.graph.states.len();
+            self.summarize(&state, depths[from]);
+            let is_quiet = self.is_quiet(&state);
             let may_step = |node: &Node| program.drift.is_none_or(|drift| state.lead[*node] < drift);
             for node in running(program, &state).filter(may_step) {
-                for (received, in_flight) in deliveries(program, &state.in_flight, node)? {
+                for Choice { arrived, input, rest } in self.choices(&state, node)? {
+                    let received = arrived.iter().map(|&(_, message)| message).chain(input).collect();
                     let step = self.step(state.locals[node], received);
-                    let delivered =
-                        State { locals: state.locals.clone(), crashed: state.crashed.clone(), in_flight, ..state };
-                    for next in self.successors(delivered, node, &step) {
-                        *transitions_left = transitions_left.checked_sub(1)?;
-                        if !seen.contains(&next) {
-                            seen.insert(next.clone());
-                            open.push(next);
+                    step.witnessed.iter().for_each(|&relation| self.witness(relation, depths[from] + 1));
+                    let is_early = !is_quiet && arrived.iter().any(|&(_, message)| self.is_timer(message));
+                    let (arrived, has_input) = (Rc::from(arrived), input.is_some());
+                    for mut next in self.successors(rest, node, &step) {
+                        if has_too_many_copies(program, &next.in_flight) {
+                            self.graph.is_cut = true;
+                            continue;
                         }
+                        next.history = self.remember(&step, &next);
+                        let (to, arrived, outputs) =
+                            (self.states.number(next), Rc::clone(&arrived), step.outputs.clone());
+                        depths.resize(self.states.values.len(), depths[from] + 1);
+                        self.graph.transitions.push(Transition {
+                            from,
+                            to,
+                            node,
+                            arrived,
+                            has_input,
+                            is_early,
+                            outputs,
+                        });
                     }
                 }
+            }
+            if self.graph.transitions.len() > max_transitions {
+                return None;
             }
         }
         Some(())
     }
 
-    /// Takes a local step, and notes the properties that it violates.
+    fn is_timer(&self, message: usize) -> bool {
+        self.program.is_timer(self.messages.values[message].relation)
+    }
+
+    fn witness(&mut self, relation: RelationId, steps: usize) {
+        let least = self.graph.witnessed.entry(relation).or_insert(steps);
+        *least = steps.min(*least);
+    }
+
+    /// Checks the snapshot of a state, and adds the state to the graph.
+    fn summarize(&mut self, state: &State, depth: usize) {
+        let program = self.program;
+        let mut seen = None;
+        let mut has_stepped = (0..program.nodes).map(|node| self.locals.values[state.locals[node]].latest.is_some());
+        if if program.has_storage(Storage::History) { depth > 0 } else { has_stepped.all(|has| has) } {
+            let whole = self.snapshot(state, (0..program.nodes).collect());
+            for (relation, property) in program.properties() {
+                if matches!(property, Property::Never | Property::Reachable) && of(&whole, relation).next().is_some() {
+                    self.witness(relation, depth);
+                }
+            }
+            seen = Some(self.snapshot(state, running(program, state).collect()));
+        }
+        let mut waiting = Vec::from_iter(running(program, state).flat_map(|node| self.timers(state, node)));
+        for (&channel, sequence) in &state.in_flight {
+            waiting.extend(sequence[0].iter().map(|&message| (channel, message)));
+        }
+        let (crashed, inputs) = (state.crashed.clone(), state.inputs.clone());
+        self.graph.states.push(Summary { waiting, crashed, left: state.left, inputs, seen });
+    }
+
+    /// Returns the global snapshot with the facts of these nodes.
+    fn snapshot(&mut self, state: &State, nodes: Vec<Node>) -> Rc<Facts> {
+        let key = (nodes.iter().map(|&node| state.locals[node]).collect(), state.history, state.crashed.clone());
+        let snapshot = self.snapshots.entry(key).or_insert_with(|| {
+            let mut facts = &self.histories.values[state.history] | &crashes(state);
+            for node in nodes {
+                let latest = self.locals.values[state.locals[node]].latest.clone();
+                facts.extend(latest.unwrap_or_else(|| self.instance.given(node, None).collect()));
+            }
+            Rc::new(self.instance.observe(facts))
+        });
+        Rc::clone(snapshot)
+    }
+
+    /// Returns the history with what a step adds. The state has the earlier history, and the crashes up to this step.
+    fn remember(&mut self, step: &NumberedStep, state: &State) -> usize {
+        *self.memories.entry((step.number, state.history, state.crashed.clone())).or_insert_with(|| {
+            let earlier = &self.histories.values[state.history];
+            let added = self.instance.remember(&(&(earlier | &step.derived) | &crashes(state)));
+            self.histories.number(earlier | &added)
+        })
+    }
+
+    fn timers(&mut self, state: &State, node: Node) -> Vec<Waiting> {
+        let timers = &self.locals.values[state.locals[node]].timers;
+        timers.iter().map(|timer| ((node, None), self.messages.number(timer.clone()))).collect()
+    }
+
+    /// Returns whether no message is in flight, and no idle step of a running node would change its state or send.
+    fn is_quiet(&mut self, state: &State) -> bool {
+        state.in_flight.is_empty()
+            && running(self.program, state).all(|node| {
+                let idle = self.step(state.locals[node], Vec::new());
+                idle.sent.is_empty() && self.locals.values[idle.next].acts_like(&self.locals.values[state.locals[node]])
+            })
+    }
+
+    /// Returns all that a node can get in one step: messages and timers, or an input. Returns `None` if it is too much.
+    fn choices(&mut self, state: &State, node: Node) -> Option<Vec<Choice>> {
+        let program = self.program;
+        let timers = self.timers(state, node);
+        let channels = state.in_flight.iter().filter(|((to, _), _)| *to == node);
+        let waiting = timers.len() + channels.flat_map(|(_, sequence)| sequence).map(Vec::len).sum::<usize>();
+        if waiting > MAX_WAITING {
+            return None;
+        }
+        let most = if program.serial.contains(&node) { 1 } else { waiting };
+        let mut choices = Vec::new();
+        for (messages, in_flight) in deliveries(&state.in_flight, node, most) {
+            for fired in subsets(&timers).into_iter().filter(|fired| messages.len() + fired.len() <= most) {
+                let rest = State { in_flight: in_flight.clone(), ..state.clone() };
+                choices.push(Choice { arrived: [messages.clone(), fired].concat(), input: None, rest });
+            }
+        }
+        for &(rule, input) in &self.step(state.locals[node], Vec::new()).offers {
+            let mut rest = state.clone();
+            if let RuleKind::May(Some(limit)) = program.rules[rule].kind {
+                if rest.applied.iter().filter(|&&applied| applied == rule).count() == usize::from(limit) {
+                    continue;
+                }
+                rest.applied.push(rule);
+                rest.applied.sort_unstable();
+            }
+            rest.inputs[node].extend(program.asks_confluence().then_some(input));
+            choices.push(Choice { arrived: Vec::new(), input: Some(input), rest });
+        }
+        Some(choices)
+    }
+
     fn step(&mut self, local: usize, received: Vec<usize>) -> Rc<NumberedStep> {
+        let (program, number) = (self.program, self.steps.len());
         let step = self.steps.entry((local, received)).or_insert_with_key(|(_, received)| {
             let received = received.iter().map(|&message| self.messages.values[message].clone()).collect();
             let step = self.instance.step(&self.locals.values[local], received);
-            self.violated.extend(step.violated);
+            let is_compared =
+                |fact: &&Fact| program.is_output(fact.relation) || program.relations[fact.relation].choice;
             Rc::new(NumberedStep {
+                number,
+                outputs: Rc::new(step.derived.iter().filter(is_compared).cloned().collect()),
                 derived: step.derived,
                 sent: step.sent.into_iter().map(|message| self.messages.number(message)).collect(),
+                offers: step.offers.into_iter().map(|(rule, input)| (rule, self.messages.number(input))).collect(),
+                witnessed: step.witnessed,
                 next: self.locals.number(step.next),
                 restarted: self.locals.number(step.restarted),
             })
@@ -185,42 +319,26 @@ impl<'p> Enumeration<'p> {
 
     /// Returns the states after a step, with each possible combination of faults.
     fn successors(&self, mut state: State, node: Node, step: &NumberedStep) -> Vec<State> {
-        let program = self.instance.program;
+        let program = self.program;
         let may_fail = program.faulty.is_none_or(|faulty| faulty == node);
         let addressees: Vec<Node> = running(program, &state).collect();
         state.locals[node] = step.next;
         state.lead[node] += u8::from(program.drift.is_some());
-        let crash = (may_fail && state.left.crashes > 0).then(|| crash(state.clone(), node));
-        let mut all = vec![state];
+        let mut all = Vec::from_iter((may_fail && state.left.crashes > 0).then(|| crash(state.clone(), node)));
+        if may_fail && state.left.restarts > 0 {
+            let mut restarted = state.clone();
+            restarted.left.restarts -= 1;
+            restarted.locals[node] = step.restarted;
+            all.push(restarted);
+        }
+        all.push(state);
         for to in addressees {
             let sent: Vec<usize> =
                 step.sent.iter().copied().filter(|&sent| self.messages.values[sent].node == to).collect();
-            if sent.is_empty() {
-                continue;
-            }
-            for mut state in std::mem::take(&mut all) {
-                if may_fail && to != node && state.left.omissions > 0 {
-                    all.push(State {
-                        left: Faults { omissions: state.left.omissions - 1, ..state.left },
-                        ..state.clone()
-                    });
-                }
-                self.send(&mut state.in_flight, node, &sent);
-                if may_fail && to != node && state.left.duplications > 0 {
-                    let mut doubled = state.clone();
-                    doubled.left.duplications -= 1;
-                    self.send(&mut doubled.in_flight, node, &sent);
-                    all.push(doubled);
-                }
-                all.push(state);
+            if !sent.is_empty() {
+                all = all.iter().flat_map(|state| self.transmit(state, node, to, &sent, may_fail)).collect();
             }
         }
-        for mut state in all.iter().filter(|state| may_fail && state.left.restarts > 0).cloned().collect::<Vec<_>>() {
-            state.left.restarts -= 1;
-            state.locals[node] = step.restarted;
-            all.push(state);
-        }
-        all.extend(crash);
         for state in &mut all {
             let slowest = running(program, state).map(|node| state.lead[node]).min().unwrap_or(0);
             state.lead = state.lead.map(|lead| lead.saturating_sub(slowest));
@@ -228,13 +346,35 @@ impl<'p> Enumeration<'p> {
         all
     }
 
-    /// Adds one copy of each message that a step sends to one node.
+    /// Returns the states after a step has sent messages to one node. Some of them can be lost, and some doubled.
+    fn transmit(&self, state: &State, from: Node, to: Node, sent: &[usize], may_fail: bool) -> Vec<State> {
+        let crashes = state.crashed.contains(&from);
+        if crashes && to == from {
+            return vec![state.clone()];
+        }
+        let may_lose = may_fail && to != from && (crashes || state.left.omissions > 0);
+        let may_double = may_fail && to != from && !crashes && state.left.duplications > 0;
+        let mut all = Vec::new();
+        for kept in if may_lose { subsets(sent) } else { vec![sent.to_vec()] } {
+            for doubled in subsets(if may_double { &kept } else { &[] }) {
+                let mut state = state.clone();
+                state.left.omissions -= u8::from(!crashes && kept.len() < sent.len());
+                state.left.duplications -= u8::from(!doubled.is_empty());
+                self.send(&mut state.in_flight, from, &kept);
+                self.send(&mut state.in_flight, from, &doubled);
+                all.push(state);
+            }
+        }
+        all
+    }
+
+    /// Adds one copy of each message.
     fn send(&self, in_flight: &mut InFlight, from: Node, sent: &[usize]) {
         let mut by_channel = BTreeMap::<Channel, Vec<usize>>::new();
         for &number in sent {
             let message = &self.messages.values[number];
             let carries = |relations: &Vec<RelationId>| relations.is_empty() || relations.contains(&message.relation);
-            let connection = self.instance.program.connections.iter().position(carries);
+            let connection = self.program.connections.iter().position(carries);
             by_channel.entry((message.node, connection.map(|connection| (from, connection)))).or_default().push(number);
         }
         for (channel, mut copies) in by_channel {
@@ -246,77 +386,15 @@ impl<'p> Enumeration<'p> {
             sequence.push(copies);
         }
     }
-
-    /// Checks the snapshot of a state. If the state is settled, also notes the outcome of the runs that end there.
-    fn judge(&mut self, state: &State) {
-        let program = self.instance.program;
-        let Some(snapshot) = self.snapshot(&state.locals) else { return };
-        let ultimate = self.ultimate_facts(state);
-        for (relation, property) in program.properties() {
-            let present = of(&snapshot, relation).next().is_some();
-            let violated = match property {
-                Property::Never => present,
-                Property::Finally => ultimate.is_some() && !present,
-                Property::FinallyNever => ultimate.is_some() && present,
-                Property::Key(_) | Property::Seal(..) => false,
-            };
-            self.violated.extend(violated.then_some(relation));
-        }
-        if let Some(ultimate) = ultimate {
-            self.outcomes.insert(Outcome {
-                model: ultimate.iter().filter(|fact| program.is_output(fact.relation)).cloned().collect(),
-                chosen: ultimate.iter().filter(|fact| program.relations[fact.relation].choice).cloned().collect(),
-                crashed: state.crashed.clone(),
-                has_faults: state.left != program.faults,
-            });
-        }
-    }
-
-    /// Returns the global snapshot, if every node has taken a step.
-    fn snapshot(&mut self, locals: &[usize]) -> Option<Rc<Facts>> {
-        if !self.snapshots.contains_key(locals) {
-            let latest: Option<Vec<&Facts>> =
-                locals.iter().map(|&local| self.locals.values[local].latest.as_ref()).collect();
-            let snapshot = self.instance.observe(latest?.into_iter().flatten().cloned().collect());
-            self.snapshots.insert(locals.to_vec(), Rc::new(snapshot));
-        }
-        self.snapshots.get(locals).cloned()
-    }
-
-    /// Returns the facts that stay true at the running nodes, if the state is settled.
-    fn ultimate_facts(&mut self, state: &State) -> Option<Facts> {
-        if !state.in_flight.is_empty() {
-            return None;
-        }
-        let mut cycles = Vec::new();
-        for node in running(self.instance.program, state) {
-            cycles.push(self.silent_cycle(state.locals[node])?);
-        }
-        let always = |cycle: &Vec<Rc<NumberedStep>>| {
-            cycle[1..].iter().fold(cycle[0].derived.clone(), |facts, step| self.instance.common(&facts, &step.derived))
-        };
-        Some(cycles.iter().flat_map(always).collect())
-    }
-
-    /// Returns the steps without messages that lead a node back to its state, if there are such steps.
-    fn silent_cycle(&mut self, start: usize) -> Option<Vec<Rc<NumberedStep>>> {
-        let mut cycle: Vec<Rc<NumberedStep>> = Vec::new();
-        loop {
-            let step = self.step(cycle.last().map_or(start, |last| last.next), Vec::new());
-            if !step.sent.is_empty() || cycle.iter().any(|earlier| earlier.next == step.next) {
-                return None;
-            }
-            let closed = step.next == start;
-            cycle.push(step);
-            if closed {
-                return Some(cycle);
-            }
-        }
-    }
 }
 
 fn running(program: &Program, state: &State) -> impl Iterator<Item = Node> {
     (0..program.nodes).filter(|node| !state.crashed.contains(node))
+}
+
+/// Returns the facts of `crashed`.
+fn crashes(state: &State) -> Facts {
+    state.crashed.iter().map(|&node| Fact { relation: CRASHED, node, values: Vec::new() }).collect()
 }
 
 /// Returns the state in which a node has crashed. The node receives nothing any more.
@@ -328,32 +406,38 @@ fn crash(mut state: State, node: Node) -> State {
     state
 }
 
-/// Returns each multiset that a node can receive, with what remains in flight. Returns `None` if there are too many.
-fn deliveries(program: &Program, in_flight: &InFlight, node: Node) -> Option<Vec<(Vec<usize>, InFlight)>> {
-    let channels = || in_flight.iter().filter(|((to, _), _)| *to == node);
-    let copies = channels().flat_map(|(_, sequence)| sequence).map(Vec::len).sum::<usize>();
-    if copies > MAX_COPIES {
-        return None;
-    }
-    let most = if program.serial.contains(&node) { 1 } else { copies };
+fn has_too_many_copies(program: &Program, in_flight: &InFlight) -> bool {
+    let copies = || in_flight.values().flatten().flatten();
+    let most = MAX_COPIES + usize::from(program.faults.duplications);
+    copies().any(|message| copies().filter(|&other| other == message).count() > most)
+}
+
+fn subsets<T: Copy>(items: &[T]) -> Vec<Vec<T>> {
+    let subset =
+        |bits: usize| (0..items.len()).filter(|index| bits >> index & 1 == 1).map(|index| items[index]).collect();
+    (0..1 << items.len()).map(subset).collect()
+}
+
+/// Returns each multiset of at most `most` messages that a node can receive, with what remains in flight.
+fn deliveries(in_flight: &InFlight, node: Node, most: usize) -> Vec<(Vec<Waiting>, InFlight)> {
     let mut all = vec![(Vec::new(), in_flight.clone())];
     let mut smaller = 0..1;
     // A delivery is a smaller delivery and one more copy from the first multiset of some channel.
     for _ in 0..most {
-        let mut larger = BTreeSet::new();
+        let mut larger = BTreeMap::new();
         for (received, rest) in &all[smaller] {
-            for (channel, sequence) in rest.iter().filter(|((to, _), _)| *to == node) {
+            for (&channel, sequence) in rest.iter().filter(|((to, _), _)| *to == node) {
                 for (index, &message) in sequence[0].iter().enumerate() {
-                    let mut received = [received.as_slice(), &[message]].concat();
+                    let mut received = [received.as_slice(), &[(channel, message)]].concat();
                     received.sort_unstable();
-                    larger.insert((received, without(rest, channel, index)));
+                    larger.entry(received).or_insert_with(|| without(rest, &channel, index));
                 }
             }
         }
         smaller = all.len()..all.len() + larger.len();
         all.extend(larger);
     }
-    Some(all)
+    all
 }
 
 /// Returns the messages in flight, without one copy of the first multiset of a channel.

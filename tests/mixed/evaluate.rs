@@ -2,8 +2,8 @@
 //! Shorthands get their meaning directly. They are never expanded.
 
 use super::program::{
-    Atom, Comparison, Fact, LAST_EVENT, Literal, NODE, Node, Program, Property, RelationId, Rule, RuleKind, Storage,
-    Term, VARIABLES, Valuation, Value,
+    Atom, Comparison, Fact, HERE, LAST_EVENT, Literal, NODE, NOWHERE, Node, Program, Property, RESTARTED, RelationId, Rule,
+    RuleKind, Storage, Term, VARIABLES, Valuation, Value,
 };
 use std::collections::BTreeSet;
 
@@ -21,8 +21,10 @@ pub struct Local {
     carried: Facts,
     /// What each `once` rule derived in the step before, with the index of the rule.
     due: BTreeSet<(usize, Fact)>,
-    /// The facts of sealed and sealing relations in all steps so far. This is history, so a restart does not lose it.
-    history: Facts,
+    /// The facts of sealed and sealing relations in all steps so far. A restart does not lose them.
+    past: Facts,
+    /// The timers that are set.
+    pub timers: Facts,
     /// The facts of the latest step that properties read in snapshots.
     pub latest: Option<Facts>,
 }
@@ -30,12 +32,15 @@ pub struct Local {
 /// The result of a local step.
 pub struct Step {
     pub derived: Facts,
+    /// The messages, without timers.
     pub sent: Facts,
+    /// The facts for which the body of a `may` rule is true, with the index of the rule.
+    pub offers: BTreeSet<(usize, Fact)>,
     pub next: Local,
     /// The next state if the node restarts.
     pub restarted: Local,
-    /// The relations whose `never`, `key` or `seal` the step violates.
-    pub violated: Vec<RelationId>,
+    /// The relations whose `never`, `key` or `seal` the step violates, or whose `reachable` it satisfies.
+    pub witnessed: Vec<RelationId>,
 }
 
 /// A program under one valuation.
@@ -48,6 +53,11 @@ pub struct Instance<'p> {
 impl Local {
     pub fn initial(node: Node) -> Self {
         Self { node, ..Self::default() }
+    }
+
+    /// Returns whether two states differ only in what properties remember.
+    pub fn acts_like(&self, other: &Local) -> bool {
+        (self.steps, &self.carried, &self.due, &self.timers) == (other.steps, &other.carried, &other.due, &other.timers)
     }
 }
 
@@ -67,9 +77,10 @@ impl<'p> Instance<'p> {
         Self { program, facts }
     }
 
-    /// Takes a step of a node that receives these messages.
+    /// Takes a step of a node that gets these messages, timers or inputs.
     pub fn step(&self, local: &Local, received: Facts) -> Step {
         let program = self.program;
+        let mut timers = &local.timers - &received;
         let mut derived = received;
         derived.extend(self.given(local.node, None).chain(self.given(local.node, Some(local.steps + 1))));
         derived.extend(local.carried.iter().cloned());
@@ -79,11 +90,12 @@ impl<'p> Instance<'p> {
             derived = self.merge(derived);
         }
 
-        let once = program.rules.iter().enumerate().filter(|(_, rule)| rule.kind == RuleKind::Once);
-        let due: BTreeSet<_> =
-            once.flat_map(|(index, rule)| apply(rule, &derived).into_iter().map(move |fact| (index, fact))).collect();
+        let due = self.heads_by_rule(|kind| kind == RuleKind::Once, &derived);
         let mut sent = self.consequences(RuleKind::Async, &derived);
         sent.extend(due.difference(&local.due).map(|(_, fact)| fact.clone()));
+        let (set, sent): (Facts, Facts) = sent.into_iter().partition(|fact| program.is_timer(fact.relation));
+        timers.extend(set);
+        timers.retain(|timer| !self.rules(RuleKind::Cancel).any(|rule| cancels(rule, &derived, timer)));
 
         let mut carried = self.consequences(RuleKind::Next, &derived);
         carried.extend(derived.iter().filter(|fact| program.relations[fact.relation].kept).cloned());
@@ -95,18 +107,27 @@ impl<'p> Instance<'p> {
             steps: (local.steps + 1).min(LAST_EVENT),
             carried: self.merge(carried),
             due,
-            history: local.history.iter().chain(sealing).cloned().collect(),
+            past: local.past.iter().chain(sealing).cloned().collect(),
+            timers,
             latest: Some(derived.iter().filter(|fact| self.is_observed(fact.relation)).cloned().collect()),
         };
-        let violated = program.properties().filter(|&(id, property)| violates(id, property, &derived, &local.history));
-        let violated = violated.map(|(id, _)| id).collect();
-        Step { sent: self.merge(sent), restarted: self.restart(&next), next, violated, derived }
+        let witnessed = program.properties().filter(|&(id, property)| witnesses(id, property, &derived, &local.past));
+        let witnessed = witnessed.map(|(id, _)| id).collect();
+        let offers = self.heads_by_rule(|kind| matches!(kind, RuleKind::May(_)), &derived);
+        Step { sent: self.merge(sent), offers, restarted: self.restart(&next), next, witnessed, derived }
     }
 
-    /// Returns the snapshot of the latest steps of all nodes, with what observer rules derive from it.
+    /// Returns a snapshot with what observer rules derive from it.
     pub fn observe(&self, mut snapshot: Facts) -> Facts {
-        snapshot.extend(self.consequences(RuleKind::Observer, &snapshot));
+        for rule in self.rules(RuleKind::Observer) {
+            snapshot.extend(apply(rule, &snapshot));
+        }
         snapshot
+    }
+
+    /// Returns what the history rules derive, if they are applied once to these facts.
+    pub fn remember(&self, facts: &Facts) -> Facts {
+        self.consequences(RuleKind::History, facts)
     }
 
     /// Returns what is true in both of two steps. A cell that merges has the greatest value that is below both.
@@ -125,7 +146,8 @@ impl<'p> Instance<'p> {
         one.iter().filter_map(meet).collect()
     }
 
-    fn given(&self, node: Node, step: Option<u8>) -> impl Iterator<Item = Fact> {
+    /// Returns the events of a step of a node, or its static facts.
+    pub fn given(&self, node: Node, step: Option<u8>) -> impl Iterator<Item = Fact> {
         self.facts.iter().filter(move |(fact, at)| fact.node == node && *at == step).map(|(fact, _)| fact.clone())
     }
 
@@ -135,6 +157,11 @@ impl<'p> Instance<'p> {
 
     fn consequences(&self, kind: RuleKind, facts: &Facts) -> Facts {
         self.rules(kind).flat_map(|rule| apply(rule, facts)).collect()
+    }
+
+    fn heads_by_rule(&self, wanted: fn(RuleKind) -> bool, facts: &Facts) -> BTreeSet<(usize, Fact)> {
+        let rules = self.program.rules.iter().enumerate().filter(|(_, rule)| wanted(rule.kind));
+        rules.flat_map(|(index, rule)| apply(rule, facts).into_iter().map(move |fact| (index, fact))).collect()
     }
 
     fn merges(&self, relation: RelationId) -> bool {
@@ -188,13 +215,17 @@ impl<'p> Instance<'p> {
         next
     }
 
-    /// Returns the state after a restart: the durable facts, and the `@1` facts of the other derived relations.
+    /// Returns the state after a restart: the durable facts and timers, the `@1` facts of the other derived relations,
+    /// and `restarted()`.
     fn restart(&self, local: &Local) -> Local {
         let durable = |fact: &Fact| self.program.relations[fact.relation].durable;
         let again =
             self.given(local.node, Some(1)).filter(|fact| self.program.is_derived(fact.relation) && !durable(fact));
-        let carried = local.carried.iter().filter(|fact| durable(fact)).cloned().chain(again).collect();
-        Local { carried, due: BTreeSet::new(), ..local.clone() }
+        let restarted = Fact { relation: RESTARTED, node: local.node, values: Vec::new() };
+        let carried =
+            local.carried.iter().filter(|fact| durable(fact)).cloned().chain(again).chain([restarted]).collect();
+        let timers = local.timers.iter().filter(|timer| durable(timer)).cloned().collect();
+        Local { carried, timers, due: BTreeSet::new(), ..local.clone() }
     }
 
     fn is_in_seal(&self, relation: RelationId) -> bool {
@@ -203,9 +234,8 @@ impl<'p> Instance<'p> {
     }
 
     fn is_observed(&self, relation: RelationId) -> bool {
-        let reads = |literal: &Literal| matches!(literal, Literal::Positive(atom) | Literal::Negated(atom) if atom.relation == relation);
         matches!(self.program.relations[relation].property, Some(Property::Finally | Property::FinallyNever))
-            || self.rules(RuleKind::Observer).any(|rule| rule.body.iter().any(reads))
+            || self.program.reads(relation, |kind| kind == RuleKind::Observer)
     }
 }
 
@@ -220,30 +250,51 @@ fn with(row: &Fact, column: usize, value: &Value) -> Fact {
     row
 }
 
-/// Returns whether a step with the facts `derived` violates the property of a relation.
-fn violates(relation: RelationId, property: &Property, derived: &Facts, history: &Facts) -> bool {
+/// Returns whether a step with the facts `derived` decides the property of a relation.
+fn witnesses(relation: RelationId, property: &Property, derived: &Facts, past: &Facts) -> bool {
     let mut facts = of(derived, relation);
     match *property {
         Property::Finally | Property::FinallyNever => false,
-        Property::Never => facts.next().is_some(),
+        Property::Never | Property::Reachable => facts.next().is_some(),
         Property::Key(column) => facts
             .any(|one| of(derived, relation).any(|other| one != other && one.values[column] == other.values[column])),
         Property::Seal(by, constant) => facts.any(|fact| {
             let epoch = &fact.values[0];
             constant.is_none_or(|constant| *epoch == Value::Integer(constant))
-                && of(history, by).any(|seal| seal.values[0] == *epoch)
-                && !history.contains(fact)
+                && of(past, by).any(|seal| seal.values[0] == *epoch)
+                && !past.contains(fact)
         }),
     }
 }
 
-/// Returns the heads that a rule derives from these facts.
-fn apply(rule: &Rule, facts: &Facts) -> Vec<Fact> {
+/// Returns the bindings that satisfy the body of a rule. A rule without a body applies at the node of the facts.
+fn bindings(rule: &Rule, facts: &Facts) -> Vec<Binding> {
+    if rule.body.is_empty() {
+        let itself = Atom { relation: NODE, location: HERE, terms: vec![HERE] };
+        return satisfy(&Literal::Positive(itself), Binding::default(), facts);
+    }
     let mut bindings = vec![Binding::default()];
     for literal in &rule.body {
         bindings = bindings.into_iter().flat_map(|binding| satisfy(literal, binding, facts)).collect();
     }
-    bindings.iter().map(|binding| instantiate(&rule.head, binding)).collect()
+    bindings
+}
+
+/// Returns the heads that a rule derives from these facts.
+fn apply(rule: &Rule, facts: &Facts) -> Vec<Fact> {
+    let bindings = bindings(rule, facts);
+    let [Term::Count(counted)] = &rule.head.terms[..] else {
+        return bindings.iter().map(|binding| instantiate(&rule.head, binding)).collect();
+    };
+    let count = bindings.iter().map(|binding| evaluate(counted, binding)).collect::<BTreeSet<_>>().len();
+    let row = Fact { relation: rule.head.relation, node: NOWHERE, values: vec![Value::Integer(count as i64)] };
+    if count > 0 { vec![row] } else { Vec::new() }
+}
+
+/// Returns whether a `delete` rule cancels a timer in a step with these facts.
+fn cancels(rule: &Rule, facts: &Facts, timer: &Fact) -> bool {
+    let (head, timer) = (Literal::Positive(rule.head.clone()), Facts::from([timer.clone()]));
+    bindings(rule, facts).into_iter().any(|binding| !satisfy(&head, binding, &timer).is_empty())
 }
 
 /// Returns the extensions of a binding that satisfy a literal.
@@ -303,7 +354,7 @@ fn evaluate(term: &Term, binding: &Binding) -> Value {
             Value::Set(elements) => Value::Integer(elements.len() as i64),
             other => panic!("{other:?} is no set"),
         },
-        Term::Anonymous | Term::Unknown => panic!("{term:?} has no value"),
+        Term::Anonymous | Term::Unknown | Term::Count(_) => panic!("{term:?} has no value"),
     }
 }
 

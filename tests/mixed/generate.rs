@@ -1,10 +1,13 @@
 //! Generates the programs that the test checks.
 //!
-//! A program grows by blocks. Each block adds a relation, and its rules read earlier relations. So the program is
-//! stratified, and no message depends on itself.
+//! A program grows by blocks. Each block adds a relation, and its deductive rules read earlier relations. So the program
+//! is stratified.
+
+mod environment;
+mod questions;
 
 use super::program::{
-    Atom, Comparison, Faults, Given, HERE, LAST_EVENT, Literal, NODE, Node, Program, Property, Relation, RelationId,
+    Atom, CRASHED, RESTARTED, Comparison, Faults, Given, HERE, LAST_EVENT, Literal, NODE, Node, Program, Property, Relation, RelationId,
     Rule, RuleKind, Storage, Term, VARIABLES,
 };
 use rand::rngs::ChaCha8Rng;
@@ -21,27 +24,42 @@ const MERGED: Term = Term::Variable(4);
 /// Names of variables that an expansion of shorthands might also use.
 const HOSTILE: [&str; 12] = ["C1", "C2", "C3", "X1", "X2", "L1", "L2", "A", "B", "K", "V", "W"];
 
-/// Returns the program of a seed.
-pub fn program(seed: u64) -> Program {
+/// A feature that a program can be asked to have.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Feature {
+    Timers,
+    Timely,
+    History,
+    May,
+    Reachable,
+    Omissions,
+    Crashes,
+    Restarts,
+    Duplications,
+}
+
+impl Feature {
+    pub const ALL: [Feature; 9] = {
+        use Feature::*;
+        [Timers, Timely, History, May, Reachable, Omissions, Crashes, Restarts, Duplications]
+    };
+}
+
+/// Returns the program of a seed. It has the feature in focus and few others. Without a focus, it mixes features freely.
+pub fn program(seed: u64, focus: Option<Feature>) -> Program {
+    let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    rng.set_stream(focus.map_or(0, |focus| focus as u64 + 1));
+    let mut features = Vec::from_iter(focus);
+    while features.is_empty() || rng.random_ratio(if focus.is_some() { 45 } else { 55 }, 100) {
+        features.extend(Feature::ALL.choose(&mut rng));
+    }
     let mut generator =
-        Generator { rng: ChaCha8Rng::seed_from_u64(seed), program: Program::default(), readable: Vec::new() };
-    generator.program.nodes = if generator.chance(25) { 3 } else { 2 };
-    generator.program.relations.push(Relation { name: "node".to_string(), columns: 1, ..Relation::default() });
-    generator.add_inputs();
-    generator.add_message(1);
-    if generator.chance(25) {
-        generator.add_message(1);
+        Generator { rng, features, program: Program::default(), readable: Vec::new(), global: Vec::new() };
+    generator.program.nodes = if generator.chance(20) { 3 } else { 2 };
+    for (name, columns) in [("node", 1), ("restarted", 0), ("crashed", 0)] {
+        generator.program.relations.push(Relation { name: name.to_string(), columns, ..Relation::default() });
     }
-    for _ in 0..generator.rng.random_range(1..=2) {
-        generator.add_state();
-    }
-    if generator.chance(40) {
-        generator.add_message(0);
-        generator.add_state();
-    }
-    if generator.chance(10) {
-        generator.add_blinker();
-    }
+    generator.add_protocol();
     generator.add_questions();
     generator.add_restrictions();
     generator.add_faults();
@@ -58,17 +76,25 @@ fn atom(relation: RelationId, terms: Vec<Term>) -> Atom {
 #[derive(Clone, Copy)]
 struct Readable {
     relation: RelationId,
-    /// Whether its facts hold in finitely many steps only.
+    /// Whether its facts hold only in a step that gets an event, a message or a timer.
     transient: bool,
 }
 
 struct Generator {
     rng: ChaCha8Rng,
+    /// The features of the program. A fault occurs as often as its limit says.
+    features: Vec<Feature>,
     program: Program,
     readable: Vec<Readable>,
+    /// The relations of integers that have no location.
+    global: Vec<RelationId>,
 }
 
 impl Generator {
+    fn has(&self, feature: Feature) -> bool {
+        self.features.contains(&feature)
+    }
+
     fn chance(&mut self, percent: u32) -> bool {
         self.rng.random_ratio(percent, 100)
     }
@@ -144,13 +170,58 @@ impl Generator {
             .collect()
     }
 
-    fn add_inputs(&mut self) {
+    /// Adds the operational rules. Timers and inputs multiply the states, so programs with them have fewer messages.
+    fn add_protocol(&mut self) {
+        let has_timers = self.has(Feature::Timers) || self.has(Feature::Timely);
+        let is_small = has_timers || self.has(Feature::May);
+        let values = if is_small && self.chance(65) { 1 } else { 2 };
+        self.add_events(values);
+        if self.has(Feature::Restarts) && self.chance(35) {
+            self.add_recovery();
+        }
+        if self.has(Feature::May) {
+            self.add_may();
+        }
+        let has_rounds = is_small && self.chance(if self.has(Feature::Timely) { 55 } else { 15 });
+        if has_rounds {
+            self.add_rounds(has_timers);
+        } else {
+            let is_early = has_timers && self.chance(50);
+            if is_early {
+                self.add_timer();
+            }
+            self.add_message(1);
+            if !is_small && self.chance(25) {
+                self.add_message(1);
+            }
+            if has_timers && (!is_early || self.chance(20)) {
+                self.add_timer();
+            }
+        }
+        for _ in 0..self.rng.random_range(1..=2) {
+            self.add_state();
+        }
+        if !has_rounds && self.chance(if is_small { 25 } else { 40 }) {
+            self.add_message(0);
+            self.add_state();
+        }
+        if self.chance(10) {
+            self.add_blinker();
+        }
+        self.add_feedback();
+    }
+
+    fn add_events(&mut self, values: i64) {
         let go = self.relation("go", 1);
         let is_static = self.chance(12);
-        for value in 1..=2 {
-            let node = if self.chance(60) { 0 } else { self.node() };
-            let step = if value == 2 && self.chance(50) { LAST_EVENT } else { 1 };
+        let has_twin = self.program.nodes == 3 && values == 1 && self.chance(50);
+        for value in 1..=values {
+            let node = if has_twin || self.chance(70) { 0 } else { self.node() };
+            let step = if value == 2 && self.chance(35) { LAST_EVENT } else { 1 };
             self.fact(go, node, vec![Term::Integer(value)], (!is_static).then_some(step));
+        }
+        if has_twin {
+            self.fact(go, 2, vec![Term::Integer(1)], (!is_static).then_some(1));
         }
         self.readable.push(Readable { relation: go, transient: !is_static });
     }
@@ -176,7 +247,7 @@ impl Generator {
         THERE
     }
 
-    /// Adds a rule that sends finitely many messages, unless its body blinks.
+    /// Adds a rule that does not send in every step.
     fn add_sender(&mut self, relation: RelationId, to: Node, terms: Vec<Term>) {
         let once = self.chance(45) || !self.readable.iter().any(|readable| readable.transient);
         let mut body = self.body(!once);
@@ -197,7 +268,9 @@ impl Generator {
     }
 
     fn add_state(&mut self) {
-        let relation = match self.rng.random_range(0..14) {
+        let relation = match self.rng.random_range(0..16) {
+            _ if self.has(Feature::Duplications) && self.chance(40) => self.add_repetition(),
+            14 | 15 => self.add_repetition(),
             0 | 1 => self.add_store(1),
             2 => self.add_keyed(),
             3 => self.add_sealed(),
@@ -250,6 +323,19 @@ impl Generator {
         self.rule(RuleKind::Next, row.clone(), vec![Literal::Positive(write)]);
         self.rule(RuleKind::Next, row.clone(), vec![Literal::Positive(row), Literal::Negated(any_write)]);
         last
+    }
+
+    /// Adds a relation for the facts that hold in two different steps.
+    fn add_repetition(&mut self) -> RelationId {
+        let (seen, again) = (self.relation("seen", 1), self.relation("again", 1));
+        let mut body = self.body(self.readable.iter().any(|readable| readable.transient));
+        self.rule(RuleKind::Next, atom(seen, vec![X]), body.clone());
+        body.push(Literal::Positive(atom(seen, vec![X])));
+        self.rule(RuleKind::Deductive, atom(again, vec![X]), body);
+        self.program.relations[seen].kept = true;
+        self.program.relations[again].kept = true;
+        self.readable.push(Readable { relation: seen, transient: false });
+        again
     }
 
     fn add_table(&mut self) -> RelationId {
@@ -315,55 +401,16 @@ impl Generator {
         self.readable.push(Readable { relation, transient: false });
     }
 
-    /// Picks a derived relation. Later relations are more likely.
-    fn derived(&mut self) -> RelationId {
-        let derived: Vec<_> = (0..self.program.relations.len()).filter(|&id| self.program.is_derived(id)).collect();
-        let back = (1..derived.len()).take_while(|_| self.chance(40)).count();
-        derived[derived.len() - 1 - back]
-    }
-
-    fn add_questions(&mut self) {
-        let properties = self.pick(&[0, 0, 0, 1, 1, 1, 2]);
-        let outputs = if properties == 0 { self.pick(&[0, 1, 1, 2]) } else { self.pick(&[0, 0, 1, 2]) };
-        for _ in 0..outputs {
-            let output = self.derived();
-            self.program.relations[output].output = true;
-        }
-        if (outputs > 0 || properties == 0) && self.chance(35) {
-            let choice = self.derived();
-            self.program.relations[choice].choice = true;
-        }
-        for _ in 0..properties {
-            self.add_property();
-        }
-    }
-
-    fn add_property(&mut self) {
-        let relation = self.relation("p", 0);
-        let property = self.pick(&[Property::Never, Property::Never, Property::Finally, Property::FinallyNever]);
-        let (first, second) = (self.source(false), self.source(false));
-        let mut body = vec![Literal::Positive(self.reading(first, X))];
-        let observes = self.chance(35);
-        let location = if observes { Term::Node(self.node()) } else { HERE };
-        match self.rng.random_range(0..3) {
-            0 if !observes && property == Property::Finally => body = self.body(false),
-            0 | 1 => body.extend([
-                Literal::Positive(Atom { location: if observes { THERE } else { HERE }, ..self.reading(second, Y) }),
-                Literal::Compare(X, Comparison::Different, Y),
-            ]),
-            _ => body.push(Literal::Negated(Atom { location, ..self.reading(second, X) })),
-        }
-        self.rule(if observes { RuleKind::Observer } else { RuleKind::Deductive }, atom(relation, Vec::new()), body);
-        self.program.relations[relation].property = Some(property);
-    }
-
     fn add_restrictions(&mut self) {
+        self.program.timely = self.has(Feature::Timely);
         if self.chance(35) {
             self.program.serial = if self.chance(60) { (0..self.program.nodes).collect() } else { vec![1] };
         }
         if self.chance(35) {
-            let is_sent =
-                |&id: &usize| self.program.has_rule(RuleKind::Async, id) || self.program.has_rule(RuleKind::Once, id);
+            let is_sent = |&id: &usize| {
+                let kinds = [RuleKind::Async, RuleKind::Once];
+                !self.program.is_timer(id) && kinds.iter().any(|&kind| self.program.has_rule(kind, id))
+            };
             let sent: Vec<RelationId> = (0..self.program.relations.len()).filter(is_sent).collect();
             self.program.connections = match self.rng.random_range(0..4) {
                 0 => sent.into_iter().map(|relation| vec![relation]).collect(),
@@ -377,18 +424,16 @@ impl Generator {
     }
 
     fn add_faults(&mut self) {
-        let mut faults = Faults::default();
-        for _ in 0..self.pick(&[0, 0, 0, 1, 1, 1, 2]) {
-            match self.rng.random_range(0..4) {
-                0 => faults.omissions += 1,
-                1 => faults.crashes = 1,
-                2 => faults.restarts += 1,
-                _ => faults.duplications += 1,
-            }
-        }
+        let limit = |fault| self.features.iter().filter(|&&feature| feature == fault).take(2).count() as u8;
+        let faults = Faults {
+            omissions: limit(Feature::Omissions),
+            crashes: limit(Feature::Crashes),
+            restarts: limit(Feature::Restarts),
+            duplications: limit(Feature::Duplications),
+        };
         self.program.faults = faults;
         if faults != Faults::default() && self.chance(35) {
-            self.program.faulty = Some(self.node());
+            self.program.faulty = Some(if self.chance(35) { 0 } else { self.node() });
         }
         for id in 0..self.program.relations.len() {
             self.program.relations[id].durable = faults.restarts > 0 && self.program.is_derived(id) && self.chance(50);
@@ -396,7 +441,10 @@ impl Generator {
     }
 
     fn add_unknowns(&mut self) {
-        if !cfg!(feature = "z3") || !self.chance(20) {
+        if !cfg!(feature = "z3") || self.program.facts.len() < 2 || !self.chance(20) {
+            return;
+        }
+        if self.program.facts[0].atom.relation != self.program.facts[1].atom.relation {
             return;
         }
         let (constant, maybe) = self.pick(&[(true, false), (true, false), (false, true), (false, true), (true, true)]);
@@ -406,8 +454,14 @@ impl Generator {
             self.program.facts[second].atom.terms = vec![Term::Unknown];
             self.program.least = self.pick(&[None, None, Some(1), Some(2)]);
         }
-        // Lattices §7: a program with tuples or columns that merge needs values for its unknown inputs.
-        if self.program.has_lattice() || self.program.has_tuple() {
+        // Lattices §7: a program with tuples or columns that merge needs values for its unknown inputs. So does a
+        // program with `?v` and one of the words for the environment.
+        let program = &self.program;
+        let has_word = [Feature::Timers, Feature::Timely, Feature::History, Feature::May, Feature::Reachable]
+            .iter()
+            .any(|&feature| self.has(feature))
+            || [RESTARTED, CRASHED].iter().any(|&relation| program.reads(relation, |_| true));
+        if program.has_lattice() || program.has_tuple() || constant && has_word {
             self.program.valuation = Some(self.pick(&self.program.valuations()));
         }
     }

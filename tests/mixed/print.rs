@@ -1,8 +1,8 @@
 //! Writes the text and the options of a program that the test checks.
 
 use super::program::{
-    Atom, Comparison, Fact, Given, HERE, Literal, Node, Program, Property, Relation, Rule, RuleKind, Storage, Term,
-    Value,
+    Atom, Comparison, Fact, Given, HERE, Literal, NOWHERE, Node, Program, Property, Relation, Rule, RuleKind, Storage,
+    Term, Value,
 };
 
 const NODES: [&str; 3] = ["a", "b", "c"];
@@ -33,6 +33,7 @@ impl Program {
             items.push("const one = 1, boss = b".to_string());
         }
         items.extend(self.restrictions().0);
+        items.extend(self.timely.then(|| "timely".to_string()));
         items.extend(self.least.map(|least| format!("assume ?v >= {}", self.term(&Term::Integer(least)))));
         items.extend(self.relations.iter().flat_map(|relation| self.declarations(relation)));
         items.extend(self.facts.iter().map(|given| self.given(given)));
@@ -105,6 +106,8 @@ impl Program {
             Storage::Table => Some(format!("table {name}(k -> {})", list(&COLUMNS[1..relation.columns]))),
             Storage::Max => Some(format!("lattice {name}(V: max)")),
             Storage::Set => Some(format!("lattice {name}(V: set)")),
+            Storage::Timer => Some(format!("timer {name}")),
+            Storage::History => Some(format!("history {name}")),
         });
         let pattern = |column: usize, term: &Term| {
             list((0..relation.columns).map(|other| self.term(if other == column { term } else { &Term::Anonymous })))
@@ -114,6 +117,7 @@ impl Program {
             Property::Never => format!("never {name}"),
             Property::Finally => format!("finally {name}"),
             Property::FinallyNever => format!("finally never {name}"),
+            Property::Reachable => format!("reachable {name}"),
             Property::Key(column) => format!("key {name}({})", pattern(column, &Term::Variable(1))),
             Property::Seal(by, constant) => {
                 let epoch = constant.map_or(Term::Variable(1), Term::Integer);
@@ -130,21 +134,27 @@ impl Program {
     }
 
     fn rule(&self, rule: &Rule) -> String {
-        let located = rule.kind == RuleKind::Observer || rule.head.location == HERE && self.spelling.by_option;
+        let observes = matches!(rule.kind, RuleKind::Observer | RuleKind::History);
+        let located = observes || !rule.body.is_empty() && rule.head.location == HERE && self.spelling.by_option;
         let sends = matches!(rule.kind, RuleKind::Async | RuleKind::Once);
         let located = located || sends && rule.head.location == HERE;
         let head = self.atom(&rule.head, located);
         let head = match rule.kind {
-            RuleKind::Deductive | RuleKind::Observer => head,
+            RuleKind::Deductive | RuleKind::Observer | RuleKind::History => head,
+            RuleKind::May(None) => format!("may {head}"),
+            RuleKind::May(Some(limit)) => format!("may {} {head}", self.term(&Term::Integer(limit.into()))),
             RuleKind::Next | RuleKind::Replace => format!("{head}@next"),
             RuleKind::Async => format!("{head}@async"),
             RuleKind::Once => format!("once {head}@async"),
-            RuleKind::Delete => format!("delete {head}@next"),
+            RuleKind::Delete | RuleKind::Cancel => format!("delete {head}@next"),
             RuleKind::Change(column) => {
                 let (key, value) = head.rsplit_once(", ").expect("a key and a value");
                 format!("{key}, {}: {value}@next", COLUMNS[column])
             }
         };
+        if rule.body.is_empty() {
+            return head;
+        }
         format!("{head} :- {}", list(rule.body.iter().map(|literal| self.literal(literal, located))))
     }
 
@@ -168,7 +178,7 @@ impl Program {
     /// Returns an atom. The location `HERE` is left out, unless `located` is set.
     fn atom(&self, atom: &Atom, located: bool) -> String {
         let name = &self.relations[atom.relation].name;
-        let shown = (located || atom.location != HERE) && name != "node";
+        let shown = (located || atom.location != HERE) && name != "node" && atom.location != Term::Node(NOWHERE);
         let location = shown.then(|| format!("#{}", self.term(&atom.location)));
         format!("{name}({})", list(location.into_iter().chain(atom.terms.iter().map(|term| self.term(term)))))
     }
@@ -184,6 +194,7 @@ impl Program {
             Term::Unknown => "?v".to_string(),
             Term::Pair(pair) => format!("({}, {})", self.term(&pair.0), self.term(&pair.1)),
             Term::Singleton(element) => format!("{{{}}}", self.term(element)),
+            Term::Count(counted) => format!("count<{}>", self.term(counted)),
             Term::Size(set) => format!("size({})", self.term(set)),
         }
     }

@@ -11,6 +11,15 @@ pub type RelationId = usize;
 /// The built-in relation `node`.
 pub const NODE: RelationId = 0;
 
+/// The built-in relation `restarted`.
+pub const RESTARTED: RelationId = 1;
+
+/// The built-in relation `crashed`.
+pub const CRASHED: RelationId = 2;
+
+/// Stands for the node of a fact that has no location.
+pub const NOWHERE: Node = usize::MAX;
+
 /// The last step that can have an event.
 pub const LAST_EVENT: u8 = 2;
 
@@ -42,6 +51,8 @@ pub enum Term {
     Singleton(Box<Term>),
     /// The number of elements of a set.
     Size(Box<Term>),
+    /// The aggregate `count`. It is the only argument of a head without a location.
+    Count(Box<Term>),
 }
 
 /// The location of a rule that applies at every node.
@@ -86,6 +97,11 @@ pub enum RuleKind {
     Change(usize),
     /// Deletes a row of a table. The head has the key.
     Delete,
+    /// Cancels timers. The head can have `_`.
+    Cancel,
+    /// Offers an input, at most this often.
+    May(Option<u8>),
+    History,
     Observer,
 }
 
@@ -116,6 +132,8 @@ pub enum Storage {
     Max,
     /// The only column merges with `set`.
     Set,
+    Timer,
+    History,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -123,6 +141,7 @@ pub enum Property {
     Never,
     Finally,
     FinallyNever,
+    Reachable,
     /// The column with this index is a key.
     Key(usize),
     /// This relation seals the first column: all its values, or only the constant.
@@ -161,7 +180,7 @@ pub struct Spelling {
     pub by_option: bool,
 }
 
-/// A program with its options. A deductive rule comes after all deductive rules for the relations that it reads.
+/// A program with its options. A deductive or observer rule comes after all such rules for the relations that it reads.
 #[derive(Debug, Clone, Default)]
 pub struct Program {
     pub nodes: usize,
@@ -172,6 +191,7 @@ pub struct Program {
     /// The relations of each ordered connection. An empty list stands for all relations.
     pub connections: Vec<Vec<RelationId>>,
     pub drift: Option<u8>,
+    pub timely: bool,
     pub faults: Faults,
     pub faulty: Option<Node>,
     /// The least value that an assumption allows for `?v`.
@@ -199,7 +219,28 @@ impl Program {
 
     /// Returns whether operational rules derive the relation.
     pub fn is_derived(&self, relation: RelationId) -> bool {
-        self.rules.iter().any(|rule| rule.kind != RuleKind::Observer && rule.head.relation == relation)
+        let is_operational = |rule: &&Rule| !matches!(rule.kind, RuleKind::Observer | RuleKind::History);
+        self.rules.iter().filter(is_operational).any(|rule| rule.head.relation == relation)
+    }
+
+    /// Returns whether a rule of a kind that `wanted` accepts has the relation in its body.
+    pub fn reads(&self, relation: RelationId, wanted: fn(RuleKind) -> bool) -> bool {
+        let mut literals = self.rules.iter().filter(|rule| wanted(rule.kind)).flat_map(|rule| &rule.body);
+        literals.any(
+            |literal| matches!(literal, Literal::Positive(atom) | Literal::Negated(atom) if atom.relation == relation),
+        )
+    }
+
+    pub fn has_storage(&self, storage: Storage) -> bool {
+        self.relations.iter().any(|relation| relation.storage == storage)
+    }
+
+    pub fn has_may(&self) -> bool {
+        self.rules.iter().any(|rule| matches!(rule.kind, RuleKind::May(_)))
+    }
+
+    pub fn is_timer(&self, relation: RelationId) -> bool {
+        self.relations[relation].storage == Storage::Timer
     }
 
     pub fn declares_output(&self) -> bool {
@@ -210,7 +251,7 @@ impl Program {
         if self.declares_output() { self.relations[relation].output } else { self.is_derived(relation) }
     }
 
-    /// Semantics §3: a program asks for confluence if it declares an `output`, or neither `never` nor `finally`.
+    /// Semantics §3: a program asks for confluence if it declares an `output`, or no `never`, `finally` or `reachable`.
     pub fn asks_confluence(&self) -> bool {
         self.declares_output()
             || self.properties().all(|(_, property)| matches!(property, Property::Key(_) | Property::Seal(..)))
@@ -229,7 +270,7 @@ impl Program {
     }
 
     pub fn has_lattice(&self) -> bool {
-        self.relations.iter().any(|relation| matches!(relation.storage, Storage::Max | Storage::Set))
+        self.has_storage(Storage::Max) || self.has_storage(Storage::Set)
     }
 
     pub fn has_tuple(&self) -> bool {
