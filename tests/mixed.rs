@@ -216,11 +216,14 @@ fn compare_models(program: &Program, truth: &Truth, answer: &Value) -> Result<()
     }
 }
 
-/// Returns the commands for a seed. Each command takes its turn without reductions or theorems.
-fn commands(seed: u64) -> [Vec<&'static str>; 3] {
-    let mut commands = [vec!["check", "--all"], vec!["check"], vec!["explore"]];
-    commands[seed as usize % 3].push("--no-reduction");
-    commands[seed as usize / 3 % 2].push("--no-theorems");
+/// Returns a command with reductions and one without. The commands take turns, also in leaving out theorems.
+fn commands(seed: u64) -> [Vec<&'static str>; 2] {
+    let all = [vec!["check", "--all"], vec!["explore"], vec!["check"]];
+    let mut commands = [0, 1].map(|offset| all[(seed as usize + offset) % 3].clone());
+    commands[1].push("--no-reduction");
+    for command in commands.iter_mut().filter(|command| command[0] == "check" && seed / 3 % 2 == 0) {
+        command.push("--no-theorems");
+    }
     commands
 }
 
@@ -265,7 +268,7 @@ fn from_environment(name: &str, default: u64) -> u64 {
 
 #[test]
 fn answers_are_those_of_a_plain_enumeration() {
-    let (first, count) = (from_environment("WATERSHED_SEED", 0), from_environment("WATERSHED_RANDOM", 400));
+    let (first, count) = (from_environment("WATERSHED_SEED", 0), from_environment("WATERSHED_RANDOM", 500));
     let focus = std::env::var("WATERSHED_FOCUS").ok().map(|name| {
         let is_named = |feature: &Feature| format!("{feature:?}").eq_ignore_ascii_case(&name);
         Feature::ALL.into_iter().find(is_named).expect("a feature")
@@ -287,7 +290,7 @@ fn answers_are_those_of_a_plain_enumeration() {
     let failures: Vec<&str> = reports.iter().filter_map(|report| report.failures.first()).map(String::as_str).collect();
     assert!(failures.is_empty(), "{} programs get wrong answers\n\n{}", failures.len(), failures.join("\n\n"));
     // The shares mean little for a few programs, such as the one of a seed that failed.
-    if count >= 400 && focus.is_none() {
+    if count >= 500 && focus.is_none() {
         assert!(rare.is_empty(), "too few programs have these cases: {rare:?}");
         assert!(skipped * 10 <= compared, "too many programs are too large");
         assert!(verdict_only * 10 <= compared, "too many programs have undefined rows");

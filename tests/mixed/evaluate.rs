@@ -2,8 +2,8 @@
 //! Shorthands get their meaning directly. They are never expanded.
 
 use super::program::{
-    Atom, Comparison, Fact, HERE, LAST_EVENT, Literal, NODE, NOWHERE, Node, Program, Property, RESTARTED, RelationId, Rule,
-    RuleKind, Storage, Term, VARIABLES, Valuation, Value,
+    Atom, Comparison, Fact, HERE, LAST_EVENT, Literal, NODE, NOWHERE, Node, Program, Property, RESTARTED, RelationId,
+    Rule, RuleKind, Storage, Term, VARIABLES, Valuation, Value,
 };
 use std::collections::BTreeSet;
 

@@ -7,8 +7,8 @@ mod environment;
 mod questions;
 
 use super::program::{
-    Atom, CRASHED, RESTARTED, Comparison, Faults, Given, HERE, LAST_EVENT, Literal, NODE, Node, Program, Property, Relation, RelationId,
-    Rule, RuleKind, Storage, Term, VARIABLES,
+    Atom, CRASHED, Comparison, Faults, Given, HERE, LAST_EVENT, Literal, NODE, Node, Program, Property, RESTARTED,
+    Relation, RelationId, Rule, RuleKind, Storage, Term, VARIABLES,
 };
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom, SliceRandom};
@@ -45,6 +45,14 @@ impl Feature {
     };
 }
 
+/// Features with a fault that affects them in a special way. Programs often have both.
+const PARTNERS: [(Feature, Feature); 4] = [
+    (Feature::Timers, Feature::Restarts),
+    (Feature::Timely, Feature::Omissions),
+    (Feature::History, Feature::Crashes),
+    (Feature::May, Feature::Restarts),
+];
+
 /// Returns the program of a seed. It has the feature in focus and few others. Without a focus, it mixes features freely.
 pub fn program(seed: u64, focus: Option<Feature>) -> Program {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
@@ -52,6 +60,11 @@ pub fn program(seed: u64, focus: Option<Feature>) -> Program {
     let mut features = Vec::from_iter(focus);
     while features.is_empty() || rng.random_ratio(if focus.is_some() { 45 } else { 55 }, 100) {
         features.extend(Feature::ALL.choose(&mut rng));
+    }
+    for (feature, partner) in PARTNERS {
+        if features.contains(&feature) && !features.contains(&partner) && rng.random_ratio(20, 100) {
+            features.push(partner);
+        }
     }
     let mut generator =
         Generator { rng, features, program: Program::default(), readable: Vec::new(), global: Vec::new() };
@@ -197,6 +210,9 @@ impl Generator {
             if has_timers && (!is_early || self.chance(20)) {
                 self.add_timer();
             }
+        }
+        if has_timers && !has_rounds && self.chance(12) {
+            self.add_brief_timer();
         }
         for _ in 0..self.rng.random_range(1..=2) {
             self.add_state();
@@ -403,7 +419,7 @@ impl Generator {
 
     fn add_restrictions(&mut self) {
         self.program.timely = self.has(Feature::Timely);
-        if self.chance(35) {
+        if self.chance(if self.has(Feature::Duplications) { 60 } else { 35 }) {
             self.program.serial = if self.chance(60) { (0..self.program.nodes).collect() } else { vec![1] };
         }
         if self.chance(35) {
@@ -435,8 +451,11 @@ impl Generator {
         if faults != Faults::default() && self.chance(35) {
             self.program.faulty = Some(if self.chance(35) { 0 } else { self.node() });
         }
+        let percent = self.pick(&[50, 85]);
         for id in 0..self.program.relations.len() {
-            self.program.relations[id].durable = faults.restarts > 0 && self.program.is_derived(id) && self.chance(50);
+            let percent = if self.program.is_timer(id) { 50 } else { percent };
+            self.program.relations[id].durable =
+                faults.restarts > 0 && self.program.is_derived(id) && self.chance(percent);
         }
     }
 

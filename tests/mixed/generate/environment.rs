@@ -83,6 +83,17 @@ impl Generator {
         self.readable.push(Readable { relation: timer, transient: true });
     }
 
+    /// Adds a periodic timer that sets a second one. The next step of the node cancels the second timer.
+    pub(super) fn add_brief_timer(&mut self) {
+        let (periodic, brief, own, node) = (self.timer(1), self.timer(1), self.relation("own", 1), self.node());
+        self.fact(own, node, vec![Term::Integer(1)], None);
+        self.rule(RuleKind::Async, atom(periodic, vec![X]), vec![positive(own, X)]);
+        self.rule(RuleKind::Async, atom(brief, vec![X]), vec![positive(periodic, X)]);
+        let is_idle = vec![positive(own, X), Literal::Negated(atom(periodic, vec![X]))];
+        self.rule(RuleKind::Cancel, atom(brief, vec![X]), is_idle);
+        self.readable.push(Readable { relation: brief, transient: true });
+    }
+
     /// Adds requests and replies that can go on forever. A reply starts the next round, so few messages are in flight.
     pub(super) fn add_rounds(&mut self, has_timers: bool) {
         let (start, request, reply) = (self.relation("start", 1), self.relation("ask", 1), self.relation("reply", 1));
@@ -100,7 +111,7 @@ impl Generator {
             self.rule(RuleKind::May(None), atom(next, vec![X]), vec![positive(turn, X)]);
             next
         } else {
-            let (next, kind) = if self.chance(80) {
+            let (next, kind) = if self.chance(70) {
                 (self.timer(1), RuleKind::Async)
             } else {
                 (self.relation("next", 1), RuleKind::Next)
@@ -143,8 +154,8 @@ impl Generator {
         }
         for index in 0..self.program.rules.len() {
             let rule = &self.program.rules[index];
-            if matches!(rule.kind, RuleKind::May(_)) && !rule.body.is_empty() && self.chance(35) {
-                let guard = if self.has(Feature::Restarts) && self.chance(40) {
+            if matches!(rule.kind, RuleKind::May(_)) && !rule.body.is_empty() && self.chance(45) {
+                let guard = if self.has(Feature::Restarts) && self.chance(60) {
                     Literal::Positive(atom(RESTARTED, Vec::new()))
                 } else {
                     self.guard()

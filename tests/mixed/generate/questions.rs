@@ -66,7 +66,7 @@ impl Generator {
     /// Returns a literal about the crash of some node, or of one that the body names.
     fn crashed(&mut self, named: Term) -> Literal {
         let node = Term::Node(self.node());
-        let location = self.pick(&[named, node, Term::Anonymous]);
+        let location = self.pick(&[named.clone(), named, node, Term::Anonymous]);
         self.maybe_negated(Atom { relation: CRASHED, location, terms: Vec::new() })
     }
 
@@ -78,7 +78,7 @@ impl Generator {
 
     /// Adds history relations. Each reads the one before it, and so can notice the order of steps.
     fn add_history(&mut self) {
-        for _ in 0..self.pick(&[1, 2, 2, 2, 3]) {
+        for _ in 0..self.pick(&[1, 1, 2, 2, 3]) {
             let (relation, source) = (self.history(), self.any_source());
             let location = if self.chance(75) { HERE } else { Term::Node(self.node()) };
             let mut body = vec![Literal::Positive(Atom { location: location.clone(), ..self.reading(source, X) })];
@@ -97,6 +97,10 @@ impl Generator {
                 (None, 3) => {
                     let other = self.any_source();
                     body.push(Literal::Negated(Atom { location, ..self.reading(other, pattern) }));
+                }
+                (None, 4..=6) => {
+                    let second = Literal::Positive(Atom { location, ..self.reading(source, Y) });
+                    body.extend([second, Literal::Compare(X, Comparison::Different, Y)]);
                 }
                 (None, _) => {}
             }
@@ -123,7 +127,7 @@ impl Generator {
             }
             None => (self.about_nodes(observes), true),
         };
-        if observes && self.has(Feature::Crashes) && self.chance(40) {
+        if observes && self.has(Feature::Crashes) && self.chance(55) {
             body.push(self.crashed(if is_located { HERE } else { Term::Anonymous }));
         }
         let relation = self.relation("p", 0);
@@ -137,8 +141,15 @@ impl Generator {
     fn about(&mut self, global: RelationId) -> (Vec<Literal>, bool) {
         let (source, pattern, constant) = (self.any_source(), self.pattern(), self.constant());
         let first = Literal::Positive(unlocated(global, vec![X]));
-        match self.rng.random_range(0..6) {
+        match self.rng.random_range(0..7) {
             0 => (vec![Literal::Positive(unlocated(global, vec![constant]))], false),
+            6 => {
+                // A node has its static facts before its first step, and `finally` does not see them after a crash.
+                let (up, node) = (self.relation("up", 0), self.node());
+                self.fact(up, node, Vec::new(), None);
+                let is_up = Atom { relation: up, location: Term::Node(node), terms: Vec::new() };
+                (vec![first, self.maybe_negated(is_up)], false)
+            }
             1 => (vec![first, Literal::Negated(unlocated(global, vec![constant]))], false),
             2 => {
                 let location = Term::Node(self.node());
