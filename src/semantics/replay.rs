@@ -75,6 +75,9 @@ use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 pub use errors::{ClaimError, ImpossibleStep, LassoError};
 use std::collections::BTreeSet;
 
+/// What [`LassoError::Changes`] names if a loop adds facts to the history.
+pub const HISTORY: &str = "the history";
+
 /// A lasso that was checked to be a fair run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LassoRun {
@@ -218,7 +221,7 @@ fn check_repetition(
     let changes = [
         (start.timers != end.timers, "which timers are set"),
         (start.inputs != end.inputs, "how often a `may` rule can still be applied"),
-        (repeated.iter().any(|record| !record.recorded.is_empty()), "the history"),
+        (repeated.iter().any(|record| !record.recorded.is_empty()), HISTORY),
     ];
     if let Some((_, what)) = changes.into_iter().find(|(differs, _)| *differs) {
         return Err(LassoError::Changes(what));

@@ -7,12 +7,12 @@ use crate::knowledge::{Cut, Divergence, Knowledge, Reason, Status};
 use crate::problem::{Goal, Goals, Inputs, Problem};
 use analysis::Theorem;
 use analysis::faultless::is_faultless;
-use dedalus::program::{LocatedFact, Program, Property};
+use dedalus::program::{Feature, LocatedFact, Program, Property};
 use dedalus::schedule::Schedule;
 use search::system::Stop;
 use semantics::budget::{Bound, Budget};
 use semantics::divergence::{check_divergence, check_faults};
-use semantics::replay::{ClaimError, LassoRun, check_claim};
+use semantics::replay::{ClaimError, HISTORY, LassoError, LassoRun, check_claim, check_lasso};
 use semantics::violation::{Violation, check_violation};
 use witness::shrink::{Claim, shrink_loop};
 
@@ -316,6 +316,7 @@ pub(crate) fn replay_violation(
 
 fn replay_divergence(program: &Program, divergence: &Divergence, budget: &Budget) -> Result<Witness, Bound> {
     let Divergence { fact, holds, lacks } = divergence;
+    let (holds, lacks) = (&settle_history(program, holds, budget)?, &settle_history(program, lacks, budget)?);
     let replay = |schedule: &Schedule, holds| {
         check_faults(program, schedule)?;
         check_claim(program, schedule, fact, holds, &budget.with_grace_period())
@@ -337,6 +338,25 @@ fn replay_divergence(program: &Program, divergence: &Divergence, budget: &Budget
         Ok(Witness { fact: fact.clone(), schedules: [holds, lacks], runs: [holding, lacking] })
     };
     checked().map_err(|error| limit_of(program, &error))
+}
+
+/// Moves iterations of a loop to the steps before it, until the loop adds nothing to the history. The run stays the same.
+/// A search for outcomes ignores the history, because no output depends on it.
+fn settle_history(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<Schedule, Bound> {
+    const MAX_ITERATIONS: usize = 100;
+    let mut schedule = schedule.clone();
+    for _ in 0..MAX_ITERATIONS {
+        if !program.has(Feature::History)
+            || !matches!(
+                check_lasso(program, &schedule, &budget.with_grace_period()),
+                Err(LassoError::Changes(HISTORY))
+            )
+        {
+            return Ok(schedule);
+        }
+        schedule.stem.extend(schedule.cycle.clone());
+    }
+    Err(Bound::Facts)
 }
 
 /// Returns the limit that ended a replay. A search of a part of the program may not have reached it. If a join breaks
