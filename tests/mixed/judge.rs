@@ -53,22 +53,27 @@ struct Outcome {
 }
 
 impl Outcome {
-    /// Returns whether a run without faults has the same ultimate outputs and choices, apart from crashed nodes.
-    fn agrees_with(&self, faultless: &Outcome) -> bool {
+    /// Returns whether two runs have the same ultimate outputs and choices at the nodes that crash in neither run.
+    fn agrees_with(&self, other: &Outcome) -> bool {
         self.model
-            .symmetric_difference(&faultless.model)
-            .chain(self.chosen.symmetric_difference(&faultless.chosen))
-            .all(|fact| self.crashed.contains(&fact.node))
+            .symmetric_difference(&other.model)
+            .chain(self.chosen.symmetric_difference(&other.chosen))
+            .all(|fact| self.crashed.contains(&fact.node) || other.crashed.contains(&fact.node))
     }
 }
 
-fn is_confluent(outcomes: &BTreeSet<Outcome>) -> bool {
+fn is_confluent(program: &Program, outcomes: &BTreeSet<Outcome>) -> bool {
     outcomes.iter().all(|one| {
+        let fits = |other: &Outcome| one.chosen != other.chosen || one.agrees_with(other);
         let mut faultless = outcomes.iter().filter(|other| !other.has_faults && other.inputs == one.inputs).peekable();
-        if one.has_faults {
-            faultless.peek().is_none() || faultless.any(|other| one.agrees_with(other))
+        if !one.has_faults {
+            faultless.all(fits)
+        } else if faultless.peek().is_some() {
+            faultless.any(|other| one.agrees_with(other))
         } else {
-            faultless.all(|other| one.chosen != other.chosen || one.model == other.model)
+            // Only a fault enables these inputs, or `timely` leaves no run without faults. In the second case, it takes
+            // two runs to refute confluence.
+            program.has_may() || outcomes.iter().all(fits)
         }
     })
 }
@@ -106,7 +111,7 @@ impl<'g> Judge<'g> {
         truth.is_lively |= parts.iter().flatten().any(|step| step.has_input || !step.arrived.is_empty());
         if program.asks_confluence() {
             let outcomes = self.outcomes(parts);
-            truth.diffluent |= !is_confluent(&outcomes);
+            truth.diffluent |= !is_confluent(program, &outcomes);
             truth.models.extend(outcomes.into_iter().map(|outcome| outcome.model));
         }
     }
