@@ -340,8 +340,8 @@ fn replay_divergence(program: &Program, divergence: &Divergence, budget: &Budget
     checked().map_err(|error| limit_of(program, &error))
 }
 
-/// Moves iterations of a loop to the steps before it, until the loop adds nothing to the history. The run stays the same.
-/// A search for outcomes ignores the history, because no output depends on it.
+/// Moves iterations of a loop to the steps before it, until the loop adds nothing to the history. The run stays the
+/// same. A search for outcomes ignores the history, because no output depends on it.
 fn settle_history(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<Schedule, Bound> {
     const MAX_ITERATIONS: usize = 100;
     let mut schedule = schedule.clone();

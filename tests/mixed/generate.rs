@@ -1,7 +1,7 @@
 //! Generates the programs that the test checks.
 //!
-//! A program grows by blocks. Each block adds a relation, and its deductive rules read earlier relations. So the program
-//! is stratified.
+//! A program grows by blocks. Each block adds a relation, and its deductive rules read earlier relations. So the
+//! program is stratified.
 
 mod environment;
 mod questions;
@@ -53,7 +53,7 @@ const PARTNERS: [(Feature, Feature); 4] = [
     (Feature::May, Feature::Restarts),
 ];
 
-/// Returns the program of a seed. It has the feature in focus and few others. Without a focus, it mixes features freely.
+/// Returns the program of a seed. It has the feature in focus and few others, or without a focus any features.
 pub fn program(seed: u64, focus: Option<Feature>) -> Program {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     rng.set_stream(focus.map_or(0, |focus| focus as u64 + 1));

@@ -1,8 +1,9 @@
 //! Answers the questions of a program from the graph of all its runs, by the definition (semantics §3).
 //!
-//! The transitions that a fair run takes infinitely often form a *fair part*: they are strongly connected, every running
-//! node takes a step, and every message or timer that waits in all their states arrives. Conversely, some fair run takes
-//! exactly the transitions of a fair part infinitely often. With `timely`, a timer fires in quiet states only.
+//! The transitions that a fair run takes infinitely often form a *fair part*: they are strongly connected, every
+//! running node takes a step, and every message or timer that waits in all their states arrives. Conversely, some fair
+//! run takes exactly the transitions of a fair part infinitely often. With `timely`, they fire timers in quiet states
+//! only.
 
 use super::enumerate::{Graph, Transition};
 use super::evaluate::{Facts, Instance, of};

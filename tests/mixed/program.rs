@@ -251,7 +251,7 @@ impl Program {
         if self.declares_output() { self.relations[relation].output } else { self.is_derived(relation) }
     }
 
-    /// Semantics §3: a program asks for confluence if it declares an `output`, or no `never`, `finally` or `reachable`.
+    /// Semantics §3: a program asks for confluence if it has an `output`, or no `never`, `finally` or `reachable`.
     pub fn asks_confluence(&self) -> bool {
         self.declares_output()
             || self.properties().all(|(_, property)| matches!(property, Property::Key(_) | Property::Seal(..)))

@@ -78,6 +78,9 @@ impl Generator {
 
     /// Adds history relations. Each reads the one before it, and so can notice the order of steps.
     fn add_history(&mut self) {
+        if self.chance(12) {
+            return self.add_tie();
+        }
         for _ in 0..self.pick(&[1, 1, 2, 2, 3]) {
             let (relation, source) = (self.history(), self.any_source());
             let location = if self.chance(75) { HERE } else { Term::Node(self.node()) };
@@ -110,6 +113,29 @@ impl Generator {
             self.rule(RuleKind::History, unlocated(relation, vec![X]), body);
             self.global.push(relation);
         }
+    }
+
+    /// Adds history that notices if the first two values arrive in the same step. The state of the node does not show it.
+    fn add_tie(&mut self) {
+        let is_sent = |id| [RuleKind::Async, RuleKind::Once].iter().any(|&kind| self.program.has_rule(kind, id));
+        let message = self.readable.iter().map(|readable| readable.relation).find(|&id| is_sent(id));
+        let arrival = self.reading(message.expect("a message"), X);
+        let (store, first, tie) = (self.relation("store", 1), self.history(), self.history());
+        self.program.relations[store].kept = true;
+        self.rule(RuleKind::Deductive, atom(store, vec![X]), vec![Literal::Positive(arrival)]);
+        let is_first = Literal::Negated(unlocated(first, vec![Term::Anonymous]));
+        self.rule(
+            RuleKind::History,
+            unlocated(first, vec![X]),
+            vec![Literal::Positive(atom(store, vec![X])), is_first],
+        );
+        let [one, other] = [X, Y].map(|value| Literal::Positive(unlocated(first, vec![value])));
+        self.rule(
+            RuleKind::History,
+            unlocated(tie, vec![X]),
+            vec![one, other, Literal::Compare(X, Comparison::Different, Y)],
+        );
+        self.global.push(tie);
     }
 
     /// Adds the relation that a property is about.
