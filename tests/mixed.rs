@@ -221,7 +221,7 @@ fn commands(seed: u64) -> [Vec<&'static str>; 2] {
     let all = [vec!["check", "--all"], vec!["explore"], vec!["check"]];
     let mut commands = [0, 1].map(|offset| all[(seed as usize + offset) % 3].clone());
     commands[1].push("--no-reduction");
-    for command in commands.iter_mut().filter(|command| command[0] == "check" && seed / 3 % 2 == 0) {
+    for command in commands.iter_mut().filter(|command| command[0] == "check" && seed % 6 < 3) {
         command.push("--no-theorems");
     }
     commands

@@ -209,8 +209,8 @@ impl Enumeration<'_> {
     fn summarize(&mut self, state: &State, depth: usize) {
         let program = self.program;
         let mut seen = None;
-        let mut has_stepped = (0..program.nodes).map(|node| self.locals.values[state.locals[node]].latest.is_some());
-        if if program.has_storage(Storage::History) { depth > 0 } else { has_stepped.all(|has| has) } {
+        let has_stepped = |node: Node| self.locals.values[state.locals[node]].latest.is_some();
+        if (0..program.nodes).all(has_stepped) || program.has_storage(Storage::History) && depth > 0 {
             let whole = self.snapshot(state, (0..program.nodes).collect());
             for (relation, property) in program.properties() {
                 if matches!(property, Property::Never | Property::Reachable) && of(&whole, relation).next().is_some() {
