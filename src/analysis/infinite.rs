@@ -87,12 +87,11 @@ struct Flow {
     deeper: i64,
 }
 
+/// The nodes are columns of relations, or `None` for variables of rules.
+type Flows = DiGraph<Option<(RelationId, usize)>, Flow>;
+
 /// Returns the graph for the `rules` that are `wanted`, and the node of the first column of each relation.
-fn flows(
-    program: &Program,
-    rules: &[Rule],
-    wanted: impl Fn(&Rule) -> bool,
-) -> (DiGraph<Option<(RelationId, usize)>, Flow>, Vec<usize>) {
+fn flows(program: &Program, rules: &[Rule], wanted: impl Fn(&Rule) -> bool) -> (Flows, Vec<usize>) {
     let mut graph = DiGraph::new();
     let mut first_column = Vec::with_capacity(program.relations.len());
     for (index, relation) in program.relations.iter().enumerate() {
@@ -160,7 +159,7 @@ pub fn counters(program: &Program, dependencies: &Dependencies, recurrence: &Rec
 }
 
 /// Returns for each component whether it has an edge of an inductive or async rule.
-fn taking_time(graph: &DiGraph<Option<(RelationId, usize)>, Flow>, component: &[usize]) -> Vec<bool> {
+fn taking_time(graph: &Flows, component: &[usize]) -> Vec<bool> {
     let mut takes_time = vec![false; graph.node_count()];
     for edge in graph.edge_references() {
         let (from, to) = (component[edge.source().index()], component[edge.target().index()]);
@@ -229,11 +228,7 @@ fn stops(
 
 /// Returns for each component whether it has a cycle that adds levels of nesting. Only edges for which `part` is true
 /// count. This is the algorithm of Bellman and Ford for cycles with a positive sum.
-fn deepening(
-    graph: &DiGraph<Option<(RelationId, usize)>, Flow>,
-    component: &[usize],
-    part: impl Fn(&Flow) -> bool,
-) -> Vec<bool> {
+fn deepening(graph: &Flows, component: &[usize], part: impl Fn(&Flow) -> bool) -> Vec<bool> {
     let mut deepens = vec![false; component.len()];
     let inside = |edge: &petgraph::graph::EdgeReference<'_, Flow>| {
         component[edge.source().index()] == component[edge.target().index()] && part(edge.weight())
@@ -262,7 +257,7 @@ fn deepening(
 }
 
 /// Returns for each component whether all its columns merge, and all by `min` or all by `max`.
-fn merging(program: &Program, graph: &DiGraph<Option<(RelationId, usize)>, Flow>, component: &[usize]) -> Vec<bool> {
+fn merging(program: &Program, graph: &Flows, component: &[usize]) -> Vec<bool> {
     let mut types: Vec<Option<Option<&Lattice>>> = vec![None; component.len()];
     let mut merges = vec![true; component.len()];
     for at in graph.node_indices() {
@@ -290,7 +285,7 @@ fn add_flows(
     rule: &Rule,
     id: RuleId,
     (first_column, guarded): (&[usize], &[bool]),
-    graph: &mut DiGraph<Option<(RelationId, usize)>, Flow>,
+    graph: &mut Flows,
 ) {
     let ranges = Ranges::of(program, rule);
     let first_variable = graph.node_count();
