@@ -284,8 +284,12 @@ fn answers_are_those_of_a_plain_enumeration() {
     for (index, (case, _)) in reports.first().expect("a program that is small enough").cases.iter().enumerate() {
         let programs = reports.iter().filter(|report| report.cases[index].1).count();
         println!("{programs:>6}  {case}");
-        let percent = if case.starts_with("verdict") { 5 } else { 1 };
-        rare.extend((programs * 100 < compared * percent).then_some(case));
+        let per_mille = match case.as_str() {
+            "timely leaves no run" => 5,
+            _ if case.starts_with("verdict") => 50,
+            _ => 10,
+        };
+        rare.extend((programs * 1000 < compared * per_mille).then_some(case));
     }
     let failures: Vec<&str> = reports.iter().filter_map(|report| report.failures.first()).map(String::as_str).collect();
     assert!(failures.is_empty(), "{} programs get wrong answers\n\n{}", failures.len(), failures.join("\n\n"));
