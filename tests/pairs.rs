@@ -156,7 +156,16 @@ impl Campaign {
         let failures: Vec<&str> =
             results.iter().filter_map(|result| result.as_ref().err()).map(String::as_str).collect();
         assert!(failures.is_empty(), "{} cases fail\n\n{}", failures.len(), failures.join("\n"));
-        assert!(accepted * 2 >= results.len(), "the command refuses most pairs");
+        let unsupported: Case = self.accepted.iter().copied().filter(|&index| self.is_unsupported(index)).collect();
+        let is_supported = |(one, other): &&Pair| !unsupported.contains(one) && !unsupported.contains(other);
+        let supported = groups.iter().flat_map(|group| &group.pairs).filter(is_supported).count();
+        assert!(accepted * 2 >= supported, "the command refuses most pairs");
+    }
+
+    /// Returns whether the command says that it does not support a word of this ingredient.
+    fn is_unsupported(&self, index: usize) -> bool {
+        let alone = || self.reference(self.case(&Case::from([index])));
+        INGREDIENTS[index].hides && alone().is_ok_and(|alone| alone.output.stderr.contains("E2110"))
     }
 }
 

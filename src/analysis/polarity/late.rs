@@ -25,6 +25,9 @@ use std::collections::BTreeMap;
 /// The maximum number of atoms that the search for one literal considers.
 const MAX_ATOMS: usize = 30;
 
+/// The maximum if the guard does not depend on the head. It is then late only if it never holds, which is rare.
+const MAX_UNRELATED_ATOMS: usize = 5;
+
 /// A value in a derivation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Symbol {
@@ -78,10 +81,6 @@ impl Search<'_> {
         let merges = self.program.relation(rule.head.relation).lattice.is_some();
         let Some(head) = head(rule).filter(|_| !merges) else { return vec![false; rule.negative.len()] };
         let is_late = |atom: &dedalus::program::NegatedAtom| {
-            // A guard that does not depend on the head cannot wait for it.
-            if !self.dependencies.on_cycle(atom.relation, rule.head.relation) {
-                return false;
-            }
             let mut values = vec![own_place(rule)];
             values.extend(atom.terms.iter().zip(0..).map(|(term, column)| match term {
                 NegatedTerm::Expr(expr) => own(expr).unwrap_or(Symbol::Unknown(column)),
@@ -100,13 +99,15 @@ impl Search<'_> {
         }
         // For each atom, and for each rule that derives it, the atoms of the body, one of which must be behind.
         let mut reasons: BTreeMap<Located, Vec<Vec<Located>>> = BTreeMap::new();
+        let is_related = self.dependencies.on_cycle(guard.relation, message.relation);
+        let most = if is_related { MAX_ATOMS } else { MAX_UNRELATED_ATOMS };
         let guard = renumbered(guard);
         let mut open = vec![guard.clone()];
         while let Some(atom) = open.pop() {
             if reasons.contains_key(&atom) {
                 continue;
             }
-            if reasons.len() >= MAX_ATOMS {
+            if reasons.len() >= most {
                 return false;
             }
             let relation = atom.relation.0 as usize;

@@ -81,7 +81,7 @@ pub struct FaultOptions {
     /// Maximum number of crashes. A crashed node takes no further step [default: 0]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     crashes: Option<String>,
-    /// Maximum number of restarts. A node that restarts keeps only `durable` relations and timers [default: 0]
+    /// Maximum number of restarts. A node that restarts keeps only the facts and timers that are `durable` [default: 0]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     restarts: Option<String>,
     /// Maximum number of duplications. A duplication doubles some of the messages that one node sends another in one step

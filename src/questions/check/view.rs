@@ -572,6 +572,11 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
                 .to_string(),
         );
     }
+    let expects_restarts = !program.durable.is_empty() || program.environment.restarted.is_some();
+    if expects_restarts && program.faults.restarts == 0 && matches!(answer.verdict, Verdict::Holds | Verdict::Confluent)
+    {
+        steps.push("no node restarts in these runs: `--restarts 1 --omissions 1` tests recovery".to_string());
+    }
     if let Some(unseen) = case.vacuity.map(|found| found.unseen as u64).filter(|&unseen| unseen > 0) {
         steps
             .push(format!("`--verbose` searches for uses of {} that random runs did not use", counted(unseen, "rule")));

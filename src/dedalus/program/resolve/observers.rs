@@ -252,7 +252,11 @@ fn refusal(
         Reach::Across(across) => {
             let (own, other) = (show(place.own, symbols), show(across.place, symbols));
             let code = if across.head { codes::HEAD_ELSEWHERE } else { codes::BODY_ACROSS_NODES };
-            let message = if across.head {
+            // Only the helper relations of `may` and `delete` have a space in their names. Their rules have no `@async`.
+            let is_helper = name.contains(' ');
+            let message = if across.head && is_helper {
+                format!("the rule for `{name}` has its head at another node than its body")
+            } else if across.head {
                 format!("`{name}` is derived at another node without `@async`")
             } else {
                 format!("a rule for `{name}` reads facts at {own} and at {other}")
@@ -261,7 +265,9 @@ fn refusal(
             if !matches!(place.own, Place::Unwritten) {
                 diagnostic = diagnostic.with(place.own_span, format!("at {own} here"));
             }
-            if across.head {
+            if across.head && is_helper {
+                diagnostic.help("write the location of the head in the body too, such as `replica(#R, R)`")
+            } else if across.head {
                 diagnostic.help("facts reach other nodes only in messages: write `@async` after the head")
             } else {
                 diagnostic
