@@ -30,7 +30,7 @@ setup:
 demo:
 	@.ci/setup
 	@echo "building …"
-	@CARGO_INCREMENTAL=0 $(CARGO) build $(OPTIONS) --quiet
+	@$(CARGO) build $(OPTIONS) --quiet
 	@docs/demo.sh
 
 build:
