@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// The maximum number of reasons to show why a program is not in a smaller class.
-const MOST_REASONS: usize = 3;
+const MAX_REASONS: usize = 3;
 
 /// What the words for the environment of a protocol mean.
 const WORDS: [(&str, &str); 6] = [
@@ -111,11 +111,11 @@ fn class(class: Class, reasons: &[String]) -> String {
         return text;
     }
     text.push_str(". This relation keeps it out of a smaller class:\n");
-    for reason in reasons.iter().take(MOST_REASONS) {
+    for reason in reasons.iter().take(MAX_REASONS) {
         text.push_str(&format!("\n- {reason}"));
     }
-    if reasons.len() > MOST_REASONS {
-        text.push_str(&format!("\n- and {} more: `watershed classify`", reasons.len() - MOST_REASONS));
+    if reasons.len() > MAX_REASONS {
+        text.push_str(&format!("\n- and {} more: `watershed classify`", reasons.len() - MAX_REASONS));
     }
     text
 }

@@ -31,7 +31,7 @@ use std::io;
 
 /// The maximum number of deliveries to list for one buffer. If a buffer allows more, the search ends with
 /// [`Bound::Transitions`], unless a reduction removes some of them.
-pub const MOST_DELIVERIES: u64 = 1 << 20;
+pub const MAX_DELIVERIES: u64 = 1 << 20;
 
 /// The mark of a message that is delivered at most once, and was delivered. It stands in place of the number of copies.
 const DELIVERED: Copies = OMEGA - 1;
@@ -53,7 +53,7 @@ pub struct Buffers {
     once: Vec<FxHashSet<u32>>,
     cap: Copies,
     budget: Budget,
-    /// The maximum number of deliveries that are listed for a buffer. At first, this is [`MOST_DELIVERIES`].
+    /// The maximum number of deliveries that are listed for a buffer. At first, this is [`MAX_DELIVERIES`].
     pub(crate) max_deliveries: u64,
 }
 
@@ -92,7 +92,7 @@ impl Buffers {
             once: Vec::new(),
             cap,
             budget: budget.clone(),
-            max_deliveries: MOST_DELIVERIES,
+            max_deliveries: MAX_DELIVERIES,
         };
         buffers.inboxes.intern(&[]);
         buffers
@@ -199,7 +199,7 @@ impl Buffers {
     /// deliveries are stored for reuse.
     ///
     /// # Errors
-    /// Returns [`Bound::Transitions`] if there are more than [`MOST_DELIVERIES`] deliveries, or another limit that is
+    /// Returns [`Bound::Transitions`] if there are more than [`MAX_DELIVERIES`] deliveries, or another limit that is
     /// reached.
     #[inline]
     pub fn deliveries(&mut self, buffer: u32, kind: usize, forced: impl Fn(u32) -> bool) -> Result<&[Delivery], Stop> {

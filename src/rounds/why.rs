@@ -90,7 +90,7 @@ pub struct Why {
 }
 
 /// Maximum number of claims in an explanation.
-const MOST_REASONS: usize = 5_000;
+const MAX_REASONS: usize = 5_000;
 
 /// Maximum number of failures that are listed for one rule.
 const MOST_FAILURES: usize = 4;
@@ -133,7 +133,7 @@ pub fn why(
     let mut reasons = Reasons::of(claim, How::Cut);
     let mut at = 0;
     // Claims that are not explained in time keep the explanation [`How::Cut`].
-    while at < reasons.len() && at < MOST_REASONS && budget.check().is_ok() {
+    while at < reasons.len() && at < MAX_REASONS && budget.check().is_ok() {
         let (how, parts) = explainer.explained(reasons.claim(at));
         reasons.explain(at, how, parts);
         at += 1;

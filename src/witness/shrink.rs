@@ -59,7 +59,7 @@ impl Claim {
 }
 
 /// Maximum number of local steps that are replayed.
-const MOST_STEPS: usize = 200_000;
+const MAX_STEPS: usize = 200_000;
 
 /// Shortens a schedule that shows `claim`. A schedule that does not show it is returned unchanged.
 ///
@@ -70,7 +70,7 @@ pub fn shrink_loop(program: &Program, schedule: &Schedule, claim: &Claim, budget
     // Runs are compared only if they have the same inputs.
     let inputs = (!matches!(claim, Claim::Violation(_))).then(|| schedule.inputs(program));
     let mut shrinker =
-        Shrinker { simulation: Simulation::remembering(program, budget), claim, inputs, budget, left: MOST_STEPS };
+        Shrinker { simulation: Simulation::remembering(program, budget), claim, inputs, budget, left: MAX_STEPS };
     let mut best = schedule.clone();
     if !shrinker.shows(&best) {
         return best;

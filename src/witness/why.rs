@@ -119,7 +119,7 @@ impl Why {
 }
 
 /// Maximum number of claims in an explanation.
-const MOST_REASONS: usize = 5_000;
+const MAX_REASONS: usize = 5_000;
 /// Maximum number of failures that are listed for one rule.
 const MOST_FAILURES: usize = 4;
 /// Maximum number of messages that are listed for one pattern.
@@ -140,7 +140,7 @@ pub fn why(program: &Program, records: &[StepRecord], fact: &LocatedFact, step: 
     } else {
         Claim::Absent(Pattern::of(&located), Moments::Step(step))
     };
-    Explainer::new(program, records).explain(claim, MOST_REASONS, budget)
+    Explainer::new(program, records).explain(claim, MAX_REASONS, budget)
 }
 
 /// Explains why the relation of a property has a fact after the last step. For an observer relation, the fact is from the
@@ -155,7 +155,7 @@ pub fn why_last(program: &Program, records: &[StepRecord], property: &Property, 
         let fact = records[last].derived.iter().find(|fact| fact.relation == relation)?;
         Claim::Holds(located(program, records[last].node, fact), Moments::Step(last))
     };
-    Some(explainer.explain(claim, MOST_REASONS, budget))
+    Some(explainer.explain(claim, MAX_REASONS, budget))
 }
 
 /// Explains why a relation has no fact at any running node after the last step.
@@ -163,7 +163,7 @@ pub fn why_none(program: &Program, records: &[StepRecord], relation: RelationId,
     let columns = program.relation(relation).arity + 1;
     let pattern = Pattern { relation, values: vec![None; columns], equal: Vec::new() };
     let mut explainer = Explainer { running_only: true, ..Explainer::new(program, records) };
-    explainer.explain(Claim::Absent(pattern, Moments::Snapshot), MOST_REASONS, budget)
+    explainer.explain(Claim::Absent(pattern, Moments::Snapshot), MAX_REASONS, budget)
 }
 
 /// Explains why a fact becomes permanently true in a lasso, or why it does not. In the first case, it explains a step

@@ -34,7 +34,7 @@
 //! continue from there, and its caller must look for states with this buffer. Without the runs through such states,
 //! the result is an under-approximation.
 
-use super::{Delivery, MOST_DELIVERIES};
+use super::{Delivery, MAX_DELIVERIES};
 use rustc_hash::FxHashSet;
 use search::checkpoint::{Reader, Writer};
 use search::system::{Copies, OMEGA, Stop};
@@ -71,7 +71,7 @@ pub struct FifoBuffers {
     pumped: FxHashSet<(u32, u32, u32)>,
     cap: Copies,
     budget: Budget,
-    /// The maximum number of deliveries that are listed for a buffer. At first, this is [`MOST_DELIVERIES`].
+    /// The maximum number of deliveries that are listed for a buffer. At first, this is [`MAX_DELIVERIES`].
     pub(crate) max_deliveries: u64,
 }
 
@@ -96,7 +96,7 @@ impl FifoBuffers {
             pumped,
             cap,
             budget: budget.clone(),
-            max_deliveries: MOST_DELIVERIES,
+            max_deliveries: MAX_DELIVERIES,
         };
         buffers.inboxes.intern(&[0]);
         buffers.slices.intern(&[]);
@@ -297,7 +297,7 @@ impl FifoBuffers {
     /// the deliveries is always the same, and starts with the smallest. The overflow buffer has no deliveries.
     ///
     /// # Errors
-    /// Returns [`Bound::Transitions`] if there may be more than [`MOST_DELIVERIES`] deliveries, or another limit that
+    /// Returns [`Bound::Transitions`] if there may be more than [`MAX_DELIVERIES`] deliveries, or another limit that
     /// is reached.
     pub fn deliveries(&mut self, buffer: u32, addressee: u32) -> Result<&[Delivery], Stop> {
         let known =

@@ -23,7 +23,7 @@ use crate::eval::ground::Ground;
 use crate::eval::store::FactId;
 use crate::network::fifo::FifoBuffers;
 use crate::network::traffic::{Lanes, Traffic};
-use crate::network::{Buffers, Delivery, EMPTY, MOST_DELIVERIES, Pairs};
+use crate::network::{Buffers, Delivery, EMPTY, MAX_DELIVERIES, Pairs};
 use crate::reduce::Reductions;
 use batches::Needed;
 use dedalus::program::{Fact, LocatedFact, NodeId, Order, Program};
@@ -386,7 +386,7 @@ impl System for Asynchronous<'_> {
     }
 
     fn limit_choices(&mut self, max: Option<usize>) {
-        *self.traffic.max_deliveries() = max.map_or(MOST_DELIVERIES, |max| max as u64);
+        *self.traffic.max_deliveries() = max.map_or(MAX_DELIVERIES, |max| max as u64);
     }
 
     fn prepare(&mut self, states: &[&[u32]]) {

@@ -14,7 +14,7 @@ use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of claims of an explanation that are considered.
-const MOST_REASONS: usize = 1_000;
+const MAX_REASONS: usize = 1_000;
 
 /// A rule that matters for a fact, and the step in which it fires or fails.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -76,7 +76,7 @@ impl<'p> Reader<'p> {
         } else {
             Claim::Absent(Pattern::of(&at), Moments::Step(step))
         };
-        let why = self.explainer.explain(claim, MOST_REASONS, self.budget);
+        let why = self.explainer.explain(claim, MAX_REASONS, self.budget);
         let reading = |reason: &super::Reason| match (&reason.claim, reason.how) {
             (Claim::Holds(head, _), How::Rule(span) | How::Sent(_, span)) => {
                 let mut at = None;
@@ -109,7 +109,7 @@ impl<'p> Reader<'p> {
         let mut met = BTreeSet::new();
         let mut open = vec![(step, fact.clone())];
         while let Some((step, fact)) = open.pop() {
-            if met.len() >= MOST_REASONS || !met.insert((step, fact.clone())) {
+            if met.len() >= MAX_REASONS || !met.insert((step, fact.clone())) {
                 continue;
             }
             let claim = Claim::Holds(located(self.explainer.program, node, &fact), Moments::Step(step));

@@ -5,7 +5,7 @@
 //! If a program has neither faults nor `may` nor `drift`, there is no ledger. Otherwise, the last word of a state is the
 //! number of an entry. Crashed nodes do not count for `drift`.
 
-use crate::network::MOST_DELIVERIES;
+use crate::network::MAX_DELIVERIES;
 use crate::system::cache::Cache;
 use dedalus::program::{FaultLimits, NodeId, Program};
 use search::system::Stop;
@@ -232,7 +232,7 @@ fn extend(
     for at in 0..all.len() {
         let messages = candidates(&all[at]).unwrap_or_default();
         let parts = 1u64 << messages.len().min(32);
-        if all.len() as u64 + parts > MOST_DELIVERIES / 16 {
+        if all.len() as u64 + parts > MAX_DELIVERIES / 16 {
             return Err(Stop::Bound(Bound::Transitions));
         }
         for bits in (1..parts).rev() {
