@@ -55,6 +55,9 @@ pub struct Buffers {
     budget: Budget,
     /// The maximum number of deliveries that are listed for a buffer. At first, this is [`MAX_DELIVERIES`].
     pub(crate) max_deliveries: u64,
+    /// Whether a delivery takes only one copy of each message, and leaves ω as it is. Other deliveries of the same facts
+    /// leave fewer messages in flight.
+    pub(crate) is_sparing: bool,
 }
 
 /// How the copies of a message are counted.
@@ -93,6 +96,7 @@ impl Buffers {
             cap,
             budget: budget.clone(),
             max_deliveries: MAX_DELIVERIES,
+            is_sparing: false,
         };
         buffers.inboxes.intern(&[]);
         buffers
@@ -271,7 +275,8 @@ impl Buffers {
         debug_assert!(self.once.get(kind).is_none_or(FxHashSet::is_empty));
         for (at, &(fact, copies)) in contents.iter().enumerate() {
             // ω stands for more than the cap, so one copy less is ω or the cap.
-            let lefts = if copies == OMEGA { vec![OMEGA, self.cap] } else { vec![copies - 1] };
+            let mut lefts = if copies == OMEGA { vec![OMEGA, self.cap] } else { vec![copies - 1] };
+            lefts.truncate(if self.is_sparing { 1 } else { 2 });
             for left in lefts {
                 let mut rest = contents.clone();
                 rest[at].1 = left;
@@ -304,19 +309,34 @@ impl Buffers {
     /// number `d₁ + w₁·(d₂ + w₂·(…))` uses way dᵢ of the wᵢ ways for message i, in the order of the facts. Way 0
     /// delivers no copy. If the count is not ω, way dᵢ delivers dᵢ copies.
     pub fn ways(&self, count: Copies) -> usize {
-        if count == OMEGA { self.cap as usize + 3 } else { count as usize + 1 }
+        match count {
+            _ if self.is_sparing => 2,
+            OMEGA => self.cap as usize + 3,
+            _ => count as usize + 1,
+        }
     }
 
     /// For each way to deliver `count` copies: whether any copy is delivered, and how many are left. The first way
     /// delivers nothing, and each further way delivers more.
     fn options(&self, count: Copies) -> Vec<(bool, Copies)> {
         let delivered = |left| (true, left);
-        if count == OMEGA {
+        if self.is_sparing {
+            vec![(false, count), delivered(if count == OMEGA { OMEGA } else { count - 1 })]
+        } else if count == OMEGA {
             let fewer = std::iter::once(OMEGA).chain((0..=self.cap).rev());
             std::iter::once((false, OMEGA)).chain(fewer.map(delivered)).collect()
         } else {
             std::iter::once((false, count)).chain((0..count).rev().map(delivered)).collect()
         }
+    }
+
+    /// Whether a buffer has at least as many copies of each fact as another one. They must have no marks.
+    #[inline]
+    pub fn includes(&self, greater: u32, lesser: u32) -> bool {
+        let mut more = self.slices.get(greater).as_chunks::<2>().0.iter();
+        self.slices.get(lesser).as_chunks().0.iter().all(|&[fact, copies]| {
+            more.find(|other| other[0] >= fact).is_some_and(|other| other[0] == fact && other[1] >= copies)
+        })
     }
 
     /// If `later` covers `earlier`, returns the facts of which `later` has more copies. `later` covers `earlier` if

@@ -41,13 +41,13 @@
 
 pub mod absorbed;
 pub mod atoms;
+pub mod dead;
 pub mod eager;
 pub mod idle;
 pub mod observed;
 pub mod once;
 pub mod persistent;
 pub mod slices;
-pub mod stale;
 pub mod symmetry;
 mod thresholds;
 
@@ -63,7 +63,7 @@ pub struct Reductions {
     /// Leave out what no output depends on, and explore independent parts separately ([`slices`]).
     pub slices: bool,
     /// Deliver messages immediately if nothing remembers their order ([`eager`]), and drop messages that can no longer
-    /// have an effect ([`stale`], [`once`], [`absorbed`]).
+    /// have an effect ([`dead`], [`once`], [`absorbed`]).
     pub eager: bool,
     /// If a set of nodes can receive nothing more until one of them takes a step, try only the steps of these nodes
     /// ([`persistent`]).
@@ -73,6 +73,8 @@ pub struct Reductions {
     pub batches: bool,
     /// Explore only one of several states that differ only in the names of values ([`symmetry`]).
     pub symmetry: bool,
+    /// Search for violations of `never` on tables of local steps ([`crate::tables`]).
+    pub tables: bool,
     /// A deliberate bug in one of the reductions, for tests.
     #[serde(skip)]
     pub mutation: Option<Mutation>,
@@ -102,8 +104,30 @@ pub enum Mutation {
     Sent,
     /// The ultimate models of slices are combined freely, even if the slices share messages.
     Entangled,
-    /// A message counts as stale although the node may lose the atom that makes it so.
-    Stale,
+    /// Messages that seemed dead are not tested again after the search.
+    Unconfirmed,
+    /// A message counts as dead although observers or properties notice it.
+    DeadUnseen,
+    /// Nodes that receive batches drop dead messages too.
+    DeadInBatch,
+    /// A restart does not count among the steps that can revive a message.
+    DeadAfterRestart,
+    /// The steps that can revive a message do not include the images of the steps of the search.
+    DeadImages,
+    /// Properties are tested only on the snapshots after steps that are not silent.
+    SilentUnseen,
+    /// A step counts as silent although history rules may notice when it is taken.
+    SilentHistory,
+    /// A move is left out although only it has its snapshot.
+    MoveUnseen,
+    /// A state covers another one whatever their snapshots are.
+    CoverUnseen,
+    /// A state covers another one although it has fewer faults or inputs left.
+    CoverLedger,
+    /// A state covers another one although it has fewer copies of a message.
+    CoverCopies,
+    /// A loop is accelerated in all messages in flight, and not only in those that it adds.
+    Accelerated,
     /// Messages are absorbed although the addressee may forget what it carries.
     Absorbed,
     /// Further copies of a message count as ineffective without this condition.
@@ -154,9 +178,8 @@ pub type Selection = fn(&mut dyn System, &[u32], &mut Vec<Choice>, &mut Vec<u32>
 const SELECTIONS: [(&str, Selection); 1] = [("batches", idle::without_idle_steps)];
 
 /// The arguments in this module that apply to a whole search, each with the features that it supports.
-pub const SUPPORT: [(&str, Supports); 7] = [
+pub const SUPPORT: [(&str, Supports); 6] = [
     ("eager", eager::supports),
-    ("stale", stale::supports),
     ("once", once::supports),
     ("absorbed", absorbed::supports),
     ("persistent", persistent::supports),
@@ -169,18 +192,33 @@ type Switch = fn(&mut Reductions) -> &mut bool;
 
 impl Reductions {
     /// All reductions.
-    pub const ALL: Reductions =
-        Reductions { slices: true, eager: true, persistent: true, batches: true, symmetry: true, mutation: None };
+    pub const ALL: Reductions = Reductions {
+        slices: true,
+        eager: true,
+        persistent: true,
+        batches: true,
+        symmetry: true,
+        tables: true,
+        mutation: None,
+    };
     /// No reductions: the system as semantics §2 defines it.
-    pub const NONE: Reductions =
-        Reductions { slices: false, eager: false, persistent: false, batches: false, symmetry: false, mutation: None };
+    pub const NONE: Reductions = Reductions {
+        slices: false,
+        eager: false,
+        persistent: false,
+        batches: false,
+        symmetry: false,
+        tables: false,
+        mutation: None,
+    };
     /// The switches with their names, in the order in which the reductions are applied.
-    const SWITCHES: [(&'static str, Switch); 5] = [
+    const SWITCHES: [(&'static str, Switch); 6] = [
         ("slices", |reductions| &mut reductions.slices),
         ("eager", |reductions| &mut reductions.eager),
         ("persistent", |reductions| &mut reductions.persistent),
         ("batches", |reductions| &mut reductions.batches),
         ("symmetry", |reductions| &mut reductions.symmetry),
+        ("tables", |reductions| &mut reductions.tables),
     ];
     /// The names of the reductions that leave out choices of single states.
     pub const OF_STATES: [&'static str; 3] = search::system::PARTIAL_REDUCTIONS;

@@ -4,6 +4,7 @@
 //! about Datalog: it sees states as words, and choices as numbers.
 
 pub mod checkpoint;
+pub mod cover;
 pub mod explore;
 pub mod system;
 pub mod ultimate;

@@ -294,7 +294,7 @@ const SHORTENING_STATES: usize = 1 << 12;
 
 /// Replaces violating runs by shorter ones. A reduction may leave out the shortest run to a violation. So this searches
 /// the whole system, up to a limit that depends on the size of the reduced system if that is complete.
-fn shorten_violations(part: &Part<'_>, budget: &Budget, options: Options, known: &mut Knowledge) {
+pub(crate) fn shorten_violations(part: &Part<'_>, budget: &Budget, options: Options, known: &mut Knowledge) {
     let reduced = if known.cut.is_none() { known.figures.states } else { 0 };
     let states = (WHOLE_TO_REDUCED * reduced).max(SHORTENING_STATES);
     let short = Budget {

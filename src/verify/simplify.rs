@@ -10,6 +10,7 @@ pub mod needed_faults;
 pub mod relaxation;
 pub mod relevant;
 pub mod slices;
+pub mod tables;
 
 use crate::instance::part::Part;
 use crate::instance::searcher::Searcher;
@@ -26,6 +27,7 @@ use std::cell::OnceCell;
 pub const ALL: &[Simplification] = &[
     needed_faults::SIMPLIFICATION,
     relevant::SIMPLIFICATION,
+    tables::SIMPLIFICATION,
     choice::SIMPLIFICATION,
     bounded::SIMPLIFICATION,
     slices::SIMPLIFICATION,
@@ -33,7 +35,7 @@ pub const ALL: &[Simplification] = &[
 ];
 
 /// The simplifications that leave the question as it is: they ignore `choice`, and keep all faults and rules.
-pub const OF_RUNS: &[Simplification] = ALL.split_at(3).1;
+pub const OF_RUNS: &[Simplification] = ALL.split_at(4).1;
 
 /// One way to solve a problem by solving smaller ones.
 #[derive(Debug, Clone, Copy)]

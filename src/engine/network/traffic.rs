@@ -254,6 +254,62 @@ impl Traffic {
         }
     }
 
+    /// Returns the entries of a buffer, each as its lane, its number of copies and its facts. On an unordered network, each
+    /// fact has an entry, and is its own lane. There must be no eager messages and no marks.
+    fn entries(&self, buffer: u32) -> Vec<(u32, Copies, Vec<u32>)> {
+        let mut packed = Vec::new();
+        self.pack(buffer, &mut packed);
+        if let Traffic::Any(_) = self {
+            return packed.as_chunks().0.iter().map(|&[fact, copies]| (fact, copies, vec![fact])).collect();
+        }
+        let (mut entries, mut words) = (Vec::new(), &packed[3..]);
+        while let &[lane, copies, size, ref rest @ ..] = words {
+            entries.push((lane, copies, rest[..size as usize].to_vec()));
+            words = &rest[size as usize..];
+        }
+        entries
+    }
+
+    /// Returns the buffer with these entries ([`Self::entries`]). Those of one lane are in their order.
+    fn with_entries(&mut self, mut entries: Vec<(u32, Copies, Vec<u32>)>) -> u32 {
+        entries.sort_by_key(|entry| entry.0);
+        entries.dedup_by(|later, earlier| {
+            let is_same = (later.0, &later.2) == (earlier.0, &earlier.2);
+            earlier.1 = earlier.1.saturating_add(if is_same { later.1 } else { 0 });
+            is_same
+        });
+        let packed: Vec<u32> = match self {
+            Traffic::Any(_) => entries.into_iter().flat_map(|(fact, copies, _)| [fact, copies]).collect(),
+            Traffic::Fifo(..) => {
+                let words = |(lane, copies, facts): (_, _, Vec<u32>)| [vec![lane, copies, facts.len() as u32], facts];
+                [0; 3].into_iter().chain(entries.into_iter().flat_map(words).flatten()).collect()
+            }
+        };
+        self.unpack(&packed)
+    }
+
+    /// Returns a buffer with the messages of `later` sent after its own.
+    pub(crate) fn append(&mut self, buffer: u32, later: u32) -> u32 {
+        self.with_entries([self.entries(buffer), self.entries(later)].concat())
+    }
+
+    /// Returns the image of a buffer under a symmetry. `nodes` has the image of each node.
+    pub(crate) fn renamed(&mut self, buffer: u32, nodes: &[u32], mut image: impl FnMut(u32) -> u32) -> u32 {
+        let mut entries = self.entries(buffer);
+        for (lane, _, facts) in &mut entries {
+            facts.iter_mut().for_each(|fact| *fact = image(*fact));
+            facts.sort_unstable();
+            *lane = match self {
+                Traffic::Any(_) => facts[0],
+                Traffic::Fifo(_, lanes) => match lanes.sender(*lane) {
+                    Some(sender) => *lane - sender + nodes[sender as usize],
+                    None => (lanes.count + facts[0]) * lanes.nodes,
+                },
+            };
+        }
+        self.with_entries(entries)
+    }
+
     /// Returns the number of the buffer that [`Self::pack`] wrote.
     pub fn unpack(&mut self, packed: &[u32]) -> u32 {
         match self {

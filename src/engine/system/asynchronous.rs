@@ -9,6 +9,7 @@ mod batches;
 mod history;
 mod incidents;
 mod ledger;
+pub(crate) mod parts;
 mod persistent;
 mod portable;
 pub mod probe;
@@ -182,6 +183,23 @@ impl<'p> Asynchronous<'p> {
         self.program.node_ids().any(|node| self.traffic.is_overflow(buffer(state, node.0)))
     }
 
+    /// Appends the choices of one node. Returns `false` if its buffer overflows.
+    #[inline(always)]
+    pub(crate) fn add_choices(&mut self, state: &[u32], node: u32, choices: &mut Vec<Choice>) -> Result<bool, Stop> {
+        if let (Some(ledger), Some(&entry)) = (&self.ledger, state.last())
+            && !ledger.may_step(entry, node)
+        {
+            return Ok(true);
+        }
+        let listed = self.traffic.deliveries(buffer(state, node), node, |fact| self.reduced.is_eager(node, fact))?;
+        let (first, overflows) = (choices.len(), listed.is_empty());
+        choices.extend(listed.iter().map(|&Delivery { inbox, rest }| Choice { node, inbox, rest, incidents: 0 }));
+        if self.ledger.is_some() && !overflows {
+            self.add_incidents(state, first, choices)?;
+        }
+        Ok(!overflows)
+    }
+
     /// Takes the local step of a choice.
     #[inline(always)]
     fn moved(&mut self, state: &[u32], Choice { node, inbox, .. }: Choice) -> Result<Moved, Stop> {
@@ -332,24 +350,10 @@ impl System for Asynchronous<'_> {
     fn enabled(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<(), Stop> {
         choices.clear();
         for node in self.program.node_ids() {
-            if let (Some(ledger), Some(&entry)) = (&self.ledger, state.last())
-                && !ledger.may_step(entry, node.0)
-            {
-                continue;
-            }
-            let forced = |fact| self.reduced.is_eager(node.0, fact);
-            let listed = self.traffic.deliveries(buffer(state, node.0), node.0, forced)?;
-            if listed.is_empty() {
+            if !self.add_choices(state, node.0, choices)? {
                 // Nothing is known about what follows an overflow.
                 choices.clear();
                 break;
-            }
-            let first = choices.len();
-            listed
-                .iter()
-                .for_each(|d| choices.push(Choice { node: node.0, inbox: d.inbox, rest: d.rest, incidents: 0 }));
-            if self.ledger.is_some() {
-                self.add_incidents(state, first, choices)?;
             }
         }
         Ok(())

@@ -103,6 +103,18 @@ trait NodeSteps: std::fmt::Debug + Send + Sync {
         unreachable!("internal error: this evaluator has its own way to find absorbed messages");
     }
 
+    /// Returns the clock and the facts of a local state. Only the relational evaluator supports this.
+    fn contents(&self, node: u32, local: u32) -> (u32, Vec<FactId>) {
+        let _ = (node, local);
+        unreachable!("internal error: this evaluator has its own way to rename local states");
+    }
+
+    /// The inverse of [`Self::contents`].
+    fn local_with(&mut self, node: u32, clock: u32, facts: &[FactId]) -> u32 {
+        let _ = (node, clock, facts);
+        unreachable!("internal error: this evaluator has its own way to rename local states");
+    }
+
     fn fact_id(&mut self, fact: &Fact) -> FactId;
 
     fn known_id(&self, fact: &Fact) -> Option<FactId>;
@@ -253,6 +265,16 @@ impl LocalSteps {
     /// Panics if the program could be grounded.
     pub fn carries(&self, node: u32, local: u32, fact: FactId) -> bool {
         self.steps.carries(node, local, fact)
+    }
+
+    /// Returns the clock and the facts of a local state. The program must not be grounded.
+    pub(crate) fn carried(&self, node: u32, local: u32) -> (u32, Vec<FactId>) {
+        self.steps.contents(node, local)
+    }
+
+    /// Returns the number of the local state with this clock and these facts. The program must not be grounded.
+    pub(crate) fn local_with(&mut self, node: u32, clock: u32, facts: &[FactId]) -> u32 {
+        self.steps.local_with(node, clock, facts)
     }
 
     /// Returns the facts in a set of sent facts, as alternating addressees and facts, sorted.

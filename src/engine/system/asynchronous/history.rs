@@ -32,7 +32,7 @@ impl Histories {
         })
     }
 
-    fn number(&self, facts: &BTreeSet<Fact>) -> u32 {
+    pub fn number(&self, facts: &BTreeSet<Fact>) -> u32 {
         let mut words = Vec::new();
         for Fact { relation, values } in facts {
             words.push(u64::from(relation.0) << 32 | values.len() as u64);

@@ -217,6 +217,29 @@ impl Ledger {
         self.later.put([entry, node, number], self.entries.intern(&words))
     }
 
+    /// Returns a number for what an entry says about one node.
+    pub fn standing(&self, entry: u32, node: u32) -> u32 {
+        let words = &self.entries.get(entry)[FAULTS + 2 * node as usize..];
+        words[0] + 2 * words[1]
+    }
+
+    /// Whether an entry says the same about nodes as another one, and has at least as many faults and inputs left.
+    pub fn covers(&self, greater: u32, lesser: u32) -> bool {
+        let (greater, lesser) = (self.entries.get(greater), self.entries.get(lesser));
+        let is_count = |at| at < FAULTS || (self.inputs[0]..self.inputs[1]).contains(&at);
+        let mut pairs = greater.iter().zip(lesser).enumerate();
+        greater.len() == lesser.len() && pairs.all(|(at, (one, other))| one == other || one > other && is_count(at))
+    }
+
+    /// Returns the entry in which each node has its image in `nodes` as its name. Inputs must not be recorded.
+    pub fn renamed(&self, entry: u32, nodes: &[u32]) -> u32 {
+        let (old, mut words) = (self.entries.get(entry), self.entries.get(entry).to_vec());
+        for (from, &to) in nodes.iter().enumerate() {
+            words[FAULTS + 2 * to as usize..][..2].copy_from_slice(&old[FAULTS + 2 * from..][..2]);
+        }
+        self.entries.intern(&words)
+    }
+
     /// The table of entries.
     pub fn entries(&self) -> &SharedSlices {
         &self.entries

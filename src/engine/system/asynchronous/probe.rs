@@ -45,7 +45,7 @@ impl Asynchronous<'_> {
     }
 
     /// Returns the `never` relations of a node that hold in a step, as indices.
-    pub(super) fn own_violated_invariants(
+    pub(crate) fn own_violated_invariants(
         &mut self,
         node: u32,
         local: u32,

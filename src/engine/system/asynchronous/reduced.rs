@@ -9,7 +9,6 @@ use crate::reduce::eager::{Eager, EagerMessage};
 use crate::reduce::observed::{Reading, is_order_unobserved, readings};
 use crate::reduce::once::repeatable;
 use crate::reduce::persistent::Future;
-use crate::reduce::stale::stale_messages;
 use crate::reduce::symmetry::Swap;
 use crate::reduce::{Mutation, Reductions, Selection};
 use crate::system::local::GroundSteps;
@@ -23,8 +22,6 @@ use std::collections::BTreeSet;
 pub struct Reduced {
     eager: Option<EagerFacts>,
     future: Option<Box<Futures>>,
-    /// For each node, the messages that can become stale, by fact, with the carried atoms that make them stale.
-    stale: Vec<FxHashMap<u32, Vec<u32>>>,
     /// For each node, the messages that are delivered at most once, by fact.
     once: Vec<FxHashSet<u32>>,
     /// For each relation, whether its messages can be absorbed ([`crate::reduce::absorbed`]). Empty if none can.
@@ -117,18 +114,10 @@ impl Reduced {
             sent: nodes().map(|node| steps.messages(node).iter().copied().zip(0..).collect()).collect(),
             eager,
         });
-        let can_be_stale = |node| {
-            let messages = stale_messages(program, ground, NodeId(node), wanted.mutation).into_iter();
-            messages.map(|(message, beside)| (steps.fact_of(node, message), beside)).collect::<FxHashMap<_, _>>()
-        };
-        let mut stale: Vec<_> = if wanted.eager { nodes().map(can_be_stale).collect() } else { Vec::new() };
-        if stale.iter().all(FxHashMap::is_empty) {
-            stale.clear();
-        }
         let apart = wanted.persistent && program.nodes.len() > 1;
         let observed = !is_order_unobserved(program, ground, &atoms) && wanted.mutation != Some(Mutation::Seen);
         let future = apart.then(|| Box::new(Futures::new(program, ground, &atoms)));
-        Reduced { eager, future, stale, once, observed: observed.then(|| readings(program)), ..others }
+        Reduced { eager, future, once, observed: observed.then(|| readings(program)), ..others }
     }
 
     /// The number of eager messages.
@@ -211,20 +200,6 @@ impl Reduced {
         let absorbers = message.and_then(|message| message.absorbers.as_ref());
         match (absorbers, steps) {
             (Some(atoms), Some(steps)) => atoms.iter().all(|&atom| steps.carries(node, local, atom)),
-            _ => false,
-        }
-    }
-
-    /// Whether messages can become stale.
-    pub fn has_stale_messages(&self) -> bool {
-        !self.stale.is_empty()
-    }
-
-    /// Whether a message to a node in local state `local` can no longer have an effect.
-    pub fn is_stale(&self, steps: Option<&GroundSteps>, node: u32, local: u32, fact: u32) -> bool {
-        let beside = self.stale.get(node as usize).and_then(|messages| messages.get(&fact));
-        match (beside, steps) {
-            (Some(atoms), Some(steps)) => atoms.iter().any(|&atom| steps.carries(node, local, atom)),
             _ => false,
         }
     }

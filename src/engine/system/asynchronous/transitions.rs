@@ -15,7 +15,7 @@ use search::words::Slices;
 pub struct Caches {
     /// The results of [`Asynchronous::receive`].
     received: Cache<5, u32>,
-    /// The results of [`Asynchronous::without_stale`].
+    /// The results of [`Asynchronous::without_absorbed`].
     fresh: Cache<3, u32>,
     /// The number in `lists` of the incidents with faults that a step can have, by ledger entry, node, sent facts and its
     /// other incidents.
@@ -45,7 +45,7 @@ impl Asynchronous<'_> {
         next.extend_from_slice(state);
         next[2 * node as usize] = moved.next;
         next[2 * node as usize + 1] =
-            if self.may_drop(rest) { self.without_stale(node, moved.next, rest) } else { rest };
+            if self.may_drop(rest) { self.without_absorbed(node, moved.next, rest) } else { rest };
         if self.ledger.is_some() {
             self.lead_with_incidents(node, moved, incidents, next);
         } else if moved.sent != 0 {
@@ -77,7 +77,7 @@ impl Asynchronous<'_> {
     /// Whether a reduction may drop messages from this buffer.
     #[inline(always)]
     fn may_drop(&self, buffer: u32) -> bool {
-        (self.reduced.has_stale_messages() || self.reduced.absorbs()) && buffer != EMPTY
+        self.reduced.absorbs() && buffer != EMPTY
     }
 
     /// Whether a `never` relation of the observers holds in a state.
@@ -92,7 +92,7 @@ impl Asynchronous<'_> {
     }
 
     /// Returns a buffer without the messages that can no longer have an effect in a local state.
-    fn without_stale(&mut self, node: u32, local: u32, buffer: u32) -> u32 {
+    fn without_absorbed(&mut self, node: u32, local: u32, buffer: u32) -> u32 {
         let Traffic::Any(buffers) = &mut self.traffic else { return buffer };
         if let Some(fresh) = self.caches.fresh.get([node, local, buffer]) {
             return fresh;
@@ -101,10 +101,9 @@ impl Asynchronous<'_> {
         let mut contents: Vec<u32> = Vec::new();
         let mut is_changed = false;
         for (fact, copies) in buffers.marked_contents(buffer) {
-            let is_stale = reduced.is_stale(steps.ground(), node, local, fact)
-                || is_absorbed(self.program, reduced, steps, node, local, fact);
-            is_changed |= is_stale;
-            if !is_stale {
+            let is_dropped = is_absorbed(self.program, reduced, steps, node, local, fact);
+            is_changed |= is_dropped;
+            if !is_dropped {
                 contents.extend([fact, copies]);
             }
         }
@@ -113,7 +112,7 @@ impl Asynchronous<'_> {
 
     /// Adds what a step of `node` sends to the buffers in `next`.
     pub(super) fn send(&mut self, node: u32, sent: u32, next: &mut [u32]) {
-        let drops = self.reduced.has_eager_messages() || self.reduced.has_stale_messages() || self.reduced.absorbs();
+        let drops = self.reduced.has_eager_messages() || self.reduced.absorbs();
         let mut previous = None;
         for at in 0..self.steps.sent(sent).len() / 2 {
             let to = self.steps.sent(sent)[2 * at];
@@ -133,9 +132,7 @@ impl Asynchronous<'_> {
     fn receive(&mut self, key @ [node, sent, to, local, buffer]: [u32; 5]) -> u32 {
         let (reduced, steps, ground) = (&self.reduced, &self.steps, self.steps.ground());
         let matters = |&fact: &u32| {
-            !reduced.is_absorbed(ground, to, local, fact)
-                && !reduced.is_stale(ground, to, local, fact)
-                && !is_absorbed(self.program, reduced, steps, to, local, fact)
+            !reduced.is_absorbed(ground, to, local, fact) && !is_absorbed(self.program, reduced, steps, to, local, fact)
         };
         let addressed = steps.sent(sent).chunks_exact(2).filter(|pair| pair[0] == to);
         let mut facts: Vec<u32> = addressed.map(|pair| pair[1]).filter(matters).collect();

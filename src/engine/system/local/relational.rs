@@ -45,6 +45,21 @@ struct Node {
 /// The greatest clock. Clocks are stored as marks of 31 bits. No search takes that many steps.
 const MOST_CLOCK: u64 = (1 << 31) - 1;
 
+impl Node {
+    /// Returns the number of a local state. `numbers` is a buffer.
+    fn intern(&mut self, clock: u32, carried: &[FactId], numbers: &mut Vec<u32>) -> u32 {
+        numbers.clear();
+        for &fact in carried {
+            numbers.push(*self.dense.entry(fact).or_insert_with(|| {
+                self.facts.push(fact);
+                self.facts.len() as u32 - 1
+            }));
+        }
+        numbers.sort_unstable();
+        self.states.intern_marked(clock, numbers)
+    }
+}
+
 impl RelationalSteps {
     pub fn new(program: &Program, budget: &Budget, watched: Watched) -> Self {
         let mut engine = SemiNaive::new(program, budget.clone());
@@ -113,21 +128,12 @@ impl NodeSteps for RelationalSteps {
     fn take(&mut self, node: u32, local: u32, delivered: &[u32], taken: &mut Taken) -> Result<(), Stop> {
         let clock = self.step(node, local, delivered)?;
         let table = &mut self.nodes[node as usize];
-        self.numbers.clear();
-        for &fact in &self.outcome.next {
-            let facts = &mut table.facts;
-            self.numbers.push(*table.dense.entry(fact).or_insert_with(|| {
-                facts.push(fact);
-                facts.len() as u32 - 1
-            }));
-        }
-        self.numbers.sort_unstable();
         let due = table.last_event > 0 && clock <= table.last_event;
         let next_clock = if due { clock + 1 } else { clock };
         if next_clock > MOST_CLOCK {
             return Err(Stop::Bound(Bound::States));
         }
-        taken.next = table.states.intern_marked(next_clock as u32, &self.numbers);
+        taken.next = table.intern(next_clock as u32, &self.outcome.next, &mut self.numbers);
         taken.sent.clear();
         taken.sent.extend(self.outcome.sent.iter().flat_map(|&(to, fact)| [to.0, fact.0]));
         let (facts, watched) = (self.engine.facts(), &self.watched);
@@ -233,6 +239,16 @@ impl NodeSteps for RelationalSteps {
             let is_above = |(greater, cell): (&Value, &[Value])| cell == key && lattice.is_below(*value, *greater);
             carried.relation == wanted.relation && carried.values.split_last().is_some_and(is_above)
         })
+    }
+
+    fn contents(&self, node: u32, local: u32) -> (u32, Vec<FactId>) {
+        let table = &self.nodes[node as usize];
+        let facts = table.states.members(local).into_iter().map(|dense| table.facts[dense as usize]);
+        (table.states.mark(local), facts.collect())
+    }
+
+    fn local_with(&mut self, node: u32, clock: u32, facts: &[FactId]) -> u32 {
+        self.nodes[node as usize].intern(clock, facts, &mut self.numbers)
     }
 
     fn fact_id(&mut self, fact: &Fact) -> FactId {

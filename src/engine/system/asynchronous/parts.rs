@@ -1,0 +1,159 @@
+//! The parts of a state, for a search that takes states apart ([`crate::tables`]).
+
+use super::{Asynchronous, Choice, Stop, buffer, local};
+use crate::eval::store::FactId;
+use crate::network::traffic::Traffic;
+use crate::system::local::LocalSteps;
+use dedalus::program::{Fact, NodeId, Program, Rule};
+use search::system::{Copies, System as _};
+
+/// What a word of a state stands for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Part {
+    /// The local state of this node.
+    Local(u32),
+    /// The messages in flight to this node, and its timers.
+    Buffer(u32),
+    /// What observers see of this node.
+    Snapshot(u32),
+    History,
+    Ledger,
+}
+
+/// Something that a part of a state contains.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Item<'f> {
+    /// The node at which it is.
+    pub node: Option<u32>,
+    /// The sender, on an ordered channel.
+    pub sender: Option<u32>,
+    pub fact: Option<&'f Fact>,
+    /// The number of copies, a clock or the like.
+    pub amount: u32,
+}
+
+impl<'p> Asynchronous<'p> {
+    pub(crate) fn program(&self) -> &'p Program {
+        self.program
+    }
+
+    pub(crate) fn local_steps(&self) -> &LocalSteps {
+        &self.steps
+    }
+
+    pub(crate) fn traffic(&self) -> &Traffic {
+        &self.traffic
+    }
+
+    pub(crate) fn tables_mut(&mut self) -> (&mut LocalSteps, &mut Traffic) {
+        (&mut self.steps, &mut self.traffic)
+    }
+
+    /// Returns what each word of a state stands for.
+    pub(crate) fn parts(&self) -> Vec<Part> {
+        let nodes = || 0..self.nodes() as u32;
+        let own = nodes().flat_map(|node| [Part::Local(node), Part::Buffer(node)]);
+        let shared = [self.histories.as_ref().map(|_| Part::History), self.ledger.as_ref().map(|_| Part::Ledger)];
+        own.chain(nodes().filter(|_| self.observers).map(Part::Snapshot)).chain(shared.into_iter().flatten()).collect()
+    }
+
+    /// Calls `each` with the contents of a word.
+    pub(crate) fn visit(&self, part: Part, word: u32, mut each: impl FnMut(Item<'_>)) {
+        let fact = |id: u32| Some(self.steps.fact(FactId(id)));
+        let at = |node| Item { node: Some(node), sender: None, fact: None, amount: 0 };
+        match (part, &self.histories, &self.ledger) {
+            (Part::Local(node), ..) => {
+                let (clock, carried) = self.steps.carried(node, word);
+                each(Item { amount: clock, ..at(node) });
+                carried.into_iter().for_each(|id| each(Item { fact: fact(id.0), ..at(node) }));
+            }
+            (Part::Buffer(node), ..) => self.traffic.messages(word, node, |link, id, amount| {
+                each(Item { sender: self.traffic.ends(self.nodes(), link).0, fact: fact(id), amount, ..at(node) });
+            }),
+            (Part::Snapshot(node), ..) if word > 0 => {
+                each(at(node));
+                self.steps.snapshot(word - 1).iter().for_each(|&id| each(Item { fact: fact(id), ..at(node) }));
+            }
+            (Part::History, Some(histories), _) => {
+                histories.facts(word).iter().for_each(|fact| each(Item { node: None, fact: Some(fact), ..at(0) }));
+            }
+            (Part::Ledger, _, Some(ledger)) => {
+                (0..self.nodes() as u32)
+                    .for_each(|node| each(Item { amount: ledger.standing(word, node), ..at(node) }));
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the word for the image of a part under a symmetry. `nodes` has the image of each node. The program must not
+    /// be grounded.
+    pub(crate) fn renamed(&mut self, part: Part, word: u32, nodes: &[u32], image: &dyn Fn(&Fact) -> Fact) -> u32 {
+        let steps = &mut self.steps;
+        let rename = |steps: &mut LocalSteps, id: u32| {
+            let fact = image(steps.fact(FactId(id)));
+            steps.fact_id(&fact).0
+        };
+        match (part, &self.histories, &self.ledger) {
+            (Part::Local(node), ..) => {
+                let (clock, carried) = steps.carried(node, word);
+                let carried: Vec<FactId> = carried.into_iter().map(|id| FactId(rename(steps, id.0))).collect();
+                steps.local_with(nodes[node as usize], clock, &carried)
+            }
+            (Part::Buffer(_), ..) => self.traffic.renamed(word, nodes, |id| rename(steps, id)),
+            (Part::Snapshot(_), ..) if word > 0 => {
+                let mut facts = steps.snapshot(word - 1).to_vec();
+                facts.iter_mut().for_each(|id| *id = rename(steps, *id));
+                facts.sort_unstable();
+                steps.snapshot_of(&facts) + 1
+            }
+            (Part::History, Some(histories), _) => histories.number(&histories.facts(word).iter().map(image).collect()),
+            (Part::Ledger, _, Some(ledger)) => ledger.renamed(word, nodes),
+            _ => word,
+        }
+    }
+
+    /// Whether an entry of the ledger allows all that another one allows.
+    pub(crate) fn allows_more(&self, greater: u32, lesser: u32) -> bool {
+        self.ledger.as_ref().is_some_and(|ledger| ledger.covers(greater, lesser))
+    }
+
+    /// Whether it matters for history when a step is taken, even if the step adds nothing to it now.
+    pub(crate) fn may_record_later(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
+        let program = self.program;
+        let is_shared = |relation| program.is_history(relation) || program.environment.crashed == Some(relation);
+        let reads_shared = |rule: &Rule| {
+            let negated = rule.negative.iter().map(|atom| atom.relation);
+            rule.positive.iter().map(|atom| atom.relation).chain(negated).any(is_shared)
+        };
+        if self.histories.is_none() || !program.history_rules().any(reads_shared) {
+            return Ok(false);
+        }
+        let shown = self.moved(state, choice)?.snapshot;
+        Ok(self.may_record(choice.node, shown))
+    }
+
+    /// Returns the messages that a step puts in flight, each with its addressee and once for each copy.
+    pub(crate) fn posted(&mut self, state: &[u32], choice: Choice) -> Result<Vec<(NodeId, Fact)>, Stop> {
+        let mut alone = state.to_vec();
+        (0..self.nodes()).for_each(|node| alone[2 * node + 1] = 0);
+        let mut next = alone.clone();
+        let moved = self.moved(state, choice)?;
+        match self.ledger {
+            Some(_) => self.lead_with_incidents(choice.node, moved, choice.incidents, &mut next),
+            None => self.send(choice.node, moved.sent, &mut next),
+        }
+        let mut posted = Vec::new();
+        for node in self.program.node_ids() {
+            self.traffic.messages(buffer(&next, node.0), node.0, |_, fact, copies: Copies| {
+                posted.extend((0..copies).map(|_| (node, self.steps.fact(FactId(fact)).clone())));
+            });
+        }
+        Ok(posted)
+    }
+
+    /// Whether a step delivers something, and has the same result as the idle step.
+    pub(crate) fn is_like_idle(&mut self, state: &[u32], choice: Choice) -> bool {
+        let idle = self.steps.moved(choice.node, local(state, choice.node), 0, &[]);
+        choice.inbox != 0 && idle.is_ok_and(|idle| !idle.alarm) && self.moved(state, choice) == idle
+    }
+}

@@ -1,0 +1,397 @@
+//! What one node can do by itself: its silent steps, and the moves that follow them.
+//!
+//! A *place* is all that the steps of a node depend on: its local state, its buffer, the history and the ledger. A step is
+//! *silent* if it sends nothing to other nodes, leaves the history and the ledger as they are, and would also leave a later
+//! history as it is. A *move* is a path of silent steps, and then one other step.
+//!
+//! **Silent steps can wait.** Let a silent step of x be followed by a step of another node y. Neither reads what the other
+//! writes, except that y may add messages to the buffer of x, at the end of their channels. So both orders lead to the same
+//! state, with the same two local steps. Hence each finite run can be reordered into moves, followed by a silent path of
+//! each node. It has the same local steps, and the same last snapshot. The search takes the moves, and tests the
+//! properties on all ways to combine the snapshots on silent paths.
+//!
+//! **Snapshots.** The state after a move has the snapshot of its last step, because the node may never take another. If
+//! some silent path from there has the same snapshot, the state needs none.
+//!
+//! **Moves that are left out.** Let two moves send the same, and let a silent path lead from the end of the first to the
+//! end of the second. Then the second is needed only for its snapshot, and is left out if the first or a silent path after
+//! it has this snapshot too.
+//!
+//! **Long silent paths.** A silent step is also taken as a move if it leaves the first [`MAX_PLACES`] places, or if it adds
+//! to several copies of a message, so that the search can accelerate its loop. Such a move keeps its snapshot, and is never
+//! left out. It shortens the rest of a silent path, so the search reaches each end of one.
+
+use super::renaming::Renaming;
+use crate::network::EMPTY;
+use crate::network::traffic::Traffic;
+use crate::reduce::Mutation;
+use crate::reduce::dead::DeadMessages;
+use crate::system::asynchronous::Asynchronous;
+use crate::system::asynchronous::parts::Part;
+use rustc_hash::{FxHashMap, FxHashSet};
+use search::system::{Choice, Stop, System as _};
+use search::words::{Slices, growth_of, number};
+use semantics::budget::{Bound, Budget};
+use std::ops::Range;
+
+/// The maximum number of places on the silent paths from one place.
+const MAX_PLACES: usize = 1 << 10;
+
+/// The maximum number of equal entries in an ordered channel. Loops that add such entries are not accelerated.
+const MAX_ORDERED_COPIES: u32 = 4;
+
+/// Stands for a runtime error among the goals that a step or a snapshot violates.
+pub const FAILURE: u32 = u32::MAX;
+
+/// A node, its local state, its buffer, the history and the entry of the ledger. What a program lacks is 0.
+pub type Place = [u32; 5];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Kind {
+    Silent,
+    /// The step is silent, but is taken as a move.
+    Growing,
+    Loud,
+}
+
+/// A step from a place.
+#[derive(Debug, Clone, Copy)]
+pub struct Step {
+    /// The numbers of the places before and after it.
+    pub from: u32,
+    pub to: u32,
+    /// The word for its snapshot, or 0.
+    pub snapshot: u32,
+    /// The number of what it sends to other nodes: alternating addressees and buffers.
+    pub sent: u32,
+    /// Its index among the choices of the node.
+    pub choice: u32,
+    pub kind: Kind,
+}
+
+impl Step {
+    pub fn is_silent(&self) -> bool {
+        self.kind == Kind::Silent
+    }
+}
+
+/// What the silent paths from a place lead to.
+#[derive(Debug, Clone)]
+pub struct Summary {
+    /// The number of the set of their snapshots.
+    pub snapshots: u32,
+    /// The number of the set of goals that their steps, or the steps after them, violate.
+    pub violated: u32,
+    /// The last steps of the moves, as indices for [`Places::moves`].
+    moves: Range<u32>,
+}
+
+#[derive(Debug, Clone, Default)]
+struct Entry {
+    place: Place,
+    /// The indices of its steps, if they are known, and the number of the set of goals that they violate.
+    steps: Option<Range<u32>>,
+    violated: u32,
+    summary: Option<Summary>,
+    /// The latest walk that has visited it.
+    walk: u32,
+}
+
+/// The table of local steps of a program, by place.
+#[derive(Debug)]
+pub struct Places<'p> {
+    pub system: Asynchronous<'p>,
+    pub dead: Option<DeadMessages>,
+    pub renaming: Option<Renaming>,
+    /// Sets of snapshots, sets of goals, and what steps send. Number 0 is empty.
+    pub lists: Slices,
+    /// The indices of the history and of the ledger in a state.
+    pub shared: [Option<usize>; 2],
+    /// The index of the first snapshot in a state, if it has snapshots.
+    pub snapshots: Option<usize>,
+    pub mutation: Option<Mutation>,
+    pub budget: Budget,
+    /// The number of steps that were taken.
+    pub work: usize,
+    numbers: FxHashMap<Place, u32>,
+    entries: Vec<Entry>,
+    steps: Vec<Step>,
+    moves: Vec<Step>,
+    walks: u32,
+}
+
+impl<'p> Places<'p> {
+    pub fn new(mut system: Asynchronous<'p>, budget: &Budget, mutation: Option<Mutation>) -> Self {
+        if let (_, Traffic::Any(buffers)) = system.tables_mut() {
+            buffers.is_sparing = true;
+        }
+        let (parts, mut lists) = (system.parts(), Slices::default());
+        let index = |wanted: Part| parts.iter().position(|&part| part == wanted);
+        lists.intern(&[]);
+        Places {
+            system,
+            dead: None,
+            renaming: None,
+            lists,
+            shared: [index(Part::History), index(Part::Ledger)],
+            snapshots: index(Part::Snapshot(0)),
+            mutation,
+            budget: budget.clone(),
+            work: 0,
+            numbers: FxHashMap::default(),
+            entries: Vec::new(),
+            steps: Vec::new(),
+            moves: Vec::new(),
+            walks: 0,
+        }
+    }
+
+    /// Forgets all places, because other messages are dead now.
+    pub fn clear(&mut self) {
+        self.numbers.clear();
+        self.entries.clear();
+        self.steps.clear();
+        self.moves.clear();
+    }
+
+    pub fn growth(&self) -> usize {
+        let tables = growth_of(&self.entries) + growth_of(&self.steps) + growth_of(&self.moves);
+        self.system.growth() + self.lists.growth() + tables
+    }
+
+    /// Returns the place of a node in a state.
+    #[inline]
+    pub fn of(&self, state: &[u32], node: u32) -> Place {
+        let [history, ledger] = self.shared.map(|at| at.map_or(0, |at| state[at]));
+        [node, state[2 * node as usize], state[2 * node as usize + 1], history, ledger]
+    }
+
+    /// Writes a place into a state.
+    #[inline]
+    pub fn write(&self, place: u32, state: &mut [u32]) {
+        let [node, local, buffer, history, ledger] = self.entries[place as usize].place;
+        (state[2 * node as usize], state[2 * node as usize + 1]) = (local, buffer);
+        for (at, word) in self.shared.into_iter().zip([history, ledger]) {
+            at.into_iter().for_each(|at| state[at] = word);
+        }
+    }
+
+    pub fn number(&mut self, place: Place) -> u32 {
+        *self.numbers.entry(place).or_insert_with(|| {
+            self.entries.push(Entry { place, ..Entry::default() });
+            number(self.entries.len() - 1)
+        })
+    }
+
+    /// The summary of a place, if [`Self::summarize`] has computed it.
+    #[inline]
+    pub fn summary(&self, place: &Place) -> Option<&Summary> {
+        self.entries[*self.numbers.get(place)? as usize].summary.as_ref()
+    }
+
+    /// The last steps of the moves from a place. Their snapshots are those that states need.
+    #[inline]
+    pub fn moves(&self, summary: &Summary) -> &[Step] {
+        &self.moves[summary.moves.start as usize..summary.moves.end as usize]
+    }
+
+    /// The steps from a place that a walk has visited.
+    pub fn steps(&self, place: u32) -> &[Step] {
+        let range = self.entries[place as usize].steps.clone().unwrap_or_default();
+        &self.steps[range.start as usize..range.end as usize]
+    }
+
+    /// The goals that the steps from a visited place violate.
+    pub fn violated(&self, place: u32) -> &[u32] {
+        self.lists.get(self.entries[place as usize].violated)
+    }
+
+    /// Returns a state with only this place, and the choices of its node.
+    pub fn choices(&mut self, place: u32) -> Result<(Vec<u32>, Vec<Choice>), Stop> {
+        let (mut state, mut choices) = (vec![0; self.system.width()], Vec::new());
+        self.write(place, &mut state);
+        self.system.add_choices(&state, self.entries[place as usize].place[0], &mut choices)?;
+        Ok((state, choices))
+    }
+
+    /// Takes a step. Returns the goals that it violates, without those of observers.
+    pub fn take(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<Vec<u32>, Stop> {
+        match self.system.step(state, choice, next) {
+            Ok(false) => Ok(Vec::new()),
+            Ok(true) => self.system.violated_invariants(state, choice),
+            Err(Stop::RuntimeError { .. }) => Ok(vec![FAILURE]),
+            Err(bound) => Err(bound),
+        }
+    }
+
+    /// Returns a buffer without the messages that are dead in a local state.
+    pub fn prune(&mut self, node: u32, local: u32, buffer: u32) -> Result<u32, Stop> {
+        if self.system.is_ordered() && self.system.traffic().most(buffer) > MAX_ORDERED_COPIES {
+            return Err(Bound::Copies.into());
+        }
+        let Some(dead) = &mut self.dead else { return Ok(buffer) };
+        Ok(dead.prune(self.system.tables_mut(), [node, local, buffer])?)
+    }
+
+    /// Notes a step for [`DeadMessages`], with all its images. A run of the program may take any of them.
+    fn note_step(&mut self, node: u32, from: u32, to: u32) -> Result<(), Stop> {
+        let Places { dead: Some(dead), renaming, system, .. } = self else { return Ok(()) };
+        let mut open = vec![[node, from, to]];
+        while let Some([node, from, to]) = open.pop() {
+            if dead.note_step(node, from, to)
+                && let Some(renaming) = renaming.as_mut().filter(|_| self.mutation != Some(Mutation::DeadImages))
+            {
+                open.extend(renaming.swapped_steps(system, [node, from, to]));
+                if dead.known_steps() > super::MAX_STEPS {
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes the steps from a place.
+    fn list_steps(&mut self, from: u32) -> Result<(), Stop> {
+        let before @ [node, local, buffer, ..] = self.entries[from as usize].place;
+        let (state, choices) = self.choices(from)?;
+        let (start, mut violated, mut next, mut sent) = (self.steps.len(), Vec::new(), Vec::new(), Vec::new());
+        for (index, &choice) in (0..).zip(&choices) {
+            self.work += 1;
+            if self.work.is_multiple_of(256) {
+                self.budget.check_growth(self.growth())?;
+            }
+            // The idle step leaves more in flight, and can have the same faults.
+            if !self.system.is_ordered() && self.system.is_like_idle(&state, choice) {
+                continue;
+            }
+            let goals = self.take(&state, choice, &mut next)?;
+            violated.extend(&goals);
+            if goals == [FAILURE] {
+                continue;
+            }
+            let mut after = self.of(&next, node);
+            let is_hidden = self.mutation == Some(Mutation::DeadAfterRestart) && choice.incidents != 0;
+            if !self.system.has_stopped(&next, node) && !is_hidden {
+                self.note_step(node, local, after[1])?;
+            }
+            after[2] = self.prune(node, after[1], after[2])?;
+            sent.clear();
+            let others = (0..self.system.nodes() as u32).filter(|&to| to != node && next[2 * to as usize + 1] != EMPTY);
+            sent.extend(others.flat_map(|to| [to, next[2 * to as usize + 1]]));
+            let most = |buffer| self.system.traffic().most(buffer);
+            let grows = after[2] != buffer && most(after[2]) > most(buffer).max(1);
+            let is_loud = !sent.is_empty()
+                || after[3..] != before[3..]
+                || self.mutation != Some(Mutation::SilentHistory) && self.system.may_record_later(&state, choice)?;
+            let kind = if is_loud {
+                Kind::Loud
+            } else if grows {
+                Kind::Growing
+            } else {
+                Kind::Silent
+            };
+            let snapshot = self.snapshots.map_or(0, |first| next[first + node as usize]);
+            let (to, sent) = (self.number(after), self.lists.intern(&sent));
+            self.steps.push(Step { from, to, snapshot, sent, choice: index, kind });
+        }
+        let violated = self.set_of(violated);
+        let entry = &mut self.entries[from as usize];
+        (entry.steps, entry.violated) = (Some(number(start)..number(self.steps.len())), violated);
+        Ok(())
+    }
+
+    pub fn set_of(&mut self, mut members: Vec<u32>) -> u32 {
+        members.sort_unstable();
+        members.dedup();
+        self.lists.intern(&members)
+    }
+
+    /// Returns the first places on the silent paths from `start`, breadth first, each with the step that leads to it.
+    pub fn walk(&mut self, start: u32) -> Result<Vec<(u32, Option<Step>)>, Stop> {
+        self.walks += 1;
+        self.entries[start as usize].walk = self.walks;
+        let (mut places, mut at) = (vec![(start, None)], 0);
+        while let Some(&(place, _)) = places.get(at) {
+            if self.entries[place as usize].steps.is_none() {
+                self.list_steps(place)?;
+            }
+            let range = self.entries[place as usize].steps.clone().unwrap_or_default();
+            for step in &self.steps[range.start as usize..range.end as usize] {
+                let target = &mut self.entries[step.to as usize];
+                if step.kind == Kind::Silent && target.walk != self.walks && places.len() < MAX_PLACES {
+                    target.walk = self.walks;
+                    places.push((step.to, Some(*step)));
+                }
+            }
+            at += 1;
+        }
+        Ok(places)
+    }
+
+    fn was_walked(&self, place: u32) -> bool {
+        self.entries[place as usize].walk == self.walks
+    }
+
+    /// Returns the snapshots of the silent steps from these places, sorted.
+    fn silent_snapshots(&self, places: &[(u32, Option<Step>)]) -> Vec<u32> {
+        let steps = places.iter().flat_map(|&(place, _)| self.steps(place));
+        let mut snapshots: Vec<u32> =
+            steps.filter(|step| step.kind == Kind::Silent).map(|step| step.snapshot).collect();
+        snapshots.dedup();
+        snapshots.sort_unstable();
+        snapshots.dedup();
+        snapshots
+    }
+
+    /// Computes the summary of a place.
+    pub fn summarize(&mut self, place: Place) -> Result<(), Stop> {
+        self.budget.check()?;
+        let start = self.number(place);
+        let places = self.walk(start)?;
+        let mut snapshots = self.silent_snapshots(&places);
+        snapshots.truncate(if self.mutation == Some(Mutation::SilentUnseen) { 1 } else { usize::MAX });
+        let violated = places.iter().flat_map(|&(place, _)| self.violated(place)).copied().collect();
+        let (mut moves, mut loud, mut seen) = (Vec::new(), Vec::new(), FxHashSet::default());
+        for step in places.iter().flat_map(|&(place, _)| self.steps(place)) {
+            let is_move = step.kind != Kind::Silent || !self.was_walked(step.to);
+            if is_move && seen.insert([step.to, step.snapshot, step.sent, u32::from(step.kind == Kind::Loud)]) {
+                if step.kind == Kind::Loud { loud.push(*step) } else { moves.push(*step) }
+            }
+        }
+        loud.sort_by_key(|step| step.sent);
+        for alike in loud.chunk_by(|one, other| one.sent == other.sent) {
+            self.add_needed(alike, &mut moves)?;
+        }
+        let range = number(self.moves.len())..number(self.moves.len() + moves.len());
+        self.moves.extend(moves);
+        let summary = Summary { snapshots: self.set_of(snapshots), violated: self.set_of(violated), moves: range };
+        self.entries[start as usize].summary = Some(summary);
+        Ok(())
+    }
+
+    /// Adds the needed ones among moves that send the same.
+    fn add_needed(&mut self, alike: &[Step], moves: &mut Vec<Step>) -> Result<(), Stop> {
+        let (mut open, mut kept): (Vec<Step>, Vec<Step>) = (alike.iter().rev().copied().collect(), Vec::new());
+        while let Some(step) = open.pop() {
+            if open.len() % 64 == 63 {
+                self.budget.check()?;
+            }
+            if alike.len() == 1 && self.snapshots.is_none() {
+                kept.push(step);
+                break;
+            }
+            let places = self.walk(step.to)?;
+            let later = self.silent_snapshots(&places);
+            let is_shown = |snapshot: u32| snapshot == 0 || later.binary_search(&snapshot).is_ok();
+            let ignores = self.mutation == Some(Mutation::MoveUnseen);
+            let is_needed = |other: &Step| {
+                !(self.was_walked(other.to) && (other.snapshot == step.snapshot || is_shown(other.snapshot) || ignores))
+            };
+            open.retain(is_needed);
+            kept.retain(is_needed);
+            kept.push(Step { snapshot: if is_shown(step.snapshot) { 0 } else { step.snapshot }, ..step });
+        }
+        moves.extend(kept);
+        Ok(())
+    }
+}

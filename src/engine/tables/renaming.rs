@@ -1,0 +1,241 @@
+//! Replaces a state by a renaming of it, so that the search meets few of the states that differ only in names.
+//!
+//! Each permutation within the [`classes`](super::symmetry::classes) maps runs to runs, and keeps what they violate. So
+//! the search may continue from any image of a state. Which one it takes affects only how many states there are.
+//!
+//! Each value of a class gets a *color*: a hash of what the state says about it, without the names of such values. The
+//! values are then sorted by color. Local states count first, so that a state and one that covers it mostly get the same
+//! renaming. If facts relate values of the same color, some renamings of a state remain apart.
+
+use super::symmetry::renamed;
+use crate::system::asynchronous::Asynchronous;
+use crate::system::asynchronous::parts::{Item, Part};
+use dedalus::program::{Fact, Program, Value};
+use dedalus::value::Shape;
+use rustc_hash::FxHashMap;
+use search::words::number;
+use std::ops::Range;
+
+/// A result that [`Renaming::compute`] must add first.
+#[derive(Debug, Clone)]
+pub enum Missing {
+    /// What the word at this index of a state says about values.
+    Colors(usize, u32),
+    Permutation(Box<[u32]>),
+    /// The image of the word at this index under the permutation with this number.
+    Image([u32; 3]),
+}
+
+/// A permutation of the values of the classes.
+#[derive(Debug)]
+struct Permutation {
+    /// The image of each value, as indices into [`Renaming::values`].
+    values: Box<[u32]>,
+    nodes: Box<[u32]>,
+    /// For each word of a state, its index in the image.
+    words: Box<[u32]>,
+}
+
+/// Indices of values, each with a part of its color.
+type Colors = Box<[(u32, u64)]>;
+
+/// Buffers for reuse.
+#[derive(Debug, Default)]
+pub struct Scratch {
+    colors: Vec<([u64; 2], u32)>,
+    images: Vec<u32>,
+    state: Vec<u32>,
+}
+
+/// The symmetries of a program, and their effects on the parts of states.
+#[derive(Debug)]
+pub struct Renaming {
+    /// The values of all classes, and the range of each class.
+    values: Vec<Value>,
+    classes: Vec<Range<usize>>,
+    /// For each value, its index and the number of its class.
+    indices: FxHashMap<Value, (u32, u32)>,
+    parts: Vec<Part>,
+    /// Number 0 is the identity. The swaps of neighbors follow, which generate all others.
+    permutations: Vec<Permutation>,
+    numbers: FxHashMap<Box<[u32]>, u32>,
+    /// By index in a state and word.
+    colors: Vec<Vec<Option<Colors>>>,
+    images: FxHashMap<[u32; 3], u32>,
+}
+
+fn mix(hash: u64, word: u64) -> u64 {
+    let product = u128::from(hash ^ word ^ 0x243f_6a88_85a3_08d3) * 0x9e37_79b9_7f4a_7c15;
+    (product >> 64) as u64 ^ product as u64
+}
+
+impl Renaming {
+    /// Returns `None` if there is no class.
+    pub fn new(system: &Asynchronous<'_>, classes: &[Vec<Value>]) -> Option<Self> {
+        let parts = system.parts();
+        let mut renaming = Renaming {
+            values: classes.concat(),
+            classes: Vec::new(),
+            indices: FxHashMap::default(),
+            colors: vec![Vec::new(); parts.len()],
+            parts,
+            permutations: Vec::new(),
+            numbers: FxHashMap::default(),
+            images: FxHashMap::default(),
+        };
+        let identity: Box<[u32]> = (0..number(renaming.values.len())).collect();
+        renaming.add_permutation(system.program(), identity.clone());
+        for (class, values) in (0..).zip(classes) {
+            let start = renaming.indices.len();
+            renaming.indices.extend((start as u32..).zip(values).map(|(index, &value)| (value, (index, class))));
+            renaming.classes.push(start..start + values.len());
+            for index in start + 1..start + values.len() {
+                let mut swap = identity.clone();
+                swap.swap(index - 1, index);
+                renaming.add_permutation(system.program(), swap);
+            }
+        }
+        (!classes.is_empty()).then_some(renaming)
+    }
+
+    fn add_permutation(&mut self, program: &Program, values: Box<[u32]>) {
+        let image = |&node: &Value| {
+            let index = self.indices.get(&node).map(|&(index, _)| values[index as usize]);
+            let image = program.node_of(index.map_or(node, |index| self.values[index as usize]));
+            image.expect("internal error: a symmetry takes a node to none").0
+        };
+        let nodes: Box<[u32]> = program.nodes.iter().map(image).collect();
+        let moved = |(at, part): (usize, &Part)| match *part {
+            Part::Local(node) | Part::Buffer(node) => at as u32 - 2 * node + 2 * nodes[node as usize],
+            Part::Snapshot(node) => at as u32 - node + nodes[node as usize],
+            Part::History | Part::Ledger => at as u32,
+        };
+        let words = self.parts.iter().enumerate().map(moved).collect();
+        self.numbers.insert(values.clone(), number(self.permutations.len()));
+        self.permutations.push(Permutation { values, nodes, words });
+    }
+
+    /// Returns the image of a value under the permutation with this number.
+    pub fn value(&self, permutation: u32, value: Value) -> Value {
+        let images = &self.permutations[permutation as usize].values;
+        let image =
+            |value| self.indices.get(&value).map_or(value, |&(at, _)| self.values[images[at as usize] as usize]);
+        renamed(value, &image)
+    }
+
+    /// The values of all classes.
+    pub fn values(&self) -> &[Value] {
+        &self.values
+    }
+
+    /// Returns the images of a node and two of its local states under the swaps that generate all permutations.
+    pub fn swapped_steps(&mut self, system: &mut Asynchronous<'_>, [node, from, to]: [u32; 3]) -> Vec<[u32; 3]> {
+        let swaps = 1..=number(self.values.len() - self.classes.len());
+        let swapped = |swap: u32| {
+            let [from, to] = [from, to].map(|local| self.image(system, [swap, 2 * node, local]));
+            [self.permutations[swap as usize].nodes[node as usize], from, to]
+        };
+        swaps.map(swapped).collect()
+    }
+
+    fn image(&mut self, system: &mut Asynchronous<'_>, key @ [permutation, at, word]: [u32; 3]) -> u32 {
+        if let Some(&image) = self.images.get(&key) {
+            return image;
+        }
+        let fact = |fact: &Fact| Fact {
+            relation: fact.relation,
+            values: fact.values.iter().map(|&value| self.value(permutation, value)).collect(),
+        };
+        let image =
+            system.renamed(self.parts[at as usize], word, &self.permutations[permutation as usize].nodes, &fact);
+        self.images.insert(key, image);
+        image
+    }
+
+    /// Replaces a state by its image, and returns the number of the permutation.
+    ///
+    /// # Errors
+    /// Returns a result that is not known yet. Then the state stays as it is.
+    pub fn represent(&self, state: &mut [u32], scratch: &mut Scratch) -> Result<u32, Missing> {
+        let Scratch { colors, images, state: next } = scratch;
+        colors.clear();
+        colors.extend((0..self.values.len() as u32).map(|index| ([0; 2], index)));
+        for (at, (&word, known)) in state.iter().zip(&self.colors).enumerate() {
+            let rank = usize::from(matches!(self.parts[at], Part::Buffer(_) | Part::Snapshot(_)));
+            for &(index, color) in known.get(word as usize).and_then(Option::as_ref).ok_or(Missing::Colors(at, word))? {
+                let sum = &mut colors[index as usize].0[rank];
+                *sum = sum.wrapping_add(color);
+            }
+        }
+        if self.classes.iter().all(|class| colors[class.clone()].is_sorted()) {
+            return Ok(0);
+        }
+        self.classes.iter().for_each(|class| colors[class.clone()].sort_unstable());
+        images.resize(colors.len(), 0);
+        (0..).zip(&*colors).for_each(|(image, &(_, index))| images[index as usize] = image);
+        let permutation = *self.numbers.get(&images[..]).ok_or_else(|| Missing::Permutation(images[..].into()))?;
+        next.resize(state.len(), 0);
+        for ((at, &word), &to) in (0..).zip(&*state).zip(&self.permutations[permutation as usize].words) {
+            next[to as usize] =
+                *self.images.get(&[permutation, at, word]).ok_or(Missing::Image([permutation, at, word]))?;
+        }
+        state.copy_from_slice(next);
+        Ok(permutation)
+    }
+
+    /// Adds a result that was missing.
+    pub fn compute(&mut self, system: &mut Asynchronous<'_>, missing: Missing) {
+        match missing {
+            Missing::Colors(at, word) => {
+                let mut colors = Vec::new();
+                system.visit(self.parts[at], word, |item| {
+                    self.add_colors(system.program(), self.parts[at], item, &mut colors)
+                });
+                colors.sort_unstable();
+                colors.dedup_by(|later, first| {
+                    first.1 = first.1.wrapping_add(if first.0 == later.0 { later.1 } else { 0 });
+                    first.0 == later.0
+                });
+                let known = &mut self.colors[at];
+                known.resize(known.len().max(word as usize + 1), None);
+                known[word as usize] = Some(colors.into());
+            }
+            Missing::Permutation(values) => self.add_permutation(system.program(), values),
+            Missing::Image(key) => drop(self.image(system, key)),
+        }
+    }
+
+    fn add_colors(&self, program: &Program, part: Part, item: Item<'_>, colors: &mut Vec<(u32, u64)>) {
+        let nodes = [item.node, item.sender].into_iter().flatten().map(|node| program.nodes[node as usize]);
+        let values: Vec<Value> = nodes.chain(item.fact.iter().flat_map(|fact| fact.values.iter().copied())).collect();
+        let (kind, relation) = (matches!(part, Part::Snapshot(_)), item.fact.map_or(0, |fact| fact.relation.0 + 1));
+        let start = mix(mix(u64::from(kind), relation.into()), item.amount.into());
+        let mut open = values.clone();
+        while let Some(about) = open.pop() {
+            open.extend(about.compound().iter().flat_map(|compound| compound.parts()));
+            if let Some(&(index, _)) = self.indices.get(&about) {
+                let color = values.iter().fold(start, |hash, &value| mix(hash, self.shape(value, about)));
+                // Values are sorted by their number of messages before their other differences.
+                colors.push((index, (color >> 24) + (1 << 48)));
+            }
+        }
+    }
+
+    /// Returns a hash of a value in which the values of classes other than `about` have no names.
+    fn shape(&self, value: Value, about: Value) -> u64 {
+        let Some(compound) = value.compound() else {
+            return match self.indices.get(&value) {
+                Some(_) if value == about => 1,
+                Some(&(_, class)) => mix(2, class.into()),
+                None => mix(3, value.hash_word()),
+            };
+        };
+        let size = match compound.shape() {
+            Shape::Tuple => compound.parts().len().max(1),
+            Shape::Set => 1,
+            Shape::Map => 2,
+        };
+        let hash = |group: &[Value]| group.iter().fold(4, |hash, &part| mix(hash, self.shape(part, about)));
+        compound.parts().chunks(size).map(hash).fold(5, u64::wrapping_add)
+    }
+}

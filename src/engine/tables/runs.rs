@@ -1,0 +1,230 @@
+//! Turns a path of the search into a run of the program.
+//!
+//! The run is built from its end. Each state of the path is a renaming of what the move before it leads to, so the steps
+//! before it are renamed in the same way. The initial state is its own image.
+//!
+//! A state with ω stands for enough copies. Going backward shows how many the rest of the run needs, and the loop that was
+//! accelerated is repeated until there are as many.
+
+use super::places::{FAILURE, Step};
+use super::renaming::Scratch;
+use super::symmetry::renamed;
+use super::system::Tables;
+use crate::eval::store::FactId;
+use dedalus::program::{Affected, Fact, Fault, LocatedFact, NodeId, Program, Value};
+use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
+use search::cover::{Cover, Monotone as _};
+use search::system::{OMEGA, Stop, System as _};
+use semantics::budget::Bound;
+use std::collections::BTreeMap;
+
+/// The maximum number of steps of a run.
+const MAX_STEPS: usize = 1 << 16;
+
+/// The maximum number of loops inside each other.
+const MAX_DEPTH: usize = 1 << 6;
+
+/// Returns a run that violates a goal, which the search has found to be violated in `state`.
+pub fn run_to(tables: &mut Tables<'_>, cover: &Cover, state: u32, goal: u32) -> Result<Schedule, Stop> {
+    let program = tables.places.system.program();
+    let mut builder = Builder {
+        names: Names { program, images: BTreeMap::new() },
+        tables,
+        cover,
+        steps: Vec::new(),
+        needed: BTreeMap::new(),
+    };
+    builder.add_ending(cover.state(state), goal)?;
+    builder.add_path(0, state, usize::MAX, 0)?;
+    builder.steps.reverse();
+    Ok(Schedule { stem: builder.steps, cycle: Vec::new() })
+}
+
+/// The names in the run for those in the state that the builder has reached.
+struct Names<'p> {
+    program: &'p Program,
+    images: BTreeMap<Value, Value>,
+}
+
+impl Names<'_> {
+    fn value(&self, value: Value) -> Value {
+        renamed(value, &|value| self.images.get(&value).copied().unwrap_or(value))
+    }
+
+    fn node(&self, node: NodeId) -> NodeId {
+        self.program.node_of(self.value(self.program.node_value(node))).unwrap_or(node)
+    }
+
+    fn fact(&self, fact: &Fact) -> Fact {
+        Fact { relation: fact.relation, values: fact.values.iter().map(|&value| self.value(value)).collect() }
+    }
+
+    fn located(&self, node: NodeId, fact: &Fact) -> LocatedFact {
+        LocatedFact { node: self.node(node), fact: self.fact(fact) }
+    }
+
+    fn fault(&self, fault: Fault) -> Fault {
+        let affected = |affected| match affected {
+            Affected::All => Affected::All,
+            Affected::Only(messages) => {
+                let mut images: Vec<_> =
+                    messages.iter().map(|message| self.located(message.node, &message.fact)).collect();
+                images.sort();
+                Affected::Only(images)
+            }
+        };
+        match fault {
+            Fault::Omission(to, lost) => Fault::Omission(self.node(to), affected(lost)),
+            Fault::Duplication(to, doubled) => Fault::Duplication(self.node(to), affected(doubled)),
+            Fault::Crash(lost) => Fault::Crash(affected(lost)),
+            Fault::Restart => Fault::Restart,
+        }
+    }
+}
+
+struct Builder<'b, 'p> {
+    tables: &'b mut Tables<'p>,
+    cover: &'b Cover,
+    names: Names<'p>,
+    /// The end of the run, in reverse order.
+    steps: Vec<ScheduledStep>,
+    /// How many copies of each message must be in flight before these steps.
+    needed: BTreeMap<LocatedFact, u32>,
+}
+
+impl Builder<'_, '_> {
+    /// Adds the silent paths from a state that violate a goal.
+    fn add_ending(&mut self, state: &[u32], goal: u32) -> Result<(), Stop> {
+        let nodes = self.tables.places.system.nodes() as u32;
+        for node in 0..nodes {
+            let places = &mut self.tables.places;
+            let start = places.number(places.of(state, node));
+            let Some(&(place, _)) =
+                places.walk(start)?.iter().find(|(place, _)| places.violated(*place).contains(&goal))
+            else {
+                continue;
+            };
+            let (alone, choices) = places.choices(place)?;
+            let violates =
+                |&choice| places.take(&alone, choice, &mut Vec::new()).is_ok_and(|goals| goals.contains(&goal));
+            let choice = choices.iter().position(violates).expect("internal error: no step violates the goal");
+            self.add_step(place, choice as u32, goal == FAILURE)?;
+            return self.add_silent_path(start, place);
+        }
+        let (view, mut shown) = (self.tables.retry(|tables| tables.view(state))?, None);
+        self.tables.observe(&view, |snapshots, goals| {
+            shown = shown.take().or_else(|| goals.contains(&goal).then(|| snapshots.to_vec()));
+        })?;
+        let shown = shown.expect("internal error: no snapshot violates the goal");
+        for node in (0..nodes).rev().filter(|&node| shown[node as usize] != view[(nodes + node) as usize]) {
+            let places = &mut self.tables.places;
+            let start = places.number(places.of(state, node));
+            let walked = places.walk(start)?;
+            let mut steps = walked.iter().flat_map(|&(place, _)| places.steps(place));
+            let last = steps.find(|step| step.is_silent() && step.snapshot == shown[node as usize]);
+            let Step { from, choice, .. } = *last.expect("internal error: no silent step has the snapshot");
+            self.add_step(from, choice, false)?;
+            self.add_silent_path(start, from)?;
+        }
+        Ok(())
+    }
+
+    /// Adds the path from an ancestor to `state`, as it was after its first `loops` accelerations.
+    fn add_path(&mut self, ancestor: u32, mut state: u32, mut loops: usize, depth: usize) -> Result<(), Stop> {
+        while state != ancestor {
+            let arrival = self.cover.arrival(state);
+            let before = self.cover.state(arrival.parent);
+            let (node, last) = self.tables.retry(|tables| {
+                let mut moves = Vec::new();
+                for node in 0..tables.places.system.nodes() as u32 {
+                    moves.extend(tables.places.moves(tables.summary(before, node)?).iter().map(|&last| (node, last)));
+                }
+                Ok(moves[arrival.successor as usize])
+            })?;
+            let mut next = before.to_vec();
+            let permutation =
+                self.tables.retry(|tables| tables.follow(before, (node, &last), &mut next, &mut Scratch::default()))?;
+            self.add_loops(state, next, loops, depth)?;
+            if let Some(renaming) = &self.tables.places.renaming {
+                let image = |&value: &Value| (value, self.names.value(renaming.value(permutation, value)));
+                self.names.images = renaming.values().iter().map(image).collect();
+            }
+            self.add_step(last.from, last.choice, false)?;
+            let start = self.tables.places.number(self.tables.places.of(before, node));
+            self.add_silent_path(start, last.from)?;
+            (state, loops) = (arrival.parent, usize::MAX);
+        }
+        Ok(())
+    }
+
+    /// Repeats the first `count` loops of a state as often as needed. `words` is the state before its accelerations.
+    fn add_loops(&mut self, state: u32, mut words: Vec<u32>, count: usize, depth: usize) -> Result<(), Stop> {
+        let (cover, mut stages) = (self.cover, Vec::new());
+        for &start in cover.loops(state).iter().take(count) {
+            let before = words.clone();
+            self.tables.accelerate(cover.state(start), &mut words);
+            stages.push((start, before, words.clone()));
+        }
+        for (index, (start, before, after)) in stages.into_iter().enumerate().rev() {
+            while self.lacks_copies(&before, &after) {
+                if depth >= MAX_DEPTH {
+                    return Err(Bound::Copies.into());
+                }
+                self.add_path(start, state, index, depth + 1)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the run needs more copies than `before` has of a message whose count is ω in `after`.
+    fn lacks_copies(&self, before: &[u32], after: &[u32]) -> bool {
+        let (system, mut lacks) = (&self.tables.places.system, false);
+        for node in self.names.program.node_ids() {
+            let [before, after] = [before, after].map(|state| {
+                let mut counts = BTreeMap::new();
+                system.traffic().messages(state[2 * node.0 as usize + 1], node.0, |_, fact, copies| {
+                    drop(counts.insert(fact, copies))
+                });
+                counts
+            });
+            for (fact, _) in after.into_iter().filter(|&(_, copies)| copies == OMEGA) {
+                let message = self.names.located(node, system.local_steps().fact(FactId(fact)));
+                lacks |= self.needed.get(&message) > before.get(&fact);
+            }
+        }
+        lacks
+    }
+
+    fn add_silent_path(&mut self, start: u32, mut place: u32) -> Result<(), Stop> {
+        let arrivals: BTreeMap<u32, Option<Step>> = self.tables.places.walk(start)?.into_iter().collect();
+        while let Some(step) = arrivals[&place] {
+            self.add_step(step.from, step.choice, false)?;
+            place = step.from;
+        }
+        Ok(())
+    }
+
+    /// Adds the step with this index among the choices at a place.
+    fn add_step(&mut self, place: u32, choice: u32, fails: bool) -> Result<(), Stop> {
+        if self.steps.len() >= MAX_STEPS {
+            return Err(Bound::Copies.into());
+        }
+        let (state, choices) = self.tables.places.choices(place)?;
+        let (system, names, choice) = (&mut self.tables.places.system, &self.names, choices[choice as usize]);
+        for (to, fact) in if fails { Vec::new() } else { system.posted(&state, choice)? } {
+            self.needed.entry(names.located(to, &fact)).and_modify(|copies| *copies = copies.saturating_sub(1));
+        }
+        let (node, (input, faults)) = (names.node(NodeId(choice.node)), system.incidents(&state, choice));
+        let mut deliver = Vec::new();
+        for (fact, from, copies) in system.delivered_copies(&state, choice).into_iter().filter(|_| input.is_none()) {
+            let fact = names.fact(&fact);
+            *self.needed.entry(LocatedFact { node, fact: fact.clone() }).or_default() += copies as u32;
+            deliver.push(Delivered { fact, from: from.map(|from| names.node(from)), copies });
+        }
+        let mut faults: Vec<Fault> = faults.into_iter().map(|fault| names.fault(fault)).collect();
+        faults.sort();
+        let input = input.map(|offer| names.fact(&offer));
+        self.steps.push(ScheduledStep::of(node, deliver).with_input(input).with_faults(faults));
+        Ok(())
+    }
+}

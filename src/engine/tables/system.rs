@@ -1,0 +1,277 @@
+//! A program as a monotone system, whose transitions are the moves of its nodes.
+//!
+//! States have the words of [`Asynchronous`](crate::system::asynchronous::Asynchronous). A snapshot is 0 if the node
+//! needs none beside those of its silent paths.
+//!
+//! **Covering.** A state covers another if both have the same local states, history, crashes and ordered channels, and if
+//! it has at least their snapshots, messages, timers, and faults and inputs that are left. No step needs a message or a
+//! timer to be absent, and no message has to be delivered. So it can take the same local steps, and covers their results.
+//!
+//! **Acceleration.** A loop that adds copies of a message adds them each time. If it also renames the state, a multiple
+//! of it does not, and adds these copies and their images. A timer has one copy at most, and is never accelerated.
+
+use super::places::{FAILURE, Place, Places, Step, Summary};
+use super::renaming::{Missing, Scratch};
+use crate::eval::store::FactId;
+use crate::network::traffic::Traffic;
+use crate::reduce::Mutation;
+use rustc_hash::FxHashMap;
+use search::cover::{Digest, Expansion, Monotone};
+use search::system::{OMEGA, Stop, System as _};
+
+/// A result that [`Tables::compute`] must add first.
+#[derive(Debug)]
+pub enum Need {
+    Summary(Place),
+    /// What observers find in these snapshots ([`Tables::view`]).
+    Verdict(Box<[u32]>),
+    /// The buffer of a node in a local state after it gets the messages of another buffer.
+    Reception([u32; 4]),
+    Renaming(Missing),
+}
+
+/// The moves of a program, and what they do to states.
+#[derive(Debug)]
+pub struct Tables<'p> {
+    pub places: Places<'p>,
+    nodes: u32,
+    receptions: FxHashMap<[u32; 4], u32>,
+    /// For each view, the number of the set of goals that it violates.
+    verdicts: FxHashMap<Box<[u32]>, u32>,
+    scratch: Scratch,
+}
+
+impl<'p> Tables<'p> {
+    pub fn new(places: Places<'p>) -> Self {
+        Tables {
+            nodes: places.system.nodes() as u32,
+            places,
+            receptions: FxHashMap::default(),
+            verdicts: FxHashMap::default(),
+            scratch: Scratch::default(),
+        }
+    }
+
+    /// Forgets what depends on which messages are dead.
+    pub fn clear(&mut self) {
+        self.places.clear();
+        self.receptions.clear();
+    }
+
+    /// Calls `attempt` until it has all that it needs.
+    pub fn retry<T>(&mut self, mut attempt: impl FnMut(&Self) -> Result<T, Need>) -> Result<T, Stop> {
+        loop {
+            match attempt(self) {
+                Ok(result) => return Ok(result),
+                Err(need) => self.compute(need)?,
+            }
+        }
+    }
+
+    #[inline(never)]
+    fn compute(&mut self, need: Need) -> Result<(), Stop> {
+        let places = &mut self.places;
+        match need {
+            Need::Summary(place) => places.summarize(place)?,
+            Need::Verdict(view) => {
+                let mut violated = Vec::new();
+                self.observe(&view, |_, goals| violated.extend(goals))?;
+                self.verdicts.insert(view, self.places.set_of(violated));
+            }
+            Need::Reception(key @ [node, local, buffer, sent]) => {
+                let all = places.system.tables_mut().1.append(buffer, sent);
+                self.receptions.insert(key, places.prune(node, local, all)?);
+            }
+            Need::Renaming(missing) => {
+                places.renaming.iter_mut().for_each(|renaming| renaming.compute(&mut places.system, missing.clone()));
+            }
+        }
+        Ok(())
+    }
+
+    #[inline]
+    pub fn summary(&self, state: &[u32], node: u32) -> Result<&Summary, Need> {
+        let place = self.places.of(state, node);
+        self.places.summary(&place).ok_or(Need::Summary(place))
+    }
+
+    /// Returns all that observers can see in a state: for each node its set of silent snapshots, and then the words of the
+    /// state from its snapshots on.
+    pub fn view(&self, state: &[u32]) -> Result<Vec<u32>, Need> {
+        let mut view = Vec::with_capacity(state.len());
+        for node in 0..self.nodes {
+            view.push(self.summary(state, node)?.snapshots);
+        }
+        view.extend_from_slice(&state[2 * self.nodes as usize..]);
+        Ok(view)
+    }
+
+    /// Calls `found` with each combination of snapshots in a view that violates goals.
+    pub fn observe(&mut self, view: &[u32], mut found: impl FnMut(&[u32], Vec<u32>)) -> Result<(), Stop> {
+        let (places, nodes) = (&mut self.places, self.nodes as usize);
+        let own = |node: usize| Some(view[nodes + node]).filter(|&snapshot| snapshot != 0);
+        let shown = |node| own(node).into_iter().chain(places.lists.get(view[node]).iter().copied()).collect();
+        let options: Vec<Vec<u32>> = (0..nodes).map(shown).collect();
+        if options.iter().any(Vec::is_empty) {
+            return Ok(());
+        }
+        let (mut state, mut digits) = ([&vec![0; 2 * nodes], &view[nodes..]].concat(), vec![0; nodes]);
+        loop {
+            (0..nodes).for_each(|node| state[2 * nodes + node] = options[node][digits[node]]);
+            match places.system.observed_violations(&state) {
+                Ok(goals) if goals.is_empty() => {}
+                Ok(goals) => found(&state[2 * nodes..3 * nodes], goals),
+                Err(Stop::RuntimeError { .. }) => found(&state[2 * nodes..3 * nodes], vec![FAILURE]),
+                Err(bound) => return Err(bound),
+            }
+            places.work += 1;
+            if places.work.is_multiple_of(256) {
+                places.budget.check()?;
+            }
+            let Some(node) = (0..nodes).find(|&node| digits[node] + 1 < options[node].len()) else { return Ok(()) };
+            digits[node] += 1;
+            digits[..node].fill(0);
+        }
+    }
+
+    /// Writes the goals that a state violates.
+    fn judge(&self, state: &[u32], violated: &mut Vec<u32>) -> Result<(), Need> {
+        violated.clear();
+        for node in 0..self.nodes {
+            violated.extend(self.places.lists.get(self.summary(state, node)?.violated));
+        }
+        if self.places.snapshots.is_some() {
+            let view = self.view(state)?;
+            let goals = self.verdicts.get(&view[..]).ok_or_else(|| Need::Verdict(view[..].into()))?;
+            violated.extend(self.places.lists.get(*goals));
+        }
+        Ok(())
+    }
+
+    /// Writes the state after a move into `next`. Returns the number of the permutation that has renamed it.
+    #[inline]
+    pub fn follow(
+        &self,
+        state: &[u32],
+        (node, last): (u32, &Step),
+        next: &mut [u32],
+        scratch: &mut Scratch,
+    ) -> Result<u32, Need> {
+        next.copy_from_slice(state);
+        self.places.write(last.to, next);
+        if let Some(first) = self.places.snapshots {
+            next[first + node as usize] = last.snapshot;
+        }
+        for &[to, sent] in self.places.lists.get(last.sent).as_chunks().0 {
+            let key = [to, next[2 * to as usize], next[2 * to as usize + 1], sent];
+            next[2 * to as usize + 1] = *self.receptions.get(&key).ok_or(Need::Reception(key))?;
+        }
+        self.places
+            .renaming
+            .as_ref()
+            .map_or(Ok(0), |renaming| renaming.represent(next, scratch).map_err(Need::Renaming))
+    }
+
+    /// Appends the successors of a state that are not in `successors` yet.
+    fn add_successors(&self, state: &[u32], successors: &mut Vec<u32>, scratch: &mut Scratch) -> Result<(), Need> {
+        let mut known = successors.len() / state.len();
+        for node in 0..self.nodes {
+            let moves = self.places.moves(self.summary(state, node)?);
+            for last in moves.iter().skip(known) {
+                let start = successors.len();
+                successors.resize(start + state.len(), 0);
+                let followed = self.follow(state, (node, last), &mut successors[start..], scratch);
+                followed.inspect_err(|_| successors.truncate(start))?;
+            }
+            known = known.saturating_sub(moves.len());
+        }
+        Ok(())
+    }
+}
+
+impl Monotone for Tables<'_> {
+    fn initial(&mut self) -> Vec<u32> {
+        let mut state = Vec::new();
+        self.places.system.initial(&mut state);
+        state
+    }
+
+    fn expand(&mut self, state: &[u32], expansion: &mut Expansion) -> Result<(), Stop> {
+        self.retry(|tables| tables.judge(state, &mut expansion.violated))?;
+        let mut scratch = std::mem::take(&mut self.scratch);
+        self.retry(|tables| tables.add_successors(state, &mut expansion.successors, &mut scratch))?;
+        self.scratch = scratch;
+        Ok(())
+    }
+
+    fn try_expand(&self, state: &[u32], expansion: &mut Expansion) -> bool {
+        self.judge(state, &mut expansion.violated).is_ok()
+            && self.add_successors(state, &mut expansion.successors, &mut Scratch::default()).is_ok()
+    }
+
+    fn digest(&self, state: &[u32]) -> Digest {
+        let mix = |hash: u64, word: u32| (hash.rotate_left(26) ^ u64::from(word)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        let bit = |node: u32, word: u32| 1u64 << (mix(mix(1, node), word) >> 58);
+        let mut digest = Digest { class: self.places.shared[0].map_or(0, |history| state[history].into()), bits: 0 };
+        for (node, &[local, buffer]) in (0..self.nodes).zip(state.as_chunks().0) {
+            digest.class = mix(digest.class, local);
+            match self.places.system.traffic() {
+                Traffic::Any(buffers) => {
+                    buffers.marked_contents(buffer).for_each(|(fact, _)| digest.bits |= bit(node, fact))
+                }
+                Traffic::Fifo(..) => digest.class = mix(digest.class, buffer),
+            }
+            let snapshot = self.places.snapshots.map_or(0, |first| state[first + node as usize]);
+            if snapshot != 0 && self.places.mutation != Some(Mutation::CoverUnseen) {
+                digest.bits |= bit(!node, snapshot);
+            }
+        }
+        digest
+    }
+
+    fn covers(&self, greater: &[u32], lesser: &[u32]) -> bool {
+        let (Places { system, mutation, .. }, nodes) = (&self.places, self.nodes as usize);
+        let includes = |at: usize, one: u32, other: u32| match system.traffic() {
+            _ if at >= 2 * nodes && Some(at) == self.places.shared[1] => {
+                system.allows_more(one, other)
+                    || *mutation == Some(Mutation::CoverLedger) && system.allows_more(other, one)
+            }
+            _ if at >= 2 * nodes => {
+                Some(at) != self.places.shared[0] && (other == 0 || *mutation == Some(Mutation::CoverUnseen))
+            }
+            Traffic::Any(buffers) if at % 2 == 1 => {
+                buffers.includes(one, other)
+                    || *mutation == Some(Mutation::CoverCopies)
+                        && system.traffic().facts(one) == system.traffic().facts(other)
+            }
+            _ => false,
+        };
+        (0..nodes).all(|node| greater[2 * node] == lesser[2 * node])
+            && greater
+                .iter()
+                .zip(lesser)
+                .enumerate()
+                .all(|(at, (&one, &other))| one == other || includes(at, one, other))
+    }
+
+    fn accelerate(&mut self, earlier: &[u32], later: &mut [u32]) -> bool {
+        let (program, is_careless) =
+            (self.places.system.program(), self.places.mutation == Some(Mutation::Accelerated));
+        let (steps, Traffic::Any(buffers)) = self.places.system.tables_mut() else { return false };
+        let mut is_changed = false;
+        for at in (0..self.nodes as usize).map(|node| 2 * node + 1) {
+            let grown = buffers.covered(earlier[at], later[at]).unwrap_or_default();
+            let is_pumped = |fact: u32| {
+                (grown.contains(&fact) || is_careless) && !program.is_timer(steps.fact(FactId(fact)).relation)
+            };
+            let limit = |(fact, copies)| [fact, if is_pumped(fact) { OMEGA } else { copies }];
+            let buffer = buffers.number_of(&buffers.contents(later[at]).flat_map(limit).collect::<Vec<u32>>());
+            is_changed |= std::mem::replace(&mut later[at], buffer) != buffer;
+        }
+        is_changed
+    }
+
+    fn growth(&self) -> usize {
+        self.places.growth()
+    }
+}

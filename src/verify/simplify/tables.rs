@@ -1,0 +1,96 @@
+//! Decides a problem that has only `never` properties by the search on tables of local steps ([`engine::tables`]).
+//!
+//! The general search remains for two kinds of program. If a program is grounded, and neither restrictions nor restarts
+//! nor history switch them off, the reductions on ground rules leave out more. And only the general search can count
+//! messages that pile up on an ordered channel.
+
+use super::{Simplification, Solver, Subject};
+use crate::instance::figures::Figures;
+use crate::instance::part::Part;
+use crate::instance::shorten_violations;
+use crate::knowledge::{Cut, Knowledge, Status};
+use dedalus::program::{Feature, Program};
+use engine::tables::{End, TableSearch, supports};
+use search::system::Stop;
+use semantics::budget::{Bound, Budget};
+use semantics::simulate::Impossible;
+use semantics::violation::failing_step;
+
+/// The simplification.
+pub const SIMPLIFICATION: Simplification = Simplification { name: "tables", supports, solve };
+
+/// The features with which reductions on ground rules leave out little.
+const UNREDUCED: [Feature; 7] = {
+    use Feature::*;
+    [Serial, Fifo, Drift, Restarts, Duplications, Inputs, History]
+};
+
+fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
+    let (program, options) = (subject.program, solver.options);
+    let is_wanted = options.reductions.tables && !options.recheck && !program.properties.is_empty();
+    if !is_wanted || program.nodes.is_empty() {
+        return None;
+    }
+    let is_forced = !options.reductions.slices || std::env::var_os("WS_FORCE").is_some();
+    if !is_forced && !UNREDUCED.iter().any(|&feature| program.has(feature)) && subject.ground(solver.budget).is_some() {
+        return None;
+    }
+    let mut search = TableSearch::new(program, &solver.budget.search_share(), options.reductions);
+    let cut = match search.run(solver.supervisor) {
+        End::Complete => None,
+        End::Dismissed => Some(Cut::Dismissed),
+        End::Bound(Bound::Copies) => return None,
+        End::Bound(bound) => Some(Cut::Bound(bound)),
+        End::Failure => Some(failure(program, &mut search, &solver.budget.with_grace_period())?),
+    };
+    let mut known = Knowledge { cut, figures: figures(&search), ..Knowledge::default() };
+    let is_complete = known.cut.is_none();
+    for index in 0..program.properties.len() {
+        known.properties.push(match search.run_to(Some(index), &solver.budget.with_grace_period()) {
+            Ok(Some(schedule)) => Status::Fails(schedule),
+            Ok(None) if is_complete => Status::EXPLORED,
+            Ok(None) => Status::Open,
+            Err(stop) => {
+                known.cut = Cut::worse(known.cut.take(), Some(Cut::Bound(bound_of(stop))));
+                Status::Open
+            }
+        });
+    }
+    drop(search);
+    if known.has_violation() {
+        shorten_violations(&Part::whole(program, None), solver.budget, options, &mut known);
+    }
+    Some(known)
+}
+
+fn bound_of(stop: Stop) -> Bound {
+    let Stop::Bound(bound) = stop else { panic!("internal error: a step of the tables fails when it is taken again") };
+    bound
+}
+
+/// Returns the runtime error that the search has found, with its run.
+fn failure(program: &Program, search: &mut TableSearch<'_>, budget: &Budget) -> Option<Cut> {
+    let schedule = match search.run_to(None, budget) {
+        Ok(schedule) => schedule?,
+        Err(stop) => return Some(Cut::Bound(bound_of(stop))),
+    };
+    let Some(Impossible::Eval(error) | Impossible::Observe(error)) =
+        failing_step(program, &schedule).map(|step| step.why)
+    else {
+        panic!("internal error: a run to a runtime error does not replay");
+    };
+    Some(Cut::RuntimeError { error: error.into(), schedule })
+}
+
+fn figures(search: &TableSearch<'_>) -> Figures {
+    let (progress, transitions) = (search.progress(), search.moves());
+    Figures {
+        states: progress.states,
+        frontier: progress.states - progress.expanded,
+        transitions,
+        duplicates: (transitions + 1).saturating_sub(progress.states),
+        local_steps: progress.transitions as u64,
+        searches: search.searches,
+        ..Figures::default()
+    }
+}
