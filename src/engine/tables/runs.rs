@@ -183,7 +183,7 @@ impl Builder<'_, '_> {
             let [before, after] = [before, after].map(|state| {
                 let mut counts = BTreeMap::new();
                 system.traffic().messages(state[2 * node.0 as usize + 1], node.0, |_, fact, copies| {
-                    drop(counts.insert(fact, copies))
+                    counts.insert(fact, copies);
                 });
                 counts
             });
