@@ -5,3 +5,4 @@ pub mod eval;
 pub mod network;
 pub mod reduce;
 pub mod system;
+pub mod tables;

@@ -116,6 +116,8 @@ pub enum Mutation {
     Alike,
     /// Symmetry does not compare aggregates.
     Aggregated,
+    /// The symmetry that is found in the rules ignores one way in which symbols can differ.
+    Overlooked(crate::tables::symmetry::Difference),
     /// Paths through states that represent symmetric states are not renamed.
     Unrenamed,
     /// If divergence depends on a cycle through states that represent symmetric states, the search is not repeated

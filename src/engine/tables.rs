@@ -1,0 +1,3 @@
+//! Tables of local steps, and the reductions that follow from them.
+
+pub mod symmetry;
