@@ -1,6 +1,5 @@
 //! A Dedalus program as a transition system: fast evaluators of local steps, messages in flight, and reductions.
 
-pub mod directed;
 pub mod eval;
 pub mod network;
 pub mod reduce;

@@ -1,24 +1,26 @@
 //! The loop that decides a problem.
 //!
-//! The exhaustive search is the clock. The methods have a turn before it, whenever it has doubled, and after it. A search
-//! is for the goals that are open when it starts. If one of them is decided meanwhile, the search is dismissed, and a
-//! search for the remaining goals follows, which is often much smaller. Work is counted and not timed, so the same
-//! problem always gets the same answer.
+//! The exhaustive search is the clock. The methods have a turn before it, whenever it has grown by a quarter, and
+//! after it. A search is for the goals that are open when it starts. If one of them is decided meanwhile, the search is
+//! dismissed, and a search for the remaining goals follows, which is often much smaller. Work is counted and not timed, so
+//! the same problem always gets the same answer.
 
 use crate::answer::{Answer, ReplayedViolation, RuntimeFailure, replay_violation};
 use crate::instance::searcher::{Alone, Searcher};
 use crate::knowledge::{Cut, Knowledge, Status};
-use crate::methods::{LARGE, Method, Request, Turn};
+use crate::methods::{LARGE, Method, Request, Technique, Turn};
 use crate::plan::{Plan, Until};
 use crate::problem::{Goals, Inputs, Problem};
 use crate::simplify::Solver;
-use dedalus::program::PropertyKind;
+use dedalus::program::{Program, PropertyKind};
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
+use std::cell::OnceCell;
 use std::ops::ControlFlow;
 
-/// The number of transitions at which the methods have their first turn beside a search.
-const FIRST_TURN: usize = LARGE / 2;
+/// The number of transitions at which the methods have their first turn beside a search. A smaller search takes only a
+/// moment, and finds shortest runs.
+const FIRST_TURN: usize = 1 << 13;
 
 /// After a violation that ends the plan, a search goes on up to this many states. It may settle the other goals.
 const SHORT: usize = 1 << 9;
@@ -64,7 +66,9 @@ pub fn decide(
 /// Panics like [`decide`].
 pub fn decide_in(problem: &Problem<'_>, plan: Plan, context: Context<'_>) -> Result<Answer, Box<RuntimeFailure>> {
     let Context { budget, searcher, watch, on_violation } = context;
+    let cells = vec![OnceCell::new(); plan.methods.len()];
     let mut decision = Decision::new(problem, plan, budget, on_violation);
+    decision.start(plan.methods.iter(), &cells);
     decision.run(searcher, watch);
     match decision.known.cut {
         Some(Cut::RuntimeError { error, schedule }) => Err(Box::new(RuntimeFailure { error, schedule })),
@@ -75,9 +79,9 @@ pub fn decide_in(problem: &Problem<'_>, plan: Plan, context: Context<'_>) -> Res
 /// Gives the methods of a plan one turn, without a search. Returns the answer if all goals hold for all instances.
 pub fn decide_by_rules(problem: &Problem<'_>, plan: Plan, turn: Turn, budget: &Budget) -> Option<Answer> {
     let methods = plan.methods.iter().filter(|method| method.covers_all_instances);
-    let mut ignore = |_: &Answer| ();
+    let (cells, mut ignore) = (vec![OnceCell::new(); plan.methods.len()], |_: &Answer| ());
     let mut decision = Decision::new(problem, plan, budget, &mut ignore);
-    decision.methods = methods.filter_map(|method| method.start(problem)).collect();
+    decision.start(methods, &cells);
     decision.take_turn(turn);
     problem.goals.iter().all(|goal| decision.known.status(goal).holds()).then(|| decision.into_answer())
 }
@@ -87,7 +91,7 @@ struct Decision<'d> {
     plan: Plan,
     budget: &'d Budget,
     on_violation: &'d mut dyn FnMut(&Answer),
-    methods: Vec<Box<dyn Method>>,
+    methods: Vec<Box<dyn Method + 'd>>,
     known: Knowledge,
     /// The replayed runs of the violations in `known`.
     violations: Vec<ReplayedViolation>,
@@ -106,13 +110,18 @@ impl<'d> Decision<'d> {
             plan,
             budget,
             on_violation,
-            methods: plan.methods.iter().filter_map(|method| method.start(problem)).collect(),
+            methods: Vec::new(),
             known: Knowledge::open(&problem.program),
             violations: Vec::new(),
             examples: Vec::new(),
             next_turn: FIRST_TURN,
             patience: 0,
         }
+    }
+
+    /// Creates the methods, each with one of the cells.
+    fn start(&mut self, methods: impl Iterator<Item = &'d Technique>, cells: &'d [OnceCell<Program>]) {
+        self.methods = methods.zip(cells).filter_map(|(method, cell)| method.start(self.problem, cell)).collect();
     }
 
     /// The main loop.
@@ -162,7 +171,7 @@ impl<'d> Decision<'d> {
             // Turns are due at fixed sizes, so a search that resumes from a checkpoint has those of an unbroken one.
             while progress.transitions >= self.next_turn {
                 self.take_turn(Turn::Beside(self.next_turn));
-                self.next_turn *= 2;
+                self.next_turn += (1 << self.next_turn.ilog2()) / 4;
             }
             watch(Progress { alarm: self.known.has_violation(), ..progress });
             dismissed_at = self.dismisses(goals, own).then_some(own.transitions);

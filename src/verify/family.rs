@@ -147,7 +147,7 @@ impl<'f> Family<'f> {
 
     /// Returns the work so far, in transitions. Reading a case, and the runs after a search that gave up, count too.
     pub fn work(&self) -> usize {
-        self.figures.transitions + self.cases * READING + self.open_cases * sampling::WORK
+        self.figures.transitions + self.cases * READING + self.open_cases * sampling::LAST_WORK / 4
     }
 
     /// Returns the first limit that left a goal open in some case.

@@ -2,7 +2,6 @@
 //!
 //! To add a method, write its file, and name it in the plans that use it ([`crate::plan`]) and in [`ALL`].
 
-pub mod directed;
 pub mod proof;
 pub mod sampling;
 pub mod short_search;
@@ -11,12 +10,13 @@ pub mod theorem;
 use crate::knowledge::{Knowledge, Status};
 use crate::plan::Plan;
 use crate::problem::{Goals, Problem};
+use dedalus::program::Program;
 use dedalus::program::feature::Supports;
 use semantics::budget::Budget;
+use std::cell::OnceCell;
 
 /// All methods.
-pub const ALL: [Technique; 5] =
-    [theorem::METHOD, proof::METHOD, sampling::METHOD, directed::METHOD, short_search::METHOD];
+pub const ALL: [Technique; 4] = [theorem::METHOD, proof::METHOD, sampling::METHOD, short_search::METHOD];
 
 /// A search with this many transitions is large enough that other methods may be faster.
 pub const LARGE: usize = 1 << 18;
@@ -26,23 +26,10 @@ pub const LARGE: usize = 1 << 18;
 pub enum Turn {
     /// Before the search.
     First,
-    /// Between two rounds of the search, whenever it has doubled.
+    /// Between two rounds of the search, whenever it has grown by a quarter.
     Beside(usize),
     /// After the search.
     Last(usize),
-}
-
-impl Turn {
-    /// Returns how many batches of work a method that tries single runs should have done by the end of this turn: one
-    /// for each doubling of a [`LARGE`] search, and one after the search.
-    fn batches(self) -> usize {
-        let doublings = |transitions: usize| (transitions / LARGE).checked_ilog2().map_or(0, |log| log as usize + 1);
-        match self {
-            Turn::First => 0,
-            Turn::Beside(transitions) => doublings(transitions),
-            Turn::Last(transitions) => doublings(transitions) + 1,
-        }
-    }
 }
 
 /// What a method sees in its turn.
@@ -95,16 +82,17 @@ pub struct Technique {
     pub supports: Supports,
     /// Whether it reasons about the rules alone, so that its results hold for all instances.
     pub covers_all_instances: bool,
-    create: fn() -> Box<dyn Method>,
+    /// Creates the method. It can keep a program that it derives from the problem in the cell.
+    create: for<'d> fn(&'d OnceCell<Program>) -> Box<dyn Method + 'd>,
 }
 
 impl Technique {
     /// Creates the method, unless the problem has a feature that it does not support, or no network to run.
-    pub(crate) fn start(&self, problem: &Problem<'_>) -> Option<Box<dyn Method>> {
+    pub(crate) fn start<'d>(&self, problem: &Problem<'_>, cell: &'d OnceCell<Program>) -> Option<Box<dyn Method + 'd>> {
         // Reasoning about all instances takes the facts of derived relations as fixed.
         let can_work =
             if self.covers_all_instances { problem.program.computed_facts.is_none() } else { problem.has_instance() };
-        (can_work && problem.program.is_within(self.supports)).then(self.create)
+        (can_work && problem.program.is_within(self.supports)).then(|| (self.create)(cell))
     }
 }
 

@@ -1,7 +1,7 @@
 //! How a problem is decided: which methods take part, and when to stop. Commands differ only in this and in their goals.
 
 use crate::instance::Options;
-use crate::methods::{Technique, directed, proof, sampling, short_search, theorem};
+use crate::methods::{Technique, proof, sampling, short_search, theorem};
 
 /// When to stop, unless a limit is reached first. A greater value stops later.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,13 +29,13 @@ pub struct Plan {
     pub search: Options,
 }
 
-const RUNS: &[Technique] = &[sampling::METHOD, directed::METHOD];
-const THEOREM_AND_RUNS: &[Technique] = &[theorem::METHOD, sampling::METHOD, directed::METHOD];
+const RUNS: &[Technique] = &[sampling::METHOD];
+const THEOREM_AND_RUNS: &[Technique] = &[theorem::METHOD, sampling::METHOD];
 
 impl Plan {
     /// The plan of `check`.
     pub const CHECK: Plan = Plan {
-        methods: &[theorem::METHOD, sampling::METHOD, directed::METHOD, proof::METHOD],
+        methods: &[theorem::METHOD, sampling::METHOD, proof::METHOD],
         until: Until::Violated,
         generalizes: true,
         search: Options::DEFAULT,
@@ -51,7 +51,7 @@ impl Plan {
 
     /// The plan of `prove`.
     pub const PROVE: Plan = Plan {
-        methods: &[theorem::METHOD, short_search::METHOD, proof::METHOD, sampling::METHOD, directed::METHOD],
+        methods: &[theorem::METHOD, short_search::METHOD, proof::METHOD, sampling::METHOD],
         until: Until::Refuted,
         ..Plan::CHECK
     };

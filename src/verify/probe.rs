@@ -21,12 +21,10 @@ use dedalus::program::{
 };
 use engine::eval::ground::Ground;
 use engine::reduce::Reductions;
-use engine::system::asynchronous::{Asynchronous, Counting};
-use rand::rngs::ChaCha8Rng;
-use rand::{RngExt, SeedableRng};
+use engine::system::asynchronous::sample::Sampler;
 use rustc_hash::FxHashSet;
 use search::explore::Progress;
-use search::system::{Choice, Stop, System};
+use search::system::Stop;
 use semantics::budget::Budget;
 use std::ops::ControlFlow;
 
@@ -34,15 +32,6 @@ use std::ops::ControlFlow;
 const STEPS_PER_TRANSITION: usize = 8;
 const MIN_STEPS: usize = 1 << 8;
 const MAX_STEPS: usize = 1 << 13;
-
-/// The maximum number of steps of one random run, for each node.
-const RUN_STEPS: usize = 64;
-
-/// A random run ends after this many steps for each node that change nothing.
-const IDLE_STEPS: usize = 3;
-
-/// A random run ends in a state in which a node has more choices than this.
-const MAX_CHOICES: usize = 1 << 8;
 
 /// The maximum number of facts in a step. The search for the answer may have left out rules that derive far more.
 const MAX_FACTS: usize = 1 << 16;
@@ -78,7 +67,7 @@ pub enum Truth {
 pub struct Probed {
     /// The result for each body.
     pub truths: Vec<Truth>,
-    /// The number of distinct local steps in the random runs.
+    /// The number of distinct local steps of the random runs in which some body is true.
     pub steps: usize,
 }
 
@@ -135,42 +124,18 @@ impl Prober<'_> {
         (!rules.is_empty() && budget.check().is_ok()).then(|| (with_probes(self.program, &rules), truths))
     }
 
-    /// Takes random steps in a program with probes, and counts their violations. Grounding would cost more than it saves.
+    /// Takes random runs of a program with probes, and counts their violations. Returns the error that ends a run.
     fn walk(&self, program: &Program, budget: &Budget, probed: &mut Probed) -> Result<(), Stop> {
-        let mut system = Asynchronous::grounded(program, None, budget, &Counting::default(), Reductions::NONE);
-        system.limit_choices(Some(MAX_CHOICES));
-        let (mut generator, mut seen) = (ChaCha8Rng::seed_from_u64(0), FxHashSet::default());
-        let (mut state, mut next, mut choices) = (Vec::new(), Vec::new(), Vec::new());
-        let (nodes, observes) = (program.nodes.len(), !program.observers.is_empty());
-        let (mut left, mut idle) = (0, 0);
-        for _ in 0..self.transitions.saturating_mul(STEPS_PER_TRANSITION).clamp(MIN_STEPS, MAX_STEPS) {
-            if left == 0 || idle > IDLE_STEPS * nodes {
-                budget.check()?;
-                system.initial(&mut state);
-                (left, idle) = (RUN_STEPS * nodes, 0);
-            }
-            if system.enabled(&state, &mut choices).is_err() || choices.is_empty() {
-                left = 0;
-                continue;
-            }
-            let choice = draw(&mut choices, &mut generator);
-            let is_violated = system.step(&state, choice, &mut next)?;
-            let is_new = seen.insert((choice.node, system.local_state(&state, choice.node), choice.inbox));
-            probed.steps = seen.len();
-            if is_violated && (is_new || observes) {
-                for index in system.violated_invariants(&state, choice)? {
-                    let truth = &mut probed.truths[index as usize];
-                    let before = if let Truth::Sometimes(steps) = *truth { steps } else { 0 };
-                    *truth = Truth::Sometimes(before + usize::from(is_new));
-                }
-                if self.effort == Effort::Brief && !probed.truths.contains(&Truth::Unknown) {
-                    break;
-                }
-            }
-            (left, idle) = (left - 1, if next == state { idle + 1 } else { 0 });
-            std::mem::swap(&mut state, &mut next);
+        let steps = self.transitions.saturating_mul(STEPS_PER_TRANSITION).clamp(MIN_STEPS, MAX_STEPS);
+        let mut sampler =
+            Sampler::new(program, &Budget { max_states: steps, max_transitions: steps, ..budget.clone() });
+        let is_done = |sampler: &Sampler<'_>| self.effort == Effort::Brief && !sampler.hits().contains(&None);
+        while sampler.can_go_on() && sampler.error.is_none() && !is_done(&sampler) {
+            sampler.take_run();
         }
-        Ok(())
+        probed.steps = sampler.violating_steps();
+        probed.truths = sampler.hits().iter().map(|hits| hits.map_or(Truth::Unknown, Truth::Sometimes)).collect();
+        sampler.error.map_or(Ok(()), Err)
     }
 
     /// Searches a program with probes, and takes the work from `budget`. Returns whether a violation may have ended the
@@ -203,14 +168,6 @@ fn rule_out(program: &Program, truths: Vec<&mut Truth>, budget: &Budget) {
             *truth = Truth::Never;
         }
     }
-}
-
-/// Returns a random choice. Faults and inputs are limited, so most steps leave them for later.
-fn draw(choices: &mut Vec<Choice>, generator: &mut ChaCha8Rng) -> Choice {
-    if generator.random_range(0..4u32) > 0 && choices.iter().any(|choice| choice.incidents == 0) {
-        choices.retain(|choice| choice.incidents == 0);
-    }
-    choices[generator.random_range(0..choices.len())]
 }
 
 /// Returns `program` with a probe for each rule as its only questions.

@@ -13,6 +13,7 @@ mod persistent;
 mod portable;
 pub mod probe;
 mod reduced;
+pub mod sample;
 mod snapshots;
 pub mod symmetric;
 mod timers;
@@ -67,6 +68,8 @@ pub struct Asynchronous<'p> {
     histories: Option<Histories>,
     ledger: Option<Ledger>,
     contradictions: Contradictions,
+    /// The number of observer rules and facts that were evaluated, summed over all snapshots and histories.
+    observing: usize,
     reduced: Reduced,
     symmetric: Option<Symmetric>,
     needed: Needed,
@@ -133,6 +136,7 @@ impl<'p> Asynchronous<'p> {
             histories,
             ledger,
             contradictions: Contradictions::default(),
+            observing: 0,
             reduced,
             symmetric,
             needed: Needed::default(),

@@ -109,6 +109,11 @@ trait NodeSteps: std::fmt::Debug + Send + Sync {
 
     fn fact(&self, id: FactId) -> &Fact;
 
+    /// The number of rules and facts in all steps that were evaluated with joins.
+    fn work(&self) -> usize {
+        0
+    }
+
     /// Returns `self` if this is the bit evaluator.
     fn ground(&self) -> Option<&GroundSteps> {
         None
@@ -225,6 +230,11 @@ impl LocalSteps {
     /// The grounded program and its local states. `None` if the program could not be grounded.
     pub fn ground(&self) -> Option<&GroundSteps> {
         self.steps.ground()
+    }
+
+    /// The number of rules and facts in all steps that were evaluated with joins.
+    pub fn work(&self) -> usize {
+        self.steps.work()
     }
 
     /// The number of bytes that the tables may allocate at their next growth.

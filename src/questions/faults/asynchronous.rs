@@ -26,6 +26,7 @@ use dedalus::source::SourceMap;
 use dedalus::syntax::load::Input;
 use engine::eval::ground::Ground;
 use engine::reduce::symmetry::classes;
+use engine::system::asynchronous::sample::Sampler;
 use search::explore::Progress;
 use search::system::Stop;
 use semantics::LassoRun;
@@ -39,7 +40,6 @@ use verify::instance::figures::Figures;
 use verify::instance::{explore_instance, run_with_model};
 use verify::knowledge::Cut;
 use verify::methods::sampling;
-use verify::methods::sampling::RunSampler;
 use verify::read::read;
 use verify::{Knowledge, RuntimeFailure};
 use witness::shrink::{Claim, shrink_loop};
@@ -323,9 +323,10 @@ impl Search<'_> {
         let mut found: Vec<(BTreeSet<LocatedFact>, Option<Schedule>)> =
             findings.models.iter().map(|model| (model.clone(), None)).collect();
         if more && states == FIRST_STATES {
-            let mut sampler = RunSampler::new(program.clone(), &left);
-            sampler.sample(sampling::WORK);
-            found.extend(sampler.models().map(|(model, schedule)| (model.clone(), Some(schedule.clone()))));
+            let mut sampler = Sampler::new(&program, &left);
+            sampler.compares = true;
+            sampler.sample(sampling::LAST_WORK);
+            found.extend(sampler.outcomes().iter().map(|one| (one.model.clone(), Some(sampler.schedule(one)))));
         }
         let mut outcomes = Vec::new();
         for (model, schedule) in found {

@@ -38,8 +38,11 @@ impl Judge<'_> {
         let mut known = Knowledge { cut, figures: self.figures, ..Knowledge::open(self.part.program()) };
         let (exact, complete) = (self.exact_part(), known.cut.is_none());
         known.properties = self.nevers(exact.as_ref(), complete);
-        // The fair parts of a large graph take time, and a violation must not wait for them.
-        let is_urgent = !complete && known.has_violation() && self.figures.transitions >= LARGE;
+        // The fair parts of a large graph take time, and a violation must not wait for them. If a search with properties is
+        // dismissed without one, a method has decided a goal.
+        let is_overtaken = known.cut == Some(Cut::Dismissed) && !known.properties.is_empty();
+        let is_urgent =
+            if known.has_violation() { !complete && self.figures.transitions >= LARGE } else { is_overtaken };
         if is_urgent || matches!(known.cut, Some(Cut::RuntimeError { .. } | Cut::Bound(Bound::Interrupt))) {
             return known;
         }

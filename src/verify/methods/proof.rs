@@ -17,7 +17,7 @@ pub const METHOD: Technique = Technique {
     name: "proof",
     supports: semantic::supports,
     covers_all_instances: true,
-    create: || Box::new(Proof { next: LARGE / 2 }),
+    create: |_| Box::new(Proof { next: LARGE / 2 }),
 };
 
 /// After an attempt, the next one waits until the search is this many times as large.

@@ -1,249 +1,145 @@
-//! Simulates single runs, because two of them may have different outcomes, or one may violate a property.
+//! Takes random runs ([`engine::system::asynchronous::sample`]), because one of them may violate a property, or two may
+//! have different outcomes.
 //!
-//! A large search may never end, although two runs are enough to show that the program is diffluent. For example, any
-//! of forty writes to a register may arrive last. So runs are simulated once a search is large, and again if a limit
-//! has cut it. The reference evaluator simulates them in this order:
-//!
-//! - in rounds,
-//! - with each message in turn arriving last, and then first,
-//! - with random deliveries.
-//!
-//! Each run ends in rounds that repeat forever. In some runs, a round delivers everything at once, in others one
-//! message per step.
-//!
-//! These runs prove `diffluent` and `violated` like any other runs. If all of them agree, this proves nothing, and the
-//! answer does not use it.
-//!
-//! The work is measured in facts and not in time. So the same program always gets the same runs, unless time runs out.
+//! A large search may never end, although one or two runs are enough to refute a goal. For example, any of forty writes
+//! to a register may arrive last. So random runs get a share of the work beside each search that is not tiny, and more
+//! if a limit has cut it. They prove `diffluent` and `violated` like any other runs. If they show nothing, the answer does
+//! not use them.
 
-use super::{Method, Request, Technique, Turn};
-use crate::knowledge::{Counterexample as _, Divergence, Knowledge, Model, Status};
+use super::{LARGE, Method, Request, Technique, Turn};
+use crate::knowledge::{Divergence, Knowledge, Status};
 use crate::plan::Until;
 use crate::problem::Goals;
-use crate::simplify::choice::{compared, differences};
+use crate::simplify::choice::compared;
 use crate::simplify::relevant::relevant;
-use dedalus::program::{Feature, LocatedFact, Program};
-use dedalus::schedule::Schedule;
-use semantics::StepRecord;
-use semantics::budget::{Bound, Budget};
-use semantics::violation::{may_violate, violating_part};
+use dedalus::program::{LocatedFact, Program};
+use engine::system::asynchronous::sample::{Outcome, Sampler, supports};
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
-use witness::hold::{Apart, Held, Holding};
-use witness::run::{End, Policy, Random, Rounds, Run, interact, run};
 
 /// The method.
-pub const METHOD: Technique =
-    Technique { name: "sampling", supports, covers_all_instances: false, create: || Box::<Sampling>::default() };
+pub const METHOD: Technique = Technique {
+    name: "sampling",
+    supports,
+    covers_all_instances: false,
+    create: |program| Box::new(Sampling { program, sampler: None }),
+};
 
-/// The reference evaluator takes only steps that the restrictions allow. The runs have no faults, so any limit allows them.
-fn supports(feature: Feature) -> bool {
-    use Feature::*;
-    match feature {
-        Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => true,
-        Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
-        Timers | Timely | Inputs | History | SeenCrashes | Reachable => true,
+/// The runs get one unit of work for this many transitions of the search.
+const SHARE: usize = 12;
+
+/// The first transitions count several times, because most violations are found at once if they are found at all.
+const BURST: usize = 3;
+
+/// The work after a search that has left goals open, in addition to the share.
+pub const LAST_WORK: usize = 1 << 18;
+
+struct Sampling<'d> {
+    /// The part of the program that the runs take.
+    program: &'d OnceCell<Program>,
+    /// The goals that were open at the first turn, and the runs for them.
+    sampler: Option<(Goals, Sampler<'d>)>,
+}
+
+/// Returns the work that the runs should have done by the end of a turn.
+fn allowance(request: &Request<'_>) -> usize {
+    let share = |transitions: usize| (transitions + (BURST - 1) * transitions.min(LARGE)) / SHARE;
+    if let Ok(work) = std::env::var("W") {
+        return if request.turn == Turn::First { work.parse().unwrap_or(0) } else { 0 };
+    }
+    match request.turn {
+        Turn::First => 0,
+        // Runs cannot end a search for all models, so they matter only after a limit. A few beside it serve an interrupt.
+        Turn::Beside(transitions) if request.plan.search.every_model => usize::from(transitions >= LARGE) * LARGE / 16,
+        Turn::Beside(transitions) => share(transitions),
+        Turn::Last(transitions) => share(transitions) + LAST_WORK,
     }
 }
 
-/// The maximum number of facts that the runs may derive and send in one batch. Each rule counts as one more fact in
-/// each step.
-pub const WORK: usize = 1 << 16;
-
-/// The maximum number of messages that arrive first or last.
-const MESSAGES: usize = 1 << 7;
-
-/// The maximum number of steps of a run.
-const STEPS: usize = 1 << 12;
-
-#[derive(Default)]
-struct Sampling {
-    /// The goals that were open at the first turn, and the runs for them.
-    sampler: Option<(Goals, RunSampler)>,
-    batches: usize,
+/// Returns the goals that the runs should refute now. A search that is not large lists all contested facts by itself.
+fn wanted(request: &Request<'_>) -> Goals {
+    let is_small = matches!(request.turn, Turn::Beside(transitions) if transitions < LARGE);
+    let open = request.open_goals();
+    Goals { outcome: open.outcome && !is_small, ..open }
 }
 
-impl Method for Sampling {
+impl Method for Sampling<'_> {
     fn is_due(&self, request: &Request<'_>) -> bool {
-        let waits = only_prepares(request) && self.sampler.is_some();
-        request.turn.batches() > self.batches && !waits && request.open_goals().count() > 0
+        let done = self.sampler.as_ref().map_or(0, |(_, sampler)| sampler.work());
+        done < allowance(request) && wanted(request).count() > 0
     }
 
     fn advance(&mut self, request: &Request<'_>) -> Knowledge {
-        let program = &*request.problem.program;
+        let (program, wanted) = (&*request.problem.program, wanted(request));
         let (goals, sampler) = self.sampler.get_or_insert_with(|| {
             let goals = request.open_goals();
             let narrowed = goals.program(program);
-            let sampled = relevant(&narrowed).unwrap_or_else(|| compared(&narrowed));
-            (goals, RunSampler::new(sampled, request.budget))
+            let sampled = self.program.get_or_init(|| relevant(&narrowed).unwrap_or_else(|| compared(&narrowed)));
+            (goals, Sampler::new(sampled, request.budget))
         });
-        let mut found = Knowledge::default();
-        let work = if only_prepares(request) { WORK / 16 } else { WORK };
-        while self.batches < request.turn.batches() {
-            sampler.sample(work);
-            found = goals.widen(program, sampler.knowledge(program));
-            if only_prepares(request) {
-                break;
-            }
-            self.batches += 1;
-            let ends = matches!(request.plan.until, Until::Refuted | Until::Violated) && found.has_violation();
-            if ends || request.open_goals().iter().all(|goal| found.status(goal).fails()) {
-                break;
-            }
-        }
-        found
-    }
-}
-
-/// Runs cannot end a search for all models, so they matter only after a limit. A few beside it serve an interrupt.
-fn only_prepares(request: &Request<'_>) -> bool {
-    request.plan.search.every_model && !matches!(request.turn, Turn::Last(_))
-}
-
-/// Simulates runs, and collects their outcomes.
-#[derive(Debug)]
-pub struct RunSampler {
-    program: Program,
-    budget: Budget,
-    /// The number of steps that may still be taken. The limits on states and transitions apply to all runs together.
-    steps: usize,
-    /// The messages to delay in the next runs, in reverse order.
-    held: Vec<Held>,
-    /// The number of rounds in which they are delayed. It is slightly more than a run in rounds takes to repeat itself.
-    rounds: usize,
-    /// The seed of the last random run.
-    seed: u64,
-    taken: usize,
-    /// For each ultimate model, a shortest schedule so far.
-    models: BTreeMap<Model, Schedule>,
-    /// For each property, a run that violates it.
-    violations: Vec<Status<Schedule>>,
-}
-
-impl RunSampler {
-    /// Creates a sampler without runs.
-    pub fn new(program: Program, budget: &Budget) -> Self {
-        let steps = budget.max_states.min(budget.max_transitions);
-        let budget = Budget { max_states: STEPS, ..budget.clone() };
-        RunSampler {
-            violations: vec![Status::Open; program.properties.len()],
-            program,
-            budget,
-            steps,
-            held: Vec::new(),
-            rounds: 0,
-            seed: 0,
-            taken: 0,
-            models: BTreeMap::new(),
-        }
-    }
-
-    /// Simulates runs until `work` is used up, or until time, memory or the number of steps reaches a limit.
-    pub fn sample(&mut self, work: usize) {
-        let mut left = work;
-        while left > 0 && self.steps > 0 && self.budget.check().is_ok() {
-            self.budget.max_transitions = self.steps.min(STEPS);
-            let taken = self.next();
-            self.steps = self.steps.saturating_sub(taken.records.len().max(1));
-            if let End::Stopped(Bound::Facts) = taken.end {
-                // Such a step takes the most work and shows the least, and other runs would reach it, too.
-                self.steps = 0;
-            }
-            let cost = |record: &StepRecord| record.derived.len() + record.sent.len();
-            let facts: usize = taken.records.iter().map(cost).sum();
-            left = left.saturating_sub(facts + taken.records.len() * (1 + self.program.rules.len()));
-            self.admit(taken);
-        }
-    }
-
-    /// The ultimate models of the runs, each with a shortest schedule so far.
-    pub fn models(&self) -> impl Iterator<Item = (&Model, &Schedule)> {
-        self.models.iter()
-    }
-
-    fn next(&mut self) -> Run {
-        self.taken += 1;
-        if self.taken == 1 {
-            let rounds = run(&self.program, Policy::Fifo, &self.budget);
-            self.rounds = rounds.records.len() / self.program.nodes.len().max(1) + 2;
-            let sent: BTreeSet<&LocatedFact> = rounds.records.iter().flat_map(|record| &record.sent).collect();
-            let messages = sent.into_iter().take(MESSAGES);
-            self.held =
-                messages.flat_map(|message| [Held::This(message.clone()), Held::Others(message.clone())]).collect();
-            self.held.reverse();
-            return rounds;
-        }
-        if self.taken == 2 {
-            return interact(&self.program, &mut Apart(Rounds), &self.budget);
-        }
-        if let Some(held) = self.held.pop() {
-            return interact(&self.program, &mut Holding::new(&self.program, &held, self.rounds), &self.budget);
-        }
-        self.seed += 1;
-        let random = Random::new(&self.program, self.seed);
-        if self.seed.is_multiple_of(2) {
-            interact(&self.program, &mut Apart(random), &self.budget)
-        } else {
-            interact(&self.program, &mut { random }, &self.budget)
-        }
-    }
-
-    fn admit(&mut self, taken: Run) {
-        for (property, status) in self.program.properties.iter().zip(&mut self.violations) {
-            if status.is_open() && may_violate(&self.program, &taken.records, property) {
-                let part = violating_part(&self.program, &taken.schedule, property, &self.budget);
-                *status = part.ok().flatten().map_or(Status::Open, Status::Fails);
-            }
-        }
-        // Only runs with the same inputs are compared.
-        let has_inputs = taken.schedule.steps().any(|step| step.input.is_some());
-        if let (End::Closed(lasso), false) = (taken.end, has_inputs) {
-            let known =
-                self.models.entry(lasso.ultimate_model(&self.program)).or_insert_with(|| taken.schedule.clone());
-            if taken.schedule.length() < known.length() {
-                *known = taken.schedule;
-            }
-        }
-    }
-
-    /// Returns what the runs show about the goals of `asked`. The sampled program is a part of it, or compares its
-    /// choices too.
-    fn knowledge(&self, asked: &Program) -> Knowledge {
-        let violations = Knowledge { properties: self.violations.clone(), ..Knowledge::default() };
-        if !asked.choices.is_empty() {
-            let (contested, pair) = differences(asked, self.models.keys());
-            let runs = |(fact, holds, lacks)| Divergence {
-                fact,
-                holds: self.models[holds].clone(),
-                lacks: self.models[lacks].clone(),
+        sampler.seeks = goals.properties.iter().map(|index| wanted.properties.contains(index)).collect();
+        sampler.compares = wanted.outcome;
+        let mut properties = vec![Status::Open; goals.properties.len()];
+        while sampler.compares || sampler.seeks.contains(&true) {
+            let found = sampler.sample(allowance(request));
+            let is_violation = |(index, _): &(usize, _)| {
+                program.properties[goals.properties[*index]].kind != dedalus::program::PropertyKind::Reachable
             };
-            return Knowledge { outcome: pair.map(runs).map_or(Status::Open, Status::Fails), contested, ..violations };
+            let ends = found.is_empty() || request.plan.until <= Until::Violated && found.iter().any(is_violation);
+            found.into_iter().for_each(|(index, schedule)| properties[index] = Status::Fails(schedule));
+            if ends {
+                break;
+            }
         }
-        // If a column merges, a fact also holds in a model with a greater value.
-        let holds = |fact: &LocatedFact, model: &Model| {
-            let is_above = |other: &LocatedFact| other.node == fact.node && asked.is_below(&fact.fact, &other.fact);
-            model.contains(fact) || (asked.merges() && model.iter().any(is_above))
-        };
-        let is_contested = |fact: &&LocatedFact| !self.models.keys().all(|model| holds(fact, model));
-        let contested: BTreeSet<LocatedFact> = self.models.keys().flatten().filter(is_contested).cloned().collect();
-        let Some(divergence) = contested.iter().filter_map(|fact| self.divergence(fact)).min_by_key(Divergence::length)
-        else {
-            return violations;
-        };
-        Knowledge {
-            outcome: Status::Fails(divergence),
-            contested: contested.into_iter().collect(),
-            models: self.models.keys().cloned().collect(),
-            models_found: self.models.len(),
-            ..violations
-        }
+        let outcomes = if wanted.outcome { compare(program, sampler) } else { Knowledge::default() };
+        goals.widen(program, Knowledge { properties, ..outcomes })
     }
+}
 
-    /// Returns the shortest two runs that differ in a fact.
-    fn divergence(&self, fact: &LocatedFact) -> Option<Divergence> {
-        let shortest = |holds: bool| {
-            let runs = self.models.iter().filter(|(model, _)| model.contains(fact) == holds);
-            runs.map(|(_, schedule)| schedule).min_by_key(|schedule| schedule.length()).cloned()
-        };
-        Some(Divergence { fact: fact.clone(), holds: shortest(true)?, lacks: shortest(false)? })
+/// Returns what the outcomes of the runs show about confluence (semantics §3 and §5).
+///
+/// Runs are compared if they have the same inputs and choices, and if one of them has no faults. Whatever differs from
+/// that run differs from another run without faults, or is the outcome of none. With `choice`, a run with faults may have
+/// the outcome of any run without, which only a search can rule out. So it is not compared.
+fn compare(program: &Program, sampler: &mut Sampler<'_>) -> Knowledge {
+    let outcomes = sampler.outcomes();
+    let mut groups: BTreeMap<_, Vec<(usize, &Outcome)>> = BTreeMap::new();
+    for (index, outcome) in outcomes.iter().enumerate().filter(|(_, one)| !one.has_faults || program.choices.is_empty())
+    {
+        let is_chosen = |fact: &&LocatedFact| program.choices.contains(&fact.fact.relation);
+        let choices: Vec<&LocatedFact> = outcome.model.iter().filter(is_chosen).collect();
+        groups.entry((&outcome.inputs, choices)).or_default().push((index, outcome));
     }
+    // If a column merges, a fact also holds in a model with a greater value.
+    let lacks = |outcome: &Outcome, fact: &LocatedFact| {
+        let is_above = |other: &LocatedFact| other.node == fact.node && program.is_below(&fact.fact, &other.fact);
+        let merges = program.relation(fact.fact.relation).lattice.is_some();
+        !(outcome.crashed.contains(&fact.node)
+            || outcome.model.contains(fact)
+            || merges && outcome.model.iter().any(is_above))
+    };
+    let mut pairs = Vec::new();
+    for group in groups.values_mut().filter(|group| group.len() > 1 && group.iter().any(|(_, one)| !one.has_faults)) {
+        group.sort_by_key(|(_, outcome)| outcome.complexity());
+        let mut seen = BTreeSet::new();
+        for holds in group.iter() {
+            for fact in holds.1.model.iter().filter(|&fact| seen.insert(fact)) {
+                pairs.extend(group.iter().find(|(_, other)| lacks(other, fact)).map(|lacks| (fact, [*holds, *lacks])));
+            }
+        }
+    }
+    let best = pairs.iter().min_by_key(|(_, [holds, lacks])| holds.1.complexity().max(lacks.1.complexity()));
+    let Some(&(fact, runs)) = best else { return Knowledge::default() };
+    let contested: BTreeSet<&LocatedFact> = pairs.iter().map(|&(fact, _)| fact).collect();
+    let is_listed = |one: &&Outcome| one.crashed.is_empty() && program.choices.is_empty() && !program.compares_inputs();
+    let models: BTreeSet<_> = outcomes.iter().filter(is_listed).map(|outcome| outcome.model.clone()).collect();
+    let found = Knowledge {
+        contested: contested.into_iter().cloned().collect(),
+        models_found: models.len(),
+        models: models.into_iter().collect(),
+        ..Knowledge::default()
+    };
+    let (fact, runs) = (fact.clone(), runs.map(|(index, _)| index));
+    let [holds, lacks] = runs.map(|index| sampler.short_schedule(index));
+    Knowledge { outcome: Status::Fails(Divergence { fact, holds, lacks }), ..found }
 }

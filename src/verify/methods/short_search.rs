@@ -13,7 +13,7 @@ use semantics::budget::Budget;
 
 /// The method.
 pub const METHOD: Technique =
-    Technique { name: "short search", supports, covers_all_instances: false, create: || Box::new(ShortSearch) };
+    Technique { name: "short search", supports, covers_all_instances: false, create: |_| Box::new(ShortSearch) };
 
 /// The maximum number of states.
 const MAX_STATES: usize = 1_000;

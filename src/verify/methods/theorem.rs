@@ -16,7 +16,7 @@ pub const METHOD: Technique = Technique {
     name: "theorem",
     supports: analysis::theorem::supports,
     covers_all_instances: true,
-    create: || Box::new(ByForm { is_tried: false }),
+    create: |_| Box::new(ByForm { is_tried: false }),
 };
 
 struct ByForm {

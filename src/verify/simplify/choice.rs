@@ -46,10 +46,7 @@ type Pair<'m> = (LocatedFact, &'m Model, &'m Model);
 
 /// Returns the output facts in which models with equal choices differ, sorted, and two such models. The models must
 /// belong to runs without crashes.
-pub fn differences<'m>(
-    program: &Program,
-    models: impl Iterator<Item = &'m Model>,
-) -> (Vec<LocatedFact>, Option<Pair<'m>>) {
+fn differences<'m>(program: &Program, models: impl Iterator<Item = &'m Model>) -> (Vec<LocatedFact>, Option<Pair<'m>>) {
     let mut first_with: BTreeMap<Vec<&LocatedFact>, &Model> = BTreeMap::new();
     let (mut contested, mut pair) = (BTreeSet::new(), None);
     for model in models {

@@ -81,6 +81,7 @@ impl Asynchronous<'_> {
             let snapshot = Snapshot { latest, crashed: self.crashed(next), history: &histories.facts(history) };
             let evaluator = &mut Naive::within(program, histories.budget.clone());
             history = histories.number(&snapshot.history_after(evaluator, NodeId(node))?);
+            self.observing += program.observers.len() + ids.len() + snapshot.history.len();
         }
         Ok([history, self.observed_part(ids)])
     }

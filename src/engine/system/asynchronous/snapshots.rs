@@ -94,6 +94,9 @@ impl Asynchronous<'_> {
             Some(&number) => number,
             None => {
                 let found = self.observe(state)?;
+                let facts =
+                    self.snapshots(state).iter().map(|shown| self.steps.snapshot(shown.saturating_sub(1)).len());
+                self.observing += self.program.observers.len() + facts.sum::<usize>();
                 let Contradictions { numbers, properties, .. } = &mut self.contradictions;
                 numbers.insert(key.into(), properties.len());
                 properties.push(found);

@@ -24,6 +24,8 @@ pub struct RelationalSteps {
     input: Vec<FactId>,
     numbers: Vec<u32>,
     outcome: StepIds,
+    rules: usize,
+    work: usize,
 }
 
 #[derive(Debug, Default)]
@@ -66,8 +68,18 @@ impl RelationalSteps {
         }
         let lattices = program.relations.iter().map(|relation| relation.lattice.clone());
         let lattices = if program.merges() { lattices.collect() } else { Vec::new() };
-        let (input, numbers) = (Vec::new(), Vec::new());
-        RelationalSteps { engine, nodes, watched, lattices, input, numbers, outcome: StepIds::default() }
+        let (input, numbers, rules) = (Vec::new(), Vec::new(), program.rules.len());
+        RelationalSteps {
+            engine,
+            nodes,
+            watched,
+            lattices,
+            input,
+            numbers,
+            outcome: StepIds::default(),
+            rules,
+            work: 0,
+        }
     }
 
     /// Takes a step. Writes the result into `self.outcome`, and returns the clock.
@@ -88,6 +100,7 @@ impl RelationalSteps {
         self.input.extend(self.numbers.iter().map(|&dense| table.facts[dense as usize]));
         self.input.extend(delivered.iter().map(|&fact| FactId(fact)));
         self.engine.step_into(NodeId(node), &self.input, &mut self.outcome)?;
+        self.work += self.rules + self.outcome.derived.len() + self.outcome.sent.len();
         Ok(clock)
     }
 }
@@ -146,6 +159,10 @@ impl NodeSteps for RelationalSteps {
         facts.clear();
         facts.extend_from_slice(&self.outcome.derived);
         Ok(())
+    }
+
+    fn work(&self) -> usize {
+        self.work
     }
 
     fn known_id(&self, fact: &Fact) -> Option<FactId> {

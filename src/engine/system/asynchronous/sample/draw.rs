@@ -1,0 +1,327 @@
+//! Draws the steps of a random run.
+//!
+//! Uniform choices rarely let one message overtake a whole exchange, and they use up all timeouts and requests at the
+//! start. So each run first draws its *climate*: a speed for each relation and for each pair of nodes, how slow timers and
+//! inputs are, and how often messages are delayed, arrive together, or meet a fault. A step is chosen with a probability
+//! that is proportional to its speed. Speeds are powers of two, and the numbers here are their exponents.
+//!
+//! No step is spent on a timer that only sets itself again, or on an idle step that changes nothing. While a run only
+//! repeats its local steps, as heartbeats do, what these steps send becomes slower. So the slow messages get their turn.
+
+use super::super::local;
+use super::run::{Event, Key, Letter, Run};
+use crate::system::local::Moved;
+use dedalus::program::{FaultLimits, NodeId};
+use search::system::Stop;
+
+/// The speed of a step that nothing slows down.
+const FULL_SPEED: u32 = 50;
+
+/// A run ends after this many steps for each node that repeat earlier steps.
+const MAX_REPEATS: u32 = 8;
+
+pub fn param(i: usize) -> &'static [u32] {
+    static P: std::sync::OnceLock<Vec<Vec<u32>>> = std::sync::OnceLock::new();
+    &P.get_or_init(|| {
+        let mut d: Vec<Vec<u32>> = vec![
+            vec![1, 4, 8],
+            vec![1, 4, 8],
+            vec![0, 3, 6],
+            vec![0, 4, 8, 16],
+            vec![0, 1, 1, 1],
+            vec![0],
+            vec![4, 5, 6, 7, 8],
+            vec![0, 0, 32, 128],
+        ];
+        for part in std::env::var("P").unwrap_or_default().split_whitespace() {
+            let (k, v) = part.split_once('=').expect("");
+            d[k.parse::<usize>().expect("")] = v.split(',').map(|x| x.parse().expect("")).collect();
+        }
+        d
+    })[i]
+}
+
+/// A generator of random numbers (SplitMix64).
+#[derive(Debug, Clone, Copy)]
+pub struct Random(pub u64);
+
+impl Random {
+    fn next(&mut self) -> u64 {
+        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
+        let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xBF58_476D_1CE4_E5B9);
+        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94D0_49BB_1331_11EB);
+        mixed ^ mixed >> 31
+    }
+
+    /// Returns a number below `end`, or 0.
+    pub fn below(&mut self, end: u64) -> u64 {
+        ((u128::from(self.next()) * u128::from(end)) >> 64) as u64
+    }
+
+    /// Returns `true` in one of `odds` cases, and never if `odds` is 0.
+    pub fn one_in(&mut self, odds: u32) -> bool {
+        odds > 0 && self.below(odds.into()) == 0
+    }
+
+    pub fn pick(&mut self, values: &[u32]) -> u32 {
+        values.get(self.below(values.len() as u64) as usize).copied().unwrap_or(0)
+    }
+}
+
+/// A message that arrives after all others, or before all others to its addressee. Most races need no more than that.
+#[derive(Debug, Clone, Copy)]
+pub struct Focus {
+    pub to: u32,
+    pub fact: u32,
+    pub is_last: bool,
+}
+
+/// What is the same for all steps of a run. Odds are as in [`Random::one_in`].
+#[derive(Debug, Clone, Default)]
+pub struct Climate {
+    /// The maximum number of steps.
+    pub length: u32,
+    /// The faults that the run can still have, and the odds of each in a step.
+    pub faults: FaultLimits,
+    pub fault_odds: u32,
+    pub focus: Option<Focus>,
+    /// Whether unordered messages stay in flight for as long as they would have no effect.
+    pub is_patient: bool,
+    /// Determines the speeds of relations and of pairs of nodes, which differ by less than these spreads.
+    seed: u64,
+    relation_spread: u32,
+    link_spread: u32,
+    /// How much slower inputs, timers and other messages of a node to itself are.
+    timer_delay: u32,
+    delay_odds: u32,
+    batch_odds: u32,
+    change_odds: u32,
+}
+
+impl Climate {
+    /// Draws the speeds of a run without faults.
+    pub fn draw(random: &mut Random) -> Self {
+        Climate {
+            seed: random.next(),
+            relation_spread: random.pick(param(0)),
+            link_spread: random.pick(param(1)),
+            timer_delay: random.pick(param(2)),
+            delay_odds: random.pick(param(3)),
+            is_patient: random.pick(param(4)) == 1,
+            batch_odds: random.pick(&[0, 0, 8, 2]),
+            change_odds: random.pick(param(7)),
+            ..Climate::default()
+        }
+    }
+
+    /// Returns how much slower something is in this run.
+    fn delay(&self, what: [u32; 2], spread: u32) -> u32 {
+        Random(self.seed ^ (u64::from(what[0]) << 32 | u64::from(what[1]))).below(spread.into()) as u32
+    }
+}
+
+/// Takes the random steps of one run.
+pub struct Walk<'w, 'p> {
+    run: &'w mut Run<'p>,
+    random: &'w mut Random,
+    climate: Climate,
+    /// The weights of the idle step and of the inputs of each node. They are 0 while these have no effect.
+    own: Vec<[u64; 2]>,
+    /// What observers and history rules have read of the latest step of each node.
+    shown: Vec<Option<u32>>,
+    /// The number of the latest steps that repeat earlier local steps of the run.
+    repeats: u32,
+}
+
+enum Action {
+    Idle(u32),
+    Input(u32),
+    Deliver(usize),
+}
+
+impl<'w, 'p> Walk<'w, 'p> {
+    /// Takes random steps until nothing new happens, or the run has its length.
+    pub fn take(run: &'w mut Run<'p>, random: &'w mut Random, climate: Climate) -> Result<(), Stop> {
+        let nodes = run.nodes();
+        let (own, shown) = (vec![[0; 2]; nodes as usize], vec![None; nodes as usize]);
+        let mut walk = Walk { run, random, climate, own, shown, repeats: 0 };
+        (0..nodes).for_each(|node| walk.wake(node));
+        while walk.run.clock < walk.climate.length
+            && walk.repeats < MAX_REPEATS * nodes
+            && let Some(action) = walk.choose()
+        {
+            if let Some(node) = walk.prepare(action)? {
+                walk.step(node)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn weight(&self, delay: u32) -> u64 {
+        1 << FULL_SPEED.saturating_sub(delay + self.repeats).max(8)
+    }
+
+    fn wake(&mut self, node: u32) {
+        let delay = |what| self.climate.delay([what, node], self.climate.relation_spread);
+        let has_inputs = !self.run.system.program.environment.inputs.is_empty();
+        let input = if has_inputs { self.weight(delay(u32::MAX - 1) + self.climate.timer_delay) } else { 0 };
+        self.own[node as usize] = [self.weight(delay(u32::MAX - 2)), input];
+    }
+
+    fn weigh(&mut self, letter: &Letter) -> u64 {
+        let climate = &self.climate;
+        if let Some(Focus { to, fact, is_last }) = climate.focus {
+            return if letter.to == to && (letter.fact == fact) == is_last { 1 } else { self.weight(0) };
+        }
+        let way = if letter.from == letter.to {
+            climate.timer_delay
+        } else {
+            climate.delay([letter.from, letter.to], climate.link_spread)
+                + if self.random.one_in(climate.delay_odds) { 12 } else { 0 }
+        };
+        self.weight(way + climate.delay([u32::MAX, letter.relation.0], climate.relation_spread))
+    }
+
+    fn choose(&mut self) -> Option<Action> {
+        for at in 0..self.run.letters.len() {
+            if self.run.letters[at].weight == 0 {
+                self.run.letters[at].weight = self.weigh(&{ self.run.letters[at] });
+            }
+        }
+        let run = &*self.run;
+        let is_ready = |letter: &Letter| {
+            !letter.waits && letter.void_in != Some(local(&run.state, letter.to)) && run.may_step(letter.to)
+        };
+        let own = |node: u32| if run.may_step(node) { self.own[node as usize] } else { [0; 2] };
+        let weights = (0..run.nodes()).flat_map(own);
+        let mut weights = weights.chain(run.letters.iter().map(|letter| u64::from(is_ready(letter)) * letter.weight));
+        let mut left = self.random.below(weights.clone().sum());
+        let at = weights.position(|weight| left.checked_sub(weight).map(|rest| left = rest).is_none())?;
+        self.run.work += 1 + (self.own.len() + self.run.letters.len()) / 16;
+        Some(match at.checked_sub(2 * self.own.len()) {
+            Some(at) => Action::Deliver(at),
+            None if at % 2 == 0 => Action::Idle(at as u32 / 2),
+            None => Action::Input(at as u32 / 2),
+        })
+    }
+
+    /// Gives the next step what it receives, and returns its node. If the action would have no effect, puts it to sleep.
+    fn prepare(&mut self, action: Action) -> Result<Option<u32>, Stop> {
+        let program = self.run.system.program;
+        match action {
+            Action::Idle(node) => {
+                let idle = self.run.preview(node, None)?;
+                let is_shown = self.shown[node as usize] == Some(idle.1.snapshot) && !self.is_new_alarm(idle);
+                if is_shown && program.delivery.drift.is_none() && self.run.rests(node)? {
+                    self.own[node as usize][0] = 0;
+                    return Ok(None);
+                }
+                Ok(Some(node))
+            }
+            Action::Input(node) => {
+                let offers = self.run.offers(node)?;
+                if offers.is_empty() {
+                    self.own[node as usize][1] = 0;
+                    return Ok(None);
+                }
+                self.run.accept(self.random.pick(&offers));
+                Ok(Some(node))
+            }
+            Action::Deliver(at) => {
+                let node = self.run.letters[at].to;
+                if !program.is_serial(NodeId(node)) && self.random.one_in(self.climate.batch_odds) {
+                    self.run.receive(at, 1);
+                    self.add_batch(node);
+                } else if self.is_void(at)? {
+                    self.run.letters[at].void_in = Some(local(&self.run.state, node));
+                    return Ok(None);
+                } else {
+                    self.run.receive(at, 1);
+                }
+                Ok(Some(node))
+            }
+        }
+    }
+
+    /// Adds other messages to the next step: all, or each one by chance.
+    fn add_batch(&mut self, node: u32) {
+        let odds = self.random.pick(&[1, 2, 1 + self.run.letters.len() as u32 / 2]);
+        let mut at = 0;
+        while let Some(letter) = self.run.letters.get(at) {
+            if letter.to == node && !letter.waits && self.random.one_in(odds) {
+                self.run.receive(at, u32::MAX);
+            } else {
+                at += 1;
+            }
+        }
+    }
+
+    fn is_new_alarm(&self, (key, moved): (Key, Moved)) -> bool {
+        moved.alarm && !self.run.alarms.contains_key(&key)
+    }
+
+    /// Whether a letter should stay in flight, because its step would be like the idle step.
+    fn is_void(&mut self, at: usize) -> Result<bool, Stop> {
+        let letter @ Letter { to, fact, .. } = self.run.letters[at];
+        let (step @ (_, moved), (_, idle)) = (self.run.preview(to, Some(fact))?, self.run.preview(to, None)?);
+        if (moved.next, moved.snapshot) != (idle.next, idle.snapshot) || self.is_new_alarm(step) {
+            return Ok(false);
+        }
+        let run = &*self.run;
+        let others = |sent| run.sent(sent).iter().filter(|&&message| message != [to, fact]);
+        let holds_up = letter.connection.is_some()
+            && run.letters.iter().any(|other| other.waits && other.channel() == letter.channel());
+        let may_stay =
+            self.climate.is_patient && letter.connection.is_none() || run.sent(moved.sent).contains(&[to, fact]);
+        Ok(may_stay && !holds_up && others(moved.sent).eq(others(idle.sent)))
+    }
+
+    fn step(&mut self, node: u32) -> Result<(), Stop> {
+        let step @ (key, moved) = self.run.evaluate(node)?;
+        let faults = if self.climate.fault_odds > 0 { self.draw_faults(node, moved.sent) } else { Vec::new() };
+        let first_step = self.run.steps - self.run.clock as usize;
+        let is_repeated = self.run.taken.get(key) == Some(first_step);
+        self.run.taken.put(key, first_step);
+        self.repeats = if is_repeated { self.repeats + 1 } else { 0 };
+        self.shown[node as usize] = Some(moved.snapshot);
+        if self.random.one_in(self.climate.change_odds) {
+            self.climate.seed = self.random.next();
+            self.run.letters.iter_mut().for_each(|letter| letter.weight = 0);
+        }
+        self.wake(node);
+        self.run.complete(step, &faults)
+    }
+
+    fn draw_faults(&mut self, node: u32, sent: u32) -> Vec<Event> {
+        let (Climate { faults: left, fault_odds, .. }, random) = (&mut self.climate, &mut *self.random);
+        let mut faults = Vec::new();
+        if !left.allow(NodeId(node)) {
+            return faults;
+        }
+        let mut happens = |left: &mut u32| {
+            let happens = *left > 0 && random.one_in(*fault_odds);
+            *left -= u32::from(happens);
+            happens.then(|| if random.one_in(2) { u32::MAX } else { random.next() as u32 })
+        };
+        if let Some(mask) = happens(&mut left.crashes) {
+            return vec![Event::Crash { mask }];
+        }
+        faults.extend(happens(&mut left.restarts).map(|_| Event::Restart));
+        let mut previous = None;
+        for (index, [to, _]) in self.run.exposed(node, sent).filter(|&(_, [to, _])| !self.run.crashed[to as usize]) {
+            if previous.replace(to) == Some(to) {
+                continue;
+            }
+            let is_alone = self.run.sent(sent).get(index + 1).is_none_or(|&[next, _]| next != to);
+            let widen = |mask| if is_alone { u32::MAX } else { mask };
+            if left.can_lose(NodeId(node), NodeId(to))
+                && let Some(mask) = happens(&mut left.omissions).map(widen)
+            {
+                faults.push(Event::Omission { to, mask });
+            } else if let Some(mask) = happens(&mut left.duplications).map(widen) {
+                faults.push(Event::Duplication { to, mask });
+            }
+        }
+        faults
+    }
+}

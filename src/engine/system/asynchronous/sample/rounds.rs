@@ -1,0 +1,160 @@
+//! Ends a run fairly: in rounds, until they form a loop.
+//!
+//! A round delivers each message that is in flight at its start, and every running node takes a step. It has no inputs
+//! and no faults. With `drift`, all nodes take equally many steps in it. With `timely`, it fires only the oldest timer,
+//! and only if the system is quiet.
+//!
+//! **Why the loop is a fair run** ([`semantics::replay`]). At its start and at its end, the words of the state are equal.
+//! So the nodes are past their events, and carry the same facts. The ordered channels and the timers are the same. The
+//! same other messages are in flight, and the end has at least as many copies; with `timely`, it has equally many. Each
+//! letter at the end has a stamp from the loop. So the loop has delivered or cancelled what was in flight at its start.
+
+use super::run::{Event, Letter, Run};
+use dedalus::program::NodeId;
+use rustc_hash::FxHashMap;
+use search::system::{Stop, System as _};
+use semantics::budget::Bound;
+
+/// The start of a round.
+struct Boundary {
+    /// The length of the log.
+    stem: usize,
+    clock: u32,
+    copies: Vec<u32>,
+}
+
+/// The loop that ends a run.
+#[derive(Debug)]
+pub struct Loop {
+    /// The number of events before the loop.
+    pub stem: usize,
+    /// For each property, whether it is a `finally` property that a snapshot of the loop contradicts.
+    pub contradicted: Vec<bool>,
+}
+
+impl Run<'_> {
+    /// Takes rounds until they form a loop. With `apart`, each node takes an idle step in a round, and then a step for
+    /// each message. Otherwise it receives as much at once as it can.
+    ///
+    /// # Errors
+    /// Returns an error if a step fails, or if the run becomes too long. It may have no fair end.
+    pub fn close(&mut self, apart: bool) -> Result<Loop, Stop> {
+        let timely = self.system.program.environment.timely;
+        let mut boundaries: FxHashMap<Vec<u32>, Boundary> = FxHashMap::default();
+        // For each property, the number of steps after which it was last contradicted.
+        let mut contradicted = vec![0; self.violated.len()];
+        while self.crashed.contains(&false) {
+            let (key, now) = self.boundary();
+            let repeats = |start: &&Boundary| {
+                start.copies.iter().zip(&now.copies).all(|(start, end)| start == end || start < end && !timely)
+            };
+            match boundaries.get(&key).filter(repeats) {
+                Some(start) if self.letters.iter().all(|letter| letter.stamp >= 2 * start.clock) => {
+                    let contradicted = contradicted.iter().map(|&clock| clock > start.clock).collect();
+                    return Ok(Loop { stem: start.stem, contradicted });
+                }
+                // A timer still waits for its turn, unless the system stays busy.
+                Some(start) if self.clock - start.clock > 64 * self.nodes() => break,
+                Some(_) => {}
+                None => drop(boundaries.insert(key, now)),
+            }
+            self.round(apart, &mut contradicted)?;
+        }
+        Err(Stop::Bound(Bound::Timely))
+    }
+
+    /// Returns what must be equal at both ends of a loop, and the present boundary.
+    fn boundary(&mut self) -> (Vec<u32>, Boundary) {
+        let mut sorted: Vec<&Letter> = self.letters.iter().collect();
+        sorted.sort_unstable_by_key(|one| (one.channel(), one.connection.map(|_| one.stamp), one.to, one.fact));
+        let (mut key, mut previous) = (self.state.clone(), None);
+        for letter in &sorted {
+            let set = letter.channel().map(|channel| (channel, letter.stamp));
+            let begins_set = std::mem::replace(&mut previous, set) != set;
+            key.extend([letter.to, letter.fact, letter.connection.map_or(0, |_| letter.from), begins_set.into()]);
+        }
+        let copies = sorted.iter().map(|letter| letter.copies).collect();
+        self.work += 4 + self.letters.len() / 2;
+        (key, Boundary { stem: self.log.len(), clock: self.clock, copies })
+    }
+
+    fn round(&mut self, apart: bool, contradicted: &mut [u32]) -> Result<(), Stop> {
+        let (program, start) = (self.system.program, 2 * self.clock);
+        let fired = if program.environment.timely { self.timely_timer()? } else { None };
+        let is_due = |run: &Self, letter: &Letter| {
+            let is_early =
+                program.environment.timely && run.is_timer(letter) && Some([letter.to, letter.fact]) != fired;
+            letter.stamp < start && !letter.waits && !is_early
+        };
+        let mut is_first = true;
+        while is_first || self.letters.iter().any(|letter| is_due(self, letter)) {
+            // The nodes that are too far ahead can step after all others have.
+            let mut nodes: Vec<u32> = (0..self.nodes()).filter(|&node| !self.crashed[node as usize]).collect();
+            nodes.sort_by_key(|&node| !self.may_step(node));
+            for node in nodes {
+                let is_serial = program.is_serial(NodeId(node));
+                let (mut left, logged) = (
+                    if apart {
+                        usize::from(!is_first)
+                    } else if is_serial {
+                        1
+                    } else {
+                        usize::MAX
+                    },
+                    self.log.len(),
+                );
+                while left > 0
+                    && let Some(at) = self.letters.iter().position(|letter| letter.to == node && is_due(self, letter))
+                {
+                    self.receive(at, if is_serial { 1 } else { u32::MAX });
+                    left -= 1;
+                }
+                if is_first || self.log.len() > logged || program.delivery.drift.is_some() {
+                    self.step(node)?;
+                    for index in self.system.contradicted(&self.state)? {
+                        contradicted[index as usize] = self.clock;
+                    }
+                }
+            }
+            self.work += 1 + self.nodes() as usize * self.letters.len() / 64;
+            is_first = false;
+        }
+        Ok(())
+    }
+
+    /// Returns the node and the fact of the oldest timer, if the system is quiet. Idle steps keep it quiet.
+    fn timely_timer(&mut self) -> Result<Option<[u32; 2]>, Stop> {
+        if !self.letters.iter().all(|letter| self.is_timer(letter)) {
+            return Ok(None);
+        }
+        for node in 0..self.nodes() {
+            if !self.crashed[node as usize] && !self.rests(node)? {
+                return Ok(None);
+            }
+        }
+        Ok(self.letters.first().map(|timer| [timer.to, timer.fact]))
+    }
+
+    /// Returns for each node the number of the set of output facts that hold in all its steps in the loop.
+    pub fn ultimate(&mut self, stem: usize) -> Result<Vec<Option<u32>>, Stop> {
+        let mut sets = vec![Vec::new(); self.nodes() as usize];
+        for at in stem..self.log.len() {
+            let Event::Step { key: key @ [node, local, _], .. } = self.log[at] else { continue };
+            let set = match self.outputs.get(key) {
+                Some(set) => set,
+                None => {
+                    let delivered = self.inbox(key);
+                    self.outputs.put(key, self.system.steps.outputs(node, local, &delivered)?)
+                }
+            };
+            if !sets[node as usize].contains(&set) {
+                sets[node as usize].push(set);
+            }
+        }
+        let common = |(node, sets): (u32, Vec<u32>)| match sets[..] {
+            [] | [_] => sets.first().copied(),
+            _ => Some(self.system.steps.common_outputs(node, &sets).intersection),
+        };
+        Ok((0..).zip(sets).map(common).collect())
+    }
+}

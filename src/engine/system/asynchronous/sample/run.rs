@@ -1,0 +1,478 @@
+//! One run on remembered local steps.
+//!
+//! [`Asynchronous::lead`] keeps everything but the messages: local states, snapshots, history, inputs, crashes and
+//! drift. The messages are in a plain list with exact counts, so a run lists no deliveries and stores no buffers.
+
+use super::super::ledger::Incidents;
+use super::super::{Asynchronous, Counting, local};
+use crate::eval::store::FactId;
+use crate::network::EMPTY;
+use crate::reduce::Reductions;
+use crate::system::cache::Cache;
+use crate::system::local::Moved;
+use dedalus::program::{Affected, Fact, Fault, LocatedFact, NodeId, Program, RelationId};
+use dedalus::schedule::{Delivered, ScheduledStep};
+use rustc_hash::FxHashMap;
+use search::system::{Choice, Stop, System as _};
+use search::words::Slices;
+use semantics::budget::{Bound, Budget};
+
+/// The maximum number of steps of a run.
+pub const MAX_STEPS: u32 = 1 << 12;
+
+/// The maximum number of entries in the list of messages.
+const MAX_LETTERS: usize = 1 << 11;
+
+/// A local step: the node, its local state, and the number of the set of delivered facts.
+pub type Key = [u32; 3];
+
+/// A part of what a step sends. Bit i stands for the sent facts whose index is i modulo 32.
+pub type Mask = u32;
+
+/// An entry in the log of a run. A step consists of what it receives, its faults, and then [`Event::Step`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Event {
+    /// The sender is known on ordered channels only.
+    Receive {
+        fact: u32,
+        from: Option<u32>,
+        copies: u32,
+    },
+    Input {
+        offer: u32,
+    },
+    Omission {
+        to: u32,
+        mask: Mask,
+    },
+    Duplication {
+        to: u32,
+        mask: Mask,
+    },
+    Restart,
+    Crash {
+        mask: Mask,
+    },
+    Step {
+        key: Key,
+        sent: u32,
+    },
+}
+
+impl Event {
+    pub fn is_step(&self) -> bool {
+        matches!(self, Event::Step { .. })
+    }
+
+    pub fn is_fault(&self) -> bool {
+        matches!(self, Event::Omission { .. } | Event::Duplication { .. } | Event::Restart | Event::Crash { .. })
+    }
+
+    /// Whether this fault affects the sent fact with this index and addressee.
+    fn affects(&self, index: usize, addressee: u32) -> bool {
+        match *self {
+            Event::Omission { to, mask } | Event::Duplication { to, mask } => {
+                to == addressee && mask >> (index % 32) & 1 == 1
+            }
+            Event::Crash { mask } => mask >> (index % 32) & 1 == 1,
+            _ => false,
+        }
+    }
+}
+
+/// What it means to send a fact of a relation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Role {
+    Message { connection: Option<u32> },
+    Timer,
+    Offer { rule: usize },
+    Cancellation,
+}
+
+/// A timer that is set, all copies of an unordered message, or one copy on an ordered channel.
+#[derive(Debug, Clone, Copy)]
+pub struct Letter {
+    pub to: u32,
+    /// The sender of the first copy.
+    pub from: u32,
+    pub fact: u32,
+    pub relation: RelationId,
+    pub connection: Option<u32>,
+    pub copies: u32,
+    /// Twice the number of the step that sent it or last delivered a copy of it, plus 1 for an ordered duplicate.
+    pub stamp: u32,
+    /// Whether an older message is ahead of it on its channel.
+    pub waits: bool,
+    /// How likely it is to arrive next. 0 until that is drawn.
+    pub weight: u64,
+    /// A local state of the addressee in which it is known to have no effect.
+    pub void_in: Option<u32>,
+}
+
+impl Letter {
+    /// The addressee, the sender and the connection, if the message is on an ordered channel.
+    pub fn channel(&self) -> Option<Key> {
+        self.connection.map(|connection| [self.to, self.from, connection])
+    }
+}
+
+/// The current run, and the tables that all runs share.
+#[derive(Debug)]
+pub struct Run<'p> {
+    pub system: Asynchronous<'p>,
+    pub budget: Budget,
+    pub state: Vec<u32>,
+    pub letters: Vec<Letter>,
+    pub log: Vec<Event>,
+    /// The number of steps of the run, and its limit.
+    pub clock: u32,
+    pub max_clock: u32,
+    /// For each node, whether it has crashed.
+    pub crashed: Vec<bool>,
+    /// For each property, whether a step of the run violates it as a `never` property.
+    pub violated: Vec<bool>,
+    /// For each local step in which a `never` relation holds, these relations of its node.
+    pub alarms: FxHashMap<Key, Vec<u32>>,
+    /// For each `never` property that some run violates, the number of distinct local steps that do.
+    pub hits: Vec<Option<usize>>,
+    /// The number of steps of all runs. Each start counts as a step.
+    pub steps: usize,
+    /// The work apart from evaluating rules.
+    pub work: usize,
+    /// For local steps, the latest run that took them, as the number of all steps before that run.
+    pub taken: Cache<3, usize>,
+    /// For local steps, the number of their set of output facts.
+    pub outputs: Cache<3, u32>,
+    roles: Vec<Role>,
+    /// The sets of several delivered facts.
+    batches: Slices,
+    /// The facts that the next step receives.
+    delivered: Vec<u32>,
+    next: Vec<u32>,
+}
+
+impl<'p> Run<'p> {
+    pub fn new(program: &'p Program, budget: &Budget) -> Self {
+        let role = |relation| match program.input_rule(relation) {
+            Some(rule) => Role::Offer { rule },
+            None if program.is_timer(relation) => Role::Timer,
+            None if program.is_message(relation) => Role::Message { connection: program.connection(relation) },
+            None => Role::Cancellation,
+        };
+        Run {
+            system: Asynchronous::grounded(program, None, budget, &Counting::default(), Reductions::NONE),
+            budget: budget.clone(),
+            state: Vec::new(),
+            letters: Vec::new(),
+            log: Vec::new(),
+            clock: 0,
+            max_clock: MAX_STEPS,
+            crashed: vec![false; program.nodes.len()],
+            violated: vec![false; program.properties.len()],
+            alarms: FxHashMap::default(),
+            hits: vec![None; program.properties.len()],
+            steps: 0,
+            work: 0,
+            taken: Cache::default(),
+            outputs: Cache::default(),
+            roles: (0..program.relations.len() as u32).map(RelationId).map(role).collect(),
+            batches: Slices::default(),
+            delivered: Vec::new(),
+            next: Vec::new(),
+        }
+    }
+
+    /// Returns to the initial state.
+    pub fn reset(&mut self) {
+        self.system.initial(&mut self.state);
+        self.letters.clear();
+        self.log.clear();
+        self.delivered.clear();
+        self.crashed.fill(false);
+        self.violated.fill(false);
+        (self.clock, self.max_clock, self.steps) = (0, MAX_STEPS, self.steps + 1);
+        self.work += self.state.len();
+    }
+
+    /// The work of all runs. Observer rules use the reference evaluator, which is slower.
+    pub fn all_work(&self) -> usize {
+        self.work + self.system.steps.work() + 8 * self.system.observing
+    }
+
+    pub fn nodes(&self) -> u32 {
+        self.crashed.len() as u32
+    }
+
+    pub fn fact(&self, fact: u32) -> &Fact {
+        self.system.steps.fact(FactId(fact))
+    }
+
+    pub fn role(&self, fact: u32) -> Role {
+        self.roles[self.fact(fact).relation.0 as usize]
+    }
+
+    pub fn is_timer(&self, letter: &Letter) -> bool {
+        self.roles[letter.relation.0 as usize] == Role::Timer
+    }
+
+    /// The addressees and facts of a set of sent facts.
+    pub fn sent(&self, sent: u32) -> &[[u32; 2]] {
+        self.system.steps.sent(sent).as_chunks().0
+    }
+
+    /// Whether a node has not crashed, and is not too far ahead of another one.
+    pub fn may_step(&self, node: u32) -> bool {
+        match (&self.system.ledger, self.state.last(), self.system.program.delivery.drift) {
+            (Some(ledger), Some(&entry), Some(_)) => ledger.may_step(entry, node),
+            _ => !self.crashed[node as usize],
+        }
+    }
+
+    /// Returns the next step of a node if it receives only this fact, or nothing. The step is not taken.
+    pub fn preview(&mut self, node: u32, fact: Option<u32>) -> Result<(Key, Moved), Stop> {
+        let key @ [_, local, inbox] = [node, local(&self.state, node), fact.map_or(0, |fact| 2 * fact + 1)];
+        Ok((key, self.system.steps.moved(node, local, inbox, fact.as_slice())?))
+    }
+
+    /// Returns the facts that a local step receives.
+    pub fn inbox(&self, [_, _, inbox]: Key) -> Vec<u32> {
+        match inbox {
+            0 => Vec::new(),
+            _ if inbox % 2 == 1 => vec![inbox / 2],
+            _ => self.batches.get(inbox / 2 - 1).to_vec(),
+        }
+    }
+
+    /// Returns the inputs that a node can take in its next step.
+    pub fn offers(&mut self, node: u32) -> Result<Vec<u32>, Stop> {
+        let (_, idle) = self.preview(node, None)?;
+        let is_allowed = |&fact: &u32| match (self.role(fact), &self.system.ledger, self.state.last()) {
+            (Role::Offer { rule }, Some(ledger), Some(&entry)) => ledger.allows_input(entry, rule),
+            _ => false,
+        };
+        Ok(self.sent(idle.sent).iter().map(|&[_, fact]| fact).filter(is_allowed).collect())
+    }
+
+    /// Gives one of [`Self::offers`] to the next step, which must receive nothing else.
+    pub fn accept(&mut self, offer: u32) {
+        self.delivered.push(offer);
+        self.log.push(Event::Input { offer });
+    }
+
+    /// Gives up to this many copies of a letter that does not wait to the next step.
+    pub fn receive(&mut self, at: usize, copies: u32) {
+        let letter = &mut self.letters[at];
+        let copies = copies.min(letter.copies);
+        (letter.copies, letter.stamp) = (letter.copies - copies, 2 * self.clock);
+        self.delivered.push(letter.fact);
+        self.log.push(Event::Receive { fact: letter.fact, from: letter.connection.map(|_| letter.from), copies });
+        if letter.copies > 0 {
+            return;
+        }
+        if let channel @ Some(_) = self.letters.remove(at).channel() {
+            let is_on = |letter: &Letter| letter.channel() == channel;
+            let first = self.letters.iter().filter(|letter| is_on(letter)).map(|letter| letter.stamp).min();
+            for letter in self.letters.iter_mut().filter(|letter| is_on(letter)) {
+                letter.waits = Some(letter.stamp) != first;
+            }
+        }
+        self.work += self.letters.len() / 16;
+    }
+
+    /// Evaluates the next step of a node with what it was given. [`Self::complete`] must follow.
+    pub fn evaluate(&mut self, node: u32) -> Result<(Key, Moved), Stop> {
+        self.delivered.sort_unstable();
+        self.delivered.dedup();
+        if self.delivered.len() < 2 {
+            return self.preview(node, self.delivered.first().copied());
+        }
+        let key @ [_, local, inbox] = [node, local(&self.state, node), 2 * self.batches.intern(&self.delivered) + 2];
+        Ok((key, self.system.steps.moved(node, local, inbox, &self.delivered)?))
+    }
+
+    /// Takes a step with these faults. Omissions and duplications that affect no message are left out.
+    pub fn complete(&mut self, (key, moved): (Key, Moved), faults: &[Event]) -> Result<(), Stop> {
+        let node = key[0];
+        if self.clock >= self.max_clock || self.letters.len() + self.sent(moved.sent).len() > MAX_LETTERS {
+            return Err(Stop::Bound(Bound::Transitions));
+        }
+        if self.steps.is_multiple_of(64) {
+            self.budget.check()?;
+        }
+        let incidents = self.incidents(faults);
+        for &fault in faults {
+            if matches!(fault, Event::Restart | Event::Crash { .. })
+                || self.exposed(node, moved.sent).any(|(index, [to, _])| fault.affects(index, to))
+            {
+                self.log.push(fault);
+            }
+        }
+        self.log.push(Event::Step { key, sent: moved.sent });
+        self.send(node, moved.sent, faults);
+        if faults.iter().any(|fault| matches!(fault, Event::Crash { .. })) {
+            self.crashed[node as usize] = true;
+            self.letters.retain(|letter| letter.to != node);
+        } else if faults.contains(&Event::Restart) {
+            let (roles, program) = (&self.roles, self.system.program);
+            let is_volatile = |of: RelationId| roles[of.0 as usize] == Role::Timer && !program.is_durable(of);
+            self.letters.retain(|letter| letter.to != node || !is_volatile(letter.relation));
+        }
+        let choice = Choice { node, inbox: 0, rest: EMPTY, incidents };
+        let alarm = self.system.lead(&self.state, choice, Moved { sent: 0, ..moved }, &mut self.next)?;
+        std::mem::swap(&mut self.state, &mut self.next);
+        if alarm {
+            self.note_violations(key, moved)?;
+        }
+        self.delivered.clear();
+        (self.clock, self.steps, self.work) = (self.clock + 1, self.steps + 1, self.work + 2);
+        Ok(())
+    }
+
+    /// Takes a step without faults.
+    pub fn step(&mut self, node: u32) -> Result<(), Stop> {
+        let step = self.evaluate(node)?;
+        self.complete(step, &[])
+    }
+
+    /// Returns the number of the incidents of the next step that do not concern messages.
+    fn incidents(&mut self, faults: &[Event]) -> u32 {
+        let offer = if let Some(&Event::Input { offer }) = self.log.last() { Some(offer) } else { None };
+        if offer.is_none() && faults.is_empty() {
+            return 0;
+        }
+        let input = offer.and_then(|offer| {
+            let Role::Offer { rule } = self.role(offer) else { return None };
+            let input = self.system.program.input_of(self.fact(offer));
+            Some([rule as u32, offer, self.system.steps.fact_id(&input).0])
+        });
+        let crashes = faults.iter().any(|fault| matches!(fault, Event::Crash { .. }));
+        let incidents =
+            Incidents { input, restarts: faults.contains(&Event::Restart), crashes, ..Incidents::default() };
+        self.system.ledger.as_mut().map_or(0, |ledger| ledger.number(&incidents))
+    }
+
+    /// Iterates over the sent facts that faults can affect, each with its index.
+    pub fn exposed(&self, node: u32, sent: u32) -> impl Iterator<Item = (usize, [u32; 2])> {
+        self.sent(sent).iter().copied().enumerate().filter(move |&(_, [to, _])| to != node)
+    }
+
+    fn send(&mut self, from: u32, sent: u32, faults: &[Event]) {
+        let count = self.sent(sent).len();
+        let mut cancels = false;
+        for index in 0..count {
+            let [to, fact] = self.sent(sent)[index];
+            let relation = self.fact(fact).relation;
+            let role = self.roles[relation.0 as usize];
+            cancels |= role == Role::Cancellation;
+            let connection = match role {
+                Role::Message { connection } if !self.crashed[to as usize] => connection,
+                Role::Timer if !self.is_in_flight(to, fact) => None,
+                _ => continue,
+            };
+            let copies = match faults.iter().find(|fault| to != from && fault.affects(index, to)) {
+                None => 1,
+                Some(Event::Duplication { .. }) => 2,
+                Some(_) => 0,
+            };
+            for stamp in 2 * self.clock..2 * self.clock + copies {
+                let (copies, waits, weight, void_in) = (1, false, 0, None);
+                self.post(Letter { to, from, fact, relation, connection, copies, stamp, waits, weight, void_in });
+            }
+        }
+        if cancels {
+            let mut letters = std::mem::take(&mut self.letters);
+            letters.retain(|letter| letter.to != from || !self.cancels(sent, letter.fact));
+            self.letters = letters;
+        }
+        self.work += count * (8 + self.letters.len()) / 64;
+    }
+
+    fn post(&mut self, letter: Letter) {
+        if letter.connection.is_some() {
+            let is_ahead = |other: &Letter| other.channel() == letter.channel() && other.stamp < letter.stamp;
+            self.letters.push(Letter { waits: self.letters.iter().any(is_ahead), ..letter });
+        } else if let Some(same) =
+            self.letters.iter_mut().find(|other| (other.to, other.fact) == (letter.to, letter.fact))
+        {
+            same.copies += 1;
+        } else {
+            self.letters.push(letter);
+        }
+    }
+
+    pub fn is_in_flight(&self, to: u32, fact: u32) -> bool {
+        self.letters.iter().any(|letter| (letter.to, letter.fact) == (to, fact))
+    }
+
+    /// Whether a step that sends these facts cancels a timer.
+    fn cancels(&self, sent: u32, timer: u32) -> bool {
+        self.sent(sent).iter().any(|&[_, helper]| self.system.program.cancels(self.fact(helper), self.fact(timer)))
+    }
+
+    /// Whether the idle step of a node sends no message, and changes neither its local state nor its timers.
+    pub fn rests(&mut self, node: u32) -> Result<bool, Stop> {
+        let ([_, local, _], idle) = self.preview(node, None)?;
+        let changes = |&[_, fact]: &[u32; 2]| match self.role(fact) {
+            Role::Message { .. } => true,
+            Role::Timer => !self.is_in_flight(node, fact) && !self.cancels(idle.sent, fact),
+            Role::Cancellation => {
+                self.letters.iter().any(|timer| timer.to == node && self.cancels(idle.sent, timer.fact))
+            }
+            Role::Offer { .. } => false,
+        };
+        Ok(idle.next == local && !self.sent(idle.sent).iter().any(changes))
+    }
+
+    #[cold]
+    fn note_violations(&mut self, key @ [node, local, _]: Key, moved: Moved) -> Result<(), Stop> {
+        let is_new = !self.alarms.contains_key(&key);
+        if is_new {
+            let own = moved.alarm.then(|| self.system.own_violated_invariants(node, local, &self.delivered));
+            self.alarms.insert(key, own.transpose()?.unwrap_or_default());
+        }
+        let observed = if self.system.observers { self.system.observed_violations(&self.state)? } else { Vec::new() };
+        for &index in self.alarms.get(&key).into_iter().flatten().chain(&observed) {
+            self.violated[index as usize] = true;
+            *self.hits[index as usize].get_or_insert(0) += usize::from(is_new);
+        }
+        Ok(())
+    }
+
+    /// Converts a part of a log to steps of a schedule.
+    pub fn scheduled(&self, log: &[Event]) -> Vec<ScheduledStep> {
+        log.split_inclusive(Event::is_step).filter_map(|events| self.scheduled_step(events)).collect()
+    }
+
+    fn scheduled_step(&self, events: &[Event]) -> Option<ScheduledStep> {
+        let &Event::Step { key: [node, ..], sent } = events.last()? else { return None };
+        let affected = |fault: &Event, addressee: Option<u32>| {
+            let exposed = self.exposed(node, sent).filter(|(_, [to, _])| addressee.is_none_or(|only| only == *to));
+            let (hit, spared): (Vec<_>, Vec<_>) = exposed.partition(|&(index, [to, _])| fault.affects(index, to));
+            let located =
+                |(_, [to, fact]): (usize, [u32; 2])| LocatedFact { node: NodeId(to), fact: self.fact(fact).clone() };
+            let mut only: Vec<LocatedFact> = hit.into_iter().map(located).collect();
+            only.sort();
+            if spared.is_empty() { Affected::All } else { Affected::Only(only) }
+        };
+        let (mut deliver, mut input, mut faults) = (Vec::new(), None, Vec::new());
+        for event in events {
+            match *event {
+                Event::Receive { fact, from, copies } => {
+                    deliver.push(Delivered {
+                        fact: self.fact(fact).clone(),
+                        from: from.map(NodeId),
+                        copies: copies.into(),
+                    });
+                }
+                Event::Input { offer } => input = Some(self.fact(offer).clone()),
+                Event::Omission { to, .. } => faults.push(Fault::Omission(NodeId(to), affected(event, Some(to)))),
+                Event::Duplication { to, .. } => faults.push(Fault::Duplication(NodeId(to), affected(event, Some(to)))),
+                Event::Restart => faults.push(Fault::Restart),
+                Event::Crash { .. } => faults.push(Fault::Crash(affected(event, None))),
+                Event::Step { .. } => {}
+            }
+        }
+        faults.sort();
+        Some(ScheduledStep::of(NodeId(node), deliver).with_input(input).with_faults(faults))
+    }
+}
