@@ -4,3 +4,4 @@ pub mod eval;
 pub mod network;
 pub mod reduce;
 pub mod system;
+pub mod tables;
