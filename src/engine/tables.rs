@@ -22,6 +22,7 @@ mod system;
 
 use crate::reduce::Reductions;
 use crate::reduce::dead::DeadMessages;
+use crate::system::asynchronous::variety::Variety;
 use crate::system::asynchronous::{Asynchronous, Counting};
 use dedalus::program::{Feature, Program};
 use dedalus::schedule::Schedule;
@@ -160,6 +161,11 @@ impl<'p> TableSearch<'p> {
             share: None,
             alarm: !self.cover.violations.is_empty(),
         }
+    }
+
+    /// Returns what varies most in the states of the last search.
+    pub fn variety(&mut self) -> Variety {
+        self.tables.places.system.variety(self.cover.states(), &|state| self.cover.state(state as u32))
     }
 
     /// The number of moves that the last search has taken.

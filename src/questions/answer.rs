@@ -328,7 +328,7 @@ impl CheckObject {
             reasons: classification::reasons(program, sources, analysis),
             points_of_order: classification::points(program, sources, analysis),
             bound_advice: match answer.basis {
-                Basis::Bound(bound) => advice::advice(program, analysis, bound, figures),
+                Basis::Bound(bound) => advice::advice(program, analysis, bound, answer),
                 _ => Vec::new(),
             },
             why: case.explained.map(|all| all.iter().map(|one| RunWhyObject::new(program, sources, one)).collect()),

@@ -8,6 +8,7 @@ use crate::problem::Goal;
 use analysis::Theorem;
 use dedalus::program::{LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::Schedule;
+use engine::system::asynchronous::variety::Variety;
 use logic::semantic::Semantic;
 use search::system::Stop;
 use semantics::budget::Bound;
@@ -205,6 +206,8 @@ pub struct Knowledge {
     pub attempt: Option<Box<Semantic>>,
     /// Why the latest search or replay is not complete. `None` if it is.
     pub cut: Option<Cut>,
+    /// What varies most in the states of the latest search that a limit on its size has cut.
+    pub variety: Option<Box<Variety>>,
     /// The search statistics.
     pub figures: Figures,
 }
@@ -238,6 +241,11 @@ impl Knowledge {
         if let Some(Cut::Bound(bound)) = self.cut { Some(bound) } else { None }
     }
 
+    /// Returns whether the latest search was too large for a limit.
+    pub fn is_too_large(&self) -> bool {
+        matches!(self.bound(), Some(Bound::States | Bound::Transitions | Bound::Time | Bound::Memory))
+    }
+
     /// Sets the status of the outcome from what a search has found.
     #[must_use]
     pub fn with_divergence(self, divergence: Option<Divergence>) -> Self {
@@ -249,8 +257,8 @@ impl Knowledge {
     /// Forgets everything about outcomes.
     #[must_use]
     pub fn without_outcome(self) -> Self {
-        let Knowledge { properties, examples, busy, cut, figures, .. } = self;
-        Knowledge { properties, examples, busy, cut, figures, ..Knowledge::default() }
+        let Knowledge { properties, examples, busy, cut, variety, figures, .. } = self;
+        Knowledge { properties, examples, busy, cut, variety, figures, ..Knowledge::default() }
     }
 
     /// Adds another result about the same problem.
@@ -309,6 +317,7 @@ impl Knowledge {
         self.busy.append(&mut other.busy);
         self.run = self.run.take().or(other.run);
         self.attempt = other.attempt.or(self.attempt.take());
+        self.variety = other.variety.or(self.variety.take());
         self.cut = Cut::worse(self.cut.take(), other.cut);
     }
 

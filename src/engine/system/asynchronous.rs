@@ -19,6 +19,7 @@ mod snapshots;
 pub mod symmetric;
 mod timers;
 mod transitions;
+pub mod variety;
 
 use super::local::{LocalSteps, Moved};
 use crate::eval::ground::Ground;

@@ -1,6 +1,7 @@
 //! The answer of `check` and `explore` as a document.
 
 pub mod points;
+mod size;
 pub mod vacuous;
 pub mod valuations;
 
@@ -137,6 +138,7 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> 
     let figures = &case.answer.known.figures;
     let mut parts = pictures(case, in_full);
     parts.push(view::rows("answer", rows(case)));
+    parts.extend(size::part(case));
     parts.extend(models(case));
     parts.extend(classification::details(case.sources, case.analysis, Shown::Verbose));
     parts.extend(vacuous::counts(case));
@@ -208,7 +210,7 @@ fn refutation_or_limit(case: &Case<'_>) -> Vec<Text> {
         sentences
             .push(format!("{} of the {} states {are} not explored yet, {open}.", found.frontier, found.states).into());
     }
-    let advice = advice::advice(program, case.analysis, bound, found);
+    let advice = advice::advice(program, case.analysis, bound, answer);
     sentences.push(format!("Try {}.", advice.join(", or ")).into());
     sentences
 }

@@ -1,10 +1,12 @@
 //! What it means that a limit was reached, and what to try next.
 
 use analysis::Analysis;
-use analysis::infinite::Extent;
+use analysis::infinite::{Counter, Extent};
 use dedalus::program::{Order, Program};
+use engine::system::asynchronous::variety::Variety;
 use semantics::budget::Bound;
 use verify::instance::figures::Figures;
+use verify::{Answer, Basis};
 
 /// Returns the reason for an open question as a clause, for example after "because".
 pub fn meaning(bound: Bound) -> &'static str {
@@ -53,21 +55,52 @@ pub fn no_answer(bound: Bound, meaning: &str) -> String {
     }
 }
 
+/// A search with fewer states is not large, whatever limit has cut it.
+const LARGE: usize = 1_000;
+
+/// Returns what varies most in a large search, if a limit has left the answer inconclusive.
+pub fn large_search(answer: &Answer) -> Option<&Variety> {
+    let is_cut = matches!(answer.basis, Basis::Bound(_)) && answer.known.is_too_large();
+    answer.known.variety.as_deref().filter(|variety| is_cut && variety.states >= LARGE)
+}
+
+/// Returns the counters that may be the reason for a limit. The rules alone suggest many that do not grow.
+pub fn growing_counters(analysis: &Analysis, answer: &Answer, bound: Bound) -> Vec<Counter> {
+    let is_blamed = |counter: &&Counter| match (bound, counter.extent) {
+        (Bound::Facts | Bound::Integer | Bound::Value, _) | (Bound::Time | Bound::Memory, Extent::OneStep) => true,
+        _ => answer.known.variety.as_ref().is_some_and(|variety| variety.growing.contains(&counter.column)),
+    };
+    analysis.counters.iter().filter(is_blamed).cloned().collect()
+}
+
+/// Returns how to shrink what has the most variants.
+fn fewer_variants(program: &Program, variety: &Variety) -> Option<String> {
+    let most_states = variety.nodes.first().map_or(0, |&(_, count)| count);
+    Some(match (variety.messages.first(), variety.relations.first()) {
+        (Some(&(message, count)), _) if count >= most_states => {
+            format!("fewer `{}` messages in flight at the same time", program.relation(message).name)
+        }
+        (_, relation) => format!("fewer values in `{}`", program.relation(relation?.0).name),
+    })
+}
+
 /// Returns what to try after a limit was reached. Each item can follow the word "Try".
-pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, figures: &Figures) -> Vec<String> {
-    let mut advice = Vec::new();
-    // A search that was interrupted may have been about to end.
-    for counter in analysis.counters.iter().filter(|_| !matches!(bound, Bound::Interrupt | Bound::Process)) {
-        let (relation, column) = counter.column;
-        let name = &program.relation(relation).name;
-        let extent = match counter.extent {
+pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, answer: &Answer) -> Vec<String> {
+    let (mut advice, figures) = (Vec::new(), &answer.known.figures);
+    for Counter { column: (relation, column), extent, .. } in growing_counters(analysis, answer, bound) {
+        let (name, column) = (&program.relation(relation).name, column + 1);
+        let extent = match extent {
             Extent::OneStep => "so one step may derive infinitely many facts",
             Extent::OverTime => "so there may be infinitely many states",
         };
-        let column = column + 1;
-        advice.push(format!(
-            "a limit in the rule, such as `N < 10`: column {column} of `{name}` counts up forever, {extent}"
-        ));
+        let item =
+            format!("a limit in the rule, such as `N < 10`: column {column} of `{name}` keeps growing, {extent}");
+        if !advice.contains(&item) {
+            advice.push(item);
+        }
+    }
+    if advice.is_empty() {
+        advice.extend(large_search(answer).and_then(|variety| fewer_variants(program, variety)));
     }
     match bound {
         Bound::States => advice.push(raise("--max-states", figures.states)),

@@ -11,6 +11,7 @@ use bitvec::vec::BitVec;
 use dedalus::program::{LocatedFact, NodeId, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use engine::system::asynchronous::Asynchronous;
+use engine::system::asynchronous::variety::Variety;
 use search::explore::{Exploration, Stopped};
 use search::system::{Choice, Output, Stop, System};
 use search::ultimate::fairness::{Component, Region};
@@ -38,6 +39,7 @@ impl Judge<'_> {
         let mut known = Knowledge { cut, figures: self.figures, ..Knowledge::open(self.part.program()) };
         let (exact, complete) = (self.exact_part(), known.cut.is_none());
         known.properties = self.nevers(exact.as_ref(), complete);
+        known.variety = (known.is_too_large() && !known.has_violation()).then(|| self.variety()).flatten();
         // The fair parts of a large graph take time, and a violation must not wait for them. If a search with properties is
         // dismissed without one, a method has decided a goal.
         let is_overtaken = known.cut == Some(Cut::Dismissed) && !known.properties.is_empty();
@@ -65,6 +67,14 @@ impl Judge<'_> {
         }
         let wanted = self.part.wants_divergence;
         known.with_divergence(if wanted { self.divergence(&under, exact.as_ref()).ok().flatten() } else { None })
+    }
+
+    /// Returns what varies most in the states, unless the graph is only an excerpt of a distributed search.
+    fn variety(&mut self) -> Option<Box<Variety>> {
+        let states = Some(&self.found.graph.states).filter(|states| states.len() == self.found.statistics.states)?;
+        let mut variety = self.system.variety(states.len(), &|state| states.get(state as u32));
+        variety.nodes.iter_mut().for_each(|(node, _)| *node = self.part.node(*node));
+        Some(Box::new(variety))
     }
 
     /// Cuts the answer if `timely` leaves no fair run after some state. Then nothing is known about all fair runs.

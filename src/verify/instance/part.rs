@@ -131,7 +131,8 @@ impl<'p> Part<'p> {
         LocatedFact { node: self.node(fact.node), ..fact }
     }
 
-    fn node(&self, node: NodeId) -> NodeId {
+    /// Converts a node of this part to a node of the whole program.
+    pub fn node(&self, node: NodeId) -> NodeId {
         self.slice.map_or(node, |piece| piece.nodes[node.0 as usize])
     }
 

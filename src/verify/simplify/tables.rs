@@ -56,6 +56,7 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
             }
         });
     }
+    known.variety = (known.is_too_large() && !known.has_violation()).then(|| Box::new(search.variety()));
     drop(search);
     if known.has_violation() {
         shorten_violations(&Part::whole(program, None), solver.budget, options, &mut known);

@@ -7,6 +7,7 @@ use crate::session::options::{Format, ProgramOptions};
 use crate::session::page::PageFormat;
 use crate::session::progress::Watch;
 use crate::session::{Loaded, Session, json_text};
+use analysis::Analysis;
 use analysis::classify::persistence_rule;
 use analysis::polarity::distributive;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -19,6 +20,7 @@ use questions::check::points::{first_race, points, unsearched};
 use questions::check::vacuous::{doubtful, examine, unreached};
 use questions::check::{Case, environment, view};
 use questions::sarif;
+use questions::view::advice;
 use questions::view::runs;
 use report::formats::Drawable;
 use report::terminal;
@@ -212,6 +214,10 @@ fn warn(case: &Case<'_>, session: &mut Session) {
         // These warnings guess why a search does not end, but this one was not allowed to.
         (Verdict::Inconclusive, Basis::Bound(Bound::Interrupt)) | (Verdict::Confluent | Verdict::Holds, _) => {}
         (Verdict::Inconclusive, Basis::Bound(Bound::Timely)) => {}
+        (Verdict::Inconclusive, Basis::Bound(bound)) if bound != Bound::Proof => {
+            let counters = advice::growing_counters(case.analysis, case.answer, bound);
+            session.report(case.sources, &Analysis { counters, ..case.analysis.clone() }.warnings(case.program));
+        }
         (Verdict::Inconclusive, _) => session.report(case.sources, &case.analysis.warnings(case.program)),
         (Verdict::Diffluent | Verdict::Violated, _) => {
             session.report(case.sources, &distributive::warnings(case.program))

@@ -1,0 +1,122 @@
+//! What made a search large: the nodes, relations and messages that have the most variants in a sample of its states.
+
+use super::{Asynchronous, buffer, local};
+use crate::eval::store::FactId;
+use dedalus::program::{NodeId, RelationId, RuleKind, Value};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The maximum number of states in the sample.
+const MAX_STATES: usize = 1 << 11;
+
+/// The maximum number of facts that are read from local states.
+const MAX_FACTS: usize = 1 << 19;
+
+/// A column with fewer values has not grown, unless the search has hardly more states than that.
+const MANY_VALUES: usize = 8;
+
+/// The numbers of variants in a sample of states. Each list starts with the greatest number, and has none below 2.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Variety {
+    /// The number of states in the sample.
+    pub states: usize,
+    /// For each node, the number of its local states.
+    pub nodes: Vec<(NodeId, usize)>,
+    /// For each relation that nodes carry, the number of its contents at the node where it has the most.
+    pub relations: Vec<(RelationId, usize)>,
+    /// For each relation of messages, the number of combinations of them that are in flight.
+    pub messages: Vec<(RelationId, usize)>,
+    /// The relations and columns that have many values, and had not reached their extremes in the first quarter of the
+    /// search.
+    pub growing: BTreeSet<(RelationId, usize)>,
+}
+
+/// For each thing, its distinct contents, each with the number of samples that have it.
+type Contents<K> = BTreeMap<K, BTreeMap<Vec<[u32; 3]>, usize>>;
+
+/// For each column, its values, each with the first sample that has it.
+type Columns = BTreeMap<(RelationId, usize), BTreeMap<Value, usize>>;
+
+impl Asynchronous<'_> {
+    /// Examines some of the `count` states of a search. `state` returns them by their numbers, in the order in which the
+    /// search has found them. Only the local states and the buffers are read. Local states are left out if their idle step
+    /// fails, or once a limit is reached.
+    pub fn variety<'s>(&mut self, count: usize, state: &dyn Fn(usize) -> &'s [u32]) -> Variety {
+        let (program, states) = (self.program, count.min(MAX_STATES));
+        let carried: BTreeSet<RelationId> = program
+            .rules
+            .iter()
+            .filter(|rule| rule.kind == RuleKind::Inductive)
+            .map(|rule| rule.head.relation)
+            .collect();
+        let mut locals = vec![BTreeSet::new(); program.nodes.len()];
+        let (mut relations, mut messages, mut columns) = (Contents::new(), Contents::new(), Columns::new());
+        let mut facts_left = MAX_FACTS;
+        for sample in 0..states {
+            let state = state(((sample + 1) as u64 * count as u64 / states as u64) as usize - 1);
+            let mut in_flight: BTreeMap<RelationId, Vec<[u32; 3]>> = BTreeMap::new();
+            for node in 0..program.nodes.len() as u32 {
+                self.traffic.messages(buffer(state, node), node, |link, fact, copies| {
+                    let relation = self.note_values(FactId(fact), sample, &mut columns);
+                    in_flight.entry(relation).or_default().push([link, fact, copies]);
+                });
+                if !locals[node as usize].insert(local(state, node)) || facts_left == 0 {
+                    continue;
+                }
+                let facts = self.steps.derived(node, local(state, node), &[]).unwrap_or_default();
+                facts_left = facts_left.saturating_sub(facts.len());
+                let mut held: BTreeMap<(RelationId, u32), Vec<[u32; 3]>> = BTreeMap::new();
+                for fact in facts {
+                    let relation = self.note_values(fact, sample, &mut columns);
+                    held.entry((relation, node)).or_default().push([node, fact.0, 1]);
+                }
+                held.retain(|(relation, _), _| carried.contains(relation));
+                add(&mut relations, held);
+            }
+            add(&mut messages, in_flight);
+        }
+        let mut most: BTreeMap<RelationId, usize> = BTreeMap::new();
+        for (&(relation, node), contents) in &relations {
+            let most = most.entry(relation).or_default();
+            *most = variants(contents, locals[node as usize].len()).max(*most);
+        }
+        let grows = |values: &BTreeMap<Value, usize>| {
+            let mut extremes = values.first_key_value().into_iter().chain(values.last_key_value());
+            values.len() >= MANY_VALUES.min(states / 2) && extremes.any(|(_, &first)| first > states / 4)
+        };
+        Variety {
+            states,
+            nodes: ranked(program.node_ids().zip(locals.iter().map(BTreeSet::len))),
+            relations: ranked(most.into_iter()),
+            messages: ranked(messages.iter().map(|(&relation, contents)| (relation, variants(contents, states)))),
+            growing: columns.iter().filter(|(_, values)| grows(values)).map(|(&column, _)| column).collect(),
+        }
+    }
+
+    /// Adds the values of a fact to its columns, and returns its relation.
+    fn note_values(&self, fact: FactId, sample: usize, columns: &mut Columns) -> RelationId {
+        let fact = self.steps.fact(fact);
+        for (column, &value) in fact.values.iter().enumerate() {
+            columns.entry((fact.relation, column)).or_default().entry(value).or_insert(sample);
+        }
+        fact.relation
+    }
+}
+
+fn add<K: Ord>(all: &mut Contents<K>, sample: BTreeMap<K, Vec<[u32; 3]>>) {
+    for (thing, mut content) in sample {
+        content.sort_unstable();
+        *all.entry(thing).or_default().entry(content).or_default() += 1;
+    }
+}
+
+/// Returns the number of contents in `samples` samples. The empty content is not listed.
+fn variants(contents: &BTreeMap<Vec<[u32; 3]>, usize>, samples: usize) -> usize {
+    contents.len() + usize::from(contents.values().sum::<usize>() < samples)
+}
+
+fn ranked<T>(counts: impl Iterator<Item = (T, usize)>) -> Vec<(T, usize)> {
+    let mut counts: Vec<(T, usize)> = counts.filter(|&(_, count)| count > 1).collect();
+    counts.sort_by_key(|&(_, count)| Reverse(count));
+    counts
+}

@@ -1,0 +1,30 @@
+//! What made a search large that a limit has cut.
+
+use crate::check::Case;
+use crate::view::advice::large_search;
+use dedalus::program::RelationId;
+use report::document::{Block, Part, Row};
+
+/// The maximum number of names in a row.
+const MAX_NAMES: usize = 3;
+
+/// Returns the messages, relations and nodes with the most variants, if the answer is inconclusive.
+pub(super) fn part<'a>(case: &Case<'_>) -> Option<Part<'a>> {
+    let (program, variety) = (case.program, large_search(case.answer)?);
+    let relations = |counts: &[(RelationId, usize)]| -> Vec<(String, usize)> {
+        counts.iter().map(|&(relation, count)| (program.relation(relation).name.clone(), count)).collect()
+    };
+    let nodes = variety.nodes.iter().map(|&(node, count)| (program.show_node(node), count)).collect();
+    let row = |(label, counts, noun): (&str, Vec<(String, usize)>, &str)| {
+        let ((name, count), others) = counts.split_first()?;
+        let others = others.iter().take(MAX_NAMES - 1).map(|(name, count)| format!(", `{name}` {count}"));
+        Some(Row::new(label, format!("`{name}` has {count} {noun}{}", others.collect::<String>())))
+    };
+    let rows = [
+        ("messages", relations(&variety.messages), "combinations in flight"),
+        ("relations", relations(&variety.relations), "different contents at one node"),
+        ("nodes", nodes, "local states"),
+    ];
+    let heading = format!("What varies most, in a sample of {} states", variety.states);
+    Some(Part::new("size", vec![Block::Rows(rows.into_iter().filter_map(row).collect())]).heading(heading))
+}
