@@ -14,10 +14,12 @@ mod persistent;
 mod portable;
 pub mod probe;
 mod reduced;
+pub mod sample;
 mod snapshots;
 pub mod symmetric;
 mod timers;
 mod transitions;
+pub mod variety;
 
 use super::local::{LocalSteps, Moved};
 use crate::eval::ground::Ground;
@@ -68,6 +70,8 @@ pub struct Asynchronous<'p> {
     histories: Option<Histories>,
     ledger: Option<Ledger>,
     contradictions: Contradictions,
+    /// The number of observer rules and facts that were evaluated, summed over all snapshots and histories.
+    observing: usize,
     reduced: Reduced,
     symmetric: Option<Symmetric>,
     needed: Needed,
@@ -134,6 +138,7 @@ impl<'p> Asynchronous<'p> {
             histories,
             ledger,
             contradictions: Contradictions::default(),
+            observing: 0,
             reduced,
             symmetric,
             needed: Needed::default(),
