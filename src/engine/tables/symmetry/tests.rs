@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::reduce::symmetry::exchange;
-use crate::reduce::testing::program;
-use dedalus::program::{Fact, LocatedFact, NodeId, When};
+use dedalus::program::{Fact, LocatedFact, NodeId, When, resolve};
+use dedalus::syntax::load::{Input, load};
 use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, Outcome};
 use semantics::snapshot::Snapshot;
@@ -13,14 +13,21 @@ use std::collections::BTreeSet;
 const BASE: &str = "nodes hub, worker[2]; item(u)@1; item(v)@1; me(#N, N) :- worker(#N, N);
     got(#hub, N, X)@async :- me(N), item(X); keep got;";
 
+fn program(text: &str) -> Program {
+    let loaded = load(&[Input::Text { name: "test.ded".into(), text: text.into() }]);
+    let (program, diagnostics) = resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
+    assert_eq!(loaded.diagnostics, [], "{text}");
+    program.unwrap_or_else(|| panic!("{text}\n{diagnostics:?}"))
+}
+
 fn shown(program: &Program, mutation: Option<Mutation>) -> String {
     let show = |class: &Vec<Value>| class.iter().map(|&one| program.symbols.show(one)).collect::<Vec<_>>().join(",");
     classes(program, mutation).iter().map(show).collect::<Vec<_>>().join(" ")
 }
 
 /// Returns whether an exchange commutes with the facts, steps, history and observers of a run. Its nodes take turns, and
-/// each step receives a varying part of the messages in flight.
-fn commutes(program: &Program, pair: (Value, Value)) -> bool {
+/// each step receives one message, which `seed` selects.
+fn commutes(program: &Program, pair: (Value, Value), seed: usize) -> bool {
     let image = |symbol| exchange(pair, symbol);
     let node = |node| program.node_of(image(program.node_value(node)));
     let fact = |fact: &Fact| Fact { values: fact.values.iter().map(|&v| renamed(v, &image)).collect(), ..*fact };
@@ -39,12 +46,8 @@ fn commutes(program: &Program, pair: (Value, Value)) -> bool {
         let mut input = given(at, step);
         let same_facts = facts(&input) == given(other, step);
         input.extend(latest[index].next.iter().cloned());
-        let mut count = step;
-        let arrives = |sent: &mut LocatedFact| {
-            count += 1;
-            sent.node == at && count.is_multiple_of(3)
-        };
-        input.extend(flying.extract_if(.., arrives).map(|sent| sent.fact));
+        let waiting: Vec<usize> = (0..flying.len()).filter(|&number| flying[number].node == at).collect();
+        input.extend(waiting.get(seed % waiting.len().max(1)).map(|&number| flying.remove(number).fact));
         let own = naive.step(at, &input).expect("a step");
         let sent = own.sent.iter().map(message).collect();
         let expected = Outcome { derived: facts(&own.derived), next: facts(&own.next), sent };
@@ -70,7 +73,8 @@ fn commutes(program: &Program, pair: (Value, Value)) -> bool {
 }
 
 fn is_sound(program: &Program, mutation: Option<Mutation>) -> bool {
-    classes(program, mutation).iter().all(|class| class.windows(2).all(|pair| commutes(program, (pair[0], pair[1]))))
+    let is_symmetry = |pair: &[Value]| (0..3).all(|seed| commutes(program, (pair[0], pair[1]), seed));
+    classes(program, mutation).iter().all(|class| class.windows(2).all(is_symmetry))
 }
 
 #[test]
@@ -80,7 +84,7 @@ fn equality_counting_and_unions_keep_symmetry() {
         "lattice all(S: set); all({(N, X)}) :- got(N, X); big() :- all(S), size(S) >= 2;",
         "lattice by(M: map<max>); by({N: 1}) :- got(N, _); one(N) :- by(M), got(N, _), at(M, N) >= 1;",
         "lattice both = (A: set, B: max); lattice r(V: both); r(({N}, 1)) :- got(N, _);",
-        "p({X: (1, N)}) :- got(N, X); q(max<T>) :- p(M), K in M, (T, _) == at(M, K);",
+        "p({X: (1, N)}) :- got(N, X); q(max<T>) :- p(M), item(K), (T, N) == at(M, K), N != K;",
         "p((N, (2, X))) :- got(N, X); q(N) :- p((N, (T, _))), T > 1;",
         "table t(k -> v); t(N, X)@next :- got(N, X); may 1 ask(X) :- got(_, X);",
         "never two; two() :- got(#A, N, X), got(#B, M, Y), N < M, X != Y;",
@@ -90,18 +94,10 @@ fn equality_counting_and_unions_keep_symmetry() {
         "include \"watershed/linearizable\"; begins_write(N, X) :- got(N, X); ends_write(N, X) :- got(N, X);
             begins_read(N, X) :- got(N, X); ends_read(N, N, X) :- got(N, X);",
     ] {
-        let program = with_includes(&format!("{BASE} {rules}"));
+        let program = program(&format!("{BASE} {rules}"));
         assert_eq!(shown(&program, None), "u,v worker1,worker2", "{rules}");
         assert!(is_sound(&program, None), "{rules}");
     }
-}
-
-/// Returns the program, with the text of the ready-made property in place of its `include`.
-fn with_includes(text: &str) -> Program {
-    let property = include_str!("../../../dedalus/syntax/ready_made/linearizable.ded");
-    let operations = include_str!("../../../dedalus/syntax/ready_made/operations.ded");
-    let text = text.replace("include \"watershed/linearizable\";", property);
-    program(&text.replace("include \"watershed/operations\";", operations))
 }
 
 #[test]
@@ -124,7 +120,7 @@ fn each_difference_in_rules_or_facts_is_needed() {
         ("p() :- got(N, X), got(M, Y), N < M, X < Y;", Compared, ""),
         ("p(X) :- got(N, X), worker(M), N < M;", Compared, values),
         ("p(#N) :- me(#N, _), node(M), M > N;", Compared, values),
-        ("p({(X, 1)}) :- item(X); q(A) :- p(S), p(T), (A, _) in S, (B, _) in T, A >= B;", Compared, workers),
+        ("p({(X, 1)}) :- item(X); q(A, B) :- p(S), p(T), (A, _) in S, (B, _) in T, A >= B;", Compared, workers),
         ("history h; never p; h(N) :- me(#N, _); p(A) :- h(A), h(B), A < B;", Compared, values),
         ("p((1, X)) :- item(X); q(max<P>) :- p(P);", Selected, workers),
         ("p((1, (1, (1, (1, (1, X)))))) :- item(X); q(min<X>) :- p((_, (_, (_, (_, (_, X))))));", Selected, workers),
