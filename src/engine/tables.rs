@@ -28,10 +28,12 @@ use dedalus::program::{Feature, Program};
 use dedalus::schedule::Schedule;
 use places::{FAILURE, Places};
 use renaming::Renaming;
+use search::checkpoint::{Checkpoints, Reader, Writer};
 use search::cover::Cover;
-use search::explore::{Progress, Supervisor};
+use search::explore::{Progress, Saving, Supervisor};
 use search::system::Stop;
 use semantics::budget::{Bound, Budget};
+use std::io;
 use system::Tables;
 
 /// Returns whether the arguments cover programs with a feature.
@@ -51,9 +53,6 @@ pub fn supports(feature: Feature) -> bool {
 /// With more distinct steps between local states, finding dead messages costs more than it saves.
 const MAX_STEPS: usize = 1 << 18;
 
-/// The maximum number of states that have their turn between two calls of the supervisor.
-const MAX_TURN: usize = 1 << 12;
-
 /// Dead messages are first confirmed at this many states, and then whenever they have doubled.
 const FIRST_CONFIRMATION: usize = 1 << 6;
 
@@ -70,12 +69,25 @@ pub enum End {
     Bound(Bound),
 }
 
+/// What the reductions of a search have left out.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Savings {
+    /// The number of stored states that were covered before their turn.
+    pub covered: usize,
+    /// The number of distinct messages that were dropped somewhere, because they are dead.
+    pub dead: usize,
+    /// The number of nodes and values that are symmetric to others.
+    pub symmetric: usize,
+}
+
 /// A search of all runs of a program for violations of its `never` properties.
 #[derive(Debug)]
 pub struct TableSearch<'p> {
     tables: Tables<'p>,
     cover: Cover,
-    /// The transitions of the searches that had to start over.
+    /// The number of states at which dead messages are confirmed next.
+    confirm_at: usize,
+    /// The work of the searches that had to start over.
     earlier: usize,
     /// The number of searches. Each wrong guess of dead messages starts another one.
     pub searches: usize,
@@ -94,38 +106,67 @@ impl<'p> TableSearch<'p> {
             places.renaming = Renaming::new(&places.system, &symmetry::classes(program, reductions.mutation));
         }
         let mut tables = Tables::new(places);
-        TableSearch { cover: Cover::new(&mut tables), tables, earlier: 0, searches: 1 }
+        TableSearch { cover: Cover::new(&mut tables), tables, confirm_at: FIRST_CONFIRMATION, earlier: 0, searches: 1 }
     }
 
-    /// Searches until there is a reason to end.
-    pub fn run(&mut self, supervisor: &mut Supervisor<'_>) -> End {
+    /// Searches until there is a reason to end. With `saving`, the search resumes from its checkpoint, and is saved.
+    pub fn run(&mut self, saving: Option<Saving<'_>>, supervisor: &mut Supervisor<'_>) -> End {
+        let segment = saving.map(Saving::begin);
+        if segment.is_some_and(|segment| !segment.resume(|from| self.restore(from))) {
+            return End::Bound(Bound::Interrupt);
+        }
         let budget = self.tables.places.budget.clone();
-        let (goals, mut confirm_at) = (self.tables.places.system.program().properties.len(), FIRST_CONFIRMATION);
-        loop {
-            let turn = (self.cover.states() / 16).clamp(1, MAX_TURN);
-            let advanced = self.cover.advance(&mut self.tables, turn, &budget);
-            match advanced {
-                _ if self.cover.violations.contains_key(&FAILURE) => return End::Failure,
-                _ if self.cover.violations.len() == goals => return End::Complete,
-                Err(Stop::Bound(bound)) => return End::Bound(bound),
-                Err(Stop::RuntimeError { .. }) => unreachable!("internal error: a runtime error without its step"),
-                Ok(()) => {}
+        let save_if =
+            |search: &Self, is_wanted| segment.iter().for_each(|to| to.save_if(is_wanted, |to| search.save(to)));
+        let end = loop {
+            let (violations, goals) = (&self.cover.violations, self.system().program().properties.len());
+            if violations.contains_key(&FAILURE) {
+                break End::Failure;
             }
-            let is_complete = self.cover.frontier() == 0;
-            if !is_complete && supervisor(self.progress()).is_break() {
-                return End::Dismissed;
+            let may_pause = self.cover.is_between_turns() && self.cover.frontier() > 0 && violations.len() < goals;
+            if may_pause && supervisor(self.progress()).is_break() {
+                break End::Dismissed;
             }
-            // A violation is real even if the guess is wrong, and starting over would lose it.
-            if is_complete || self.cover.states() >= confirm_at && self.cover.violations.is_empty() {
-                confirm_at = 2 * self.cover.states();
-                match self.confirm() {
-                    Ok(true) if is_complete => return End::Complete,
-                    Ok(true) => {}
-                    Ok(false) => self.start_over(),
-                    Err(bound) => return End::Bound(bound),
-                }
+            match if violations.len() == goals { Ok(false) } else { self.take_turn(&budget) } {
+                Err(bound) => break End::Bound(bound),
+                Ok(false) => break End::Complete,
+                Ok(true) => save_if(self, Checkpoints::is_due),
+            }
+        };
+        save_if(self, if matches!(end, End::Bound(_)) { |_| true } else { Checkpoints::is_worth_keeping });
+        end
+    }
+
+    /// Returns whether there was something left to do.
+    fn take_turn(&mut self, budget: &Budget) -> Result<bool, Bound> {
+        let is_complete = self.cover.frontier() == 0;
+        // A violation is real even if the guess is wrong, and starting over would lose it.
+        let is_due = self.cover.states() >= self.confirm_at && self.cover.is_between_turns();
+        if is_complete || is_due && self.cover.violations.is_empty() {
+            let is_confirmed = self.confirm()?;
+            self.confirm_at = 2 * self.cover.states();
+            if !is_confirmed {
+                self.start_over();
+            } else if is_complete {
+                return Ok(false);
             }
         }
+        match self.cover.advance(&mut self.tables, budget) {
+            Err(Stop::Bound(bound)) => Err(bound),
+            Err(Stop::RuntimeError { .. }) => unreachable!("internal error: a runtime error without its step"),
+            Ok(()) => Ok(true),
+        }
+    }
+
+    fn save(&self, to: &mut Writer) -> io::Result<()> {
+        self.tables.save(to)?;
+        to.put(&(&self.cover, self.confirm_at, self.earlier, self.searches))
+    }
+
+    fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
+        self.tables.restore(from)?;
+        (self.cover, self.confirm_at, self.earlier, self.searches) = from.get()?;
+        Ok(())
     }
 
     /// Returns whether all dropped messages are dead.
@@ -139,15 +180,7 @@ impl<'p> TableSearch<'p> {
     }
 
     fn start_over(&mut self) {
-        if std::env::var_os("WS_TRACE").is_some() {
-            eprintln!(
-                "over at {} states, work {} dead {:?}",
-                self.cover.states(),
-                self.tables.places.work,
-                self.tables.places.dead.as_ref().map(|d| (d.work, d.known_steps()))
-            );
-        }
-        (self.earlier, self.searches) = (self.earlier + self.cover.transitions, self.searches + 1);
+        (self.earlier, self.searches) = (self.progress().transitions, self.searches + 1);
         self.tables.clear();
         self.cover = Cover::new(&mut self.tables);
     }
@@ -168,9 +201,24 @@ impl<'p> TableSearch<'p> {
         self.tables.places.system.variety(self.cover.states(), &|state| self.cover.state(state as u32))
     }
 
+    /// The transition system whose steps are in the tables.
+    pub fn system(&self) -> &Asynchronous<'p> {
+        &self.tables.places.system
+    }
+
     /// The number of moves that the last search has taken.
     pub fn moves(&self) -> usize {
         self.cover.transitions
+    }
+
+    /// Returns what the reductions have left out.
+    pub fn savings(&self) -> Savings {
+        let Places { dead, renaming, .. } = &self.tables.places;
+        Savings {
+            covered: (self.cover.states() - self.cover.frontier()).saturating_sub(self.cover.expanded),
+            dead: dead.as_ref().map_or(0, DeadMessages::dropped),
+            symmetric: renaming.as_ref().map_or(0, |renaming| renaming.values().len()),
+        }
     }
 
     /// Returns a run that violates the property with this index, if the search has found one. With `None`, returns a run
@@ -180,7 +228,7 @@ impl<'p> TableSearch<'p> {
     /// Returns an error if a limit is reached, or if the run needs too many copies of a message.
     pub fn run_to(&mut self, property: Option<usize>, budget: &Budget) -> Result<Option<Schedule>, Stop> {
         let goal = property.map_or(FAILURE, |index| index as u32);
-        self.tables.places.budget = budget.clone();
+        self.tables.places.set_budget(budget);
         let state = self.cover.violations.get(&goal);
         state.map(|&state| runs::run_to(&mut self.tables, &self.cover, state, goal)).transpose()
     }

@@ -9,6 +9,7 @@ use analysis::Theorem;
 use analysis::theorem::Known;
 use dedalus::escape;
 use dedalus::program::{FaultLimits, Order, Program, Property, RelationId};
+use engine::tables::Savings;
 use report::document::{Block, Part, Row, Text};
 use report::terminal::NEXT;
 use report::words::{counted, listed, size};
@@ -185,6 +186,12 @@ pub fn search(statistics: &Statistics, figures: &Figures) -> Vec<Row> {
     }
     if figures.mapped > 0 {
         reductions.push(format!("{} to symmetric states", counted(figures.mapped as u64, "transition")));
+    }
+    if let Some(Savings { covered, dead, symmetric }) = figures.tables {
+        reductions.push("silent steps merged".to_string());
+        reductions.extend((covered > 0).then(|| counted(covered as u64, "covered state")));
+        reductions.extend((dead > 0).then(|| counted(dead as u64, "dead message")));
+        reductions.extend((symmetric > 0).then(|| format!("{symmetric} symmetric nodes and values")));
     }
     if figures.cap > 0 {
         reductions.push(format!("message counts capped at {}", figures.cap));

@@ -18,10 +18,10 @@
 //! number of threads.
 
 use crate::system::Stop;
-use crate::words::{growth_of, number};
-use bitvec::vec::BitVec;
+use crate::words::{growth_of, map_growth, number};
 use rustc_hash::FxHashMap;
 use semantics::budget::{Bound, Budget};
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 
 /// A transition system with an order of its states. A state is a slice of words, and all have the same length.
@@ -58,7 +58,11 @@ pub struct Digest {
     /// A hash of the parts of the state that must be equal.
     pub class: u64,
     /// Hashes of the parts of which it can have more.
-    pub bits: u64,
+    pub bits: [u64; 2],
+}
+
+fn includes(more: [u64; 2], fewer: [u64; 2]) -> bool {
+    (fewer[0] & !more[0]) | (fewer[1] & !more[1]) == 0
 }
 
 /// What follows from one state.
@@ -78,7 +82,7 @@ impl Expansion {
 }
 
 /// How the search has reached a state.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Arrival {
     /// The state from which it was discovered.
     pub parent: u32,
@@ -87,15 +91,18 @@ pub struct Arrival {
 }
 
 /// The states of one class that nothing covers, each with its bits.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 struct Antichain {
     /// The first state that had this class.
     first: u32,
-    members: Vec<(u64, u32)>,
+    members: Vec<([u64; 2], u32)>,
 }
 
 /// The maximum number of states that a thread expands ahead at a time.
 const MAX_AHEAD: usize = 1 << 6;
+
+/// The maximum number of states in a turn.
+const MAX_TURN: usize = 1 << 12;
 
 /// What a thread has found out about a state: its expansion, and the successors that nothing covered.
 #[derive(Debug, Default)]
@@ -106,18 +113,21 @@ struct Prepared {
     uncovered: Vec<u32>,
 }
 
-/// A search that can be paused.
-#[derive(Debug)]
+/// A search. After a pause or a limit, it goes on as if it had never stopped.
+#[derive(Debug, Serialize, Deserialize)]
 pub struct Cover {
     width: usize,
     words: Vec<u32>,
     arrivals: Vec<Arrival>,
-    covered: BitVec,
+    /// For each state, whether it is expanded or covered.
+    is_done: Vec<bool>,
     classes: FxHashMap<u64, Antichain>,
     /// For each accelerated state, the ancestors at which its loops start, in the order of the accelerations.
     loops: FxHashMap<u32, Vec<u32>>,
     /// The first state that has not had its turn.
     next: u32,
+    /// The end of the states of this turn.
+    end: u32,
     /// The accelerated states that wait. They go first, because they cover many others.
     urgent: VecDeque<u32>,
     /// For each violated goal, the first state that violates it.
@@ -137,10 +147,11 @@ impl Cover {
             width: initial.len(),
             words: initial,
             arrivals: vec![Arrival { parent: 0, successor: 0 }],
-            covered: BitVec::repeat(false, 1),
+            is_done: vec![false],
             classes: FxHashMap::from_iter([(class, Antichain { first: 0, members: vec![(bits, 0)] })]),
             loops: FxHashMap::default(),
             next: 0,
+            end: 0,
             urgent: VecDeque::new(),
             violations: BTreeMap::new(),
             expanded: 0,
@@ -158,6 +169,11 @@ impl Cover {
         self.states() - self.next as usize
     }
 
+    /// Whether no limit has ended the latest turn.
+    pub fn is_between_turns(&self) -> bool {
+        self.next == self.end
+    }
+
     /// The words of a state.
     pub fn state(&self, state: u32) -> &[u32] {
         &self.words[state as usize * self.width..][..self.width]
@@ -173,26 +189,27 @@ impl Cover {
         self.loops.get(&state).map_or(&[], Vec::as_slice)
     }
 
-    /// Gives the next `count` states their turn, or as many as there are now.
+    /// Gives the next states their turn. Turns grow with the search.
     ///
     /// # Errors
     /// Returns an error if a limit is reached.
-    pub fn advance(&mut self, system: &mut dyn Monotone, count: usize, budget: &Budget) -> Result<(), Stop> {
-        let states: Vec<u32> = (self.next..).take(count.min(self.frontier())).collect();
-        let classes = 2 * self.classes.capacity() * size_of::<(u64, Antichain)>();
-        let classes = if self.classes.len() < self.classes.capacity() / 8 * 7 { 0 } else { classes };
-        budget.check_growth(system.growth() + growth_of(&self.words) + growth_of(&self.arrivals) + classes)?;
+    pub fn advance(&mut self, system: &mut dyn Monotone, budget: &Budget) -> Result<(), Stop> {
+        if self.next == self.end {
+            self.end += number((self.states() / 16).clamp(1, MAX_TURN).min(self.frontier()));
+        }
+        let states: Vec<u32> = (self.next..self.end).collect();
+        let own = growth_of(&self.words) + growth_of(&self.arrivals) + map_growth(&self.classes);
+        budget.check_growth(system.growth() + own)?;
         let mut prepared = self.prepare(system, &states, budget).into_iter().flatten();
         let mut own = Prepared::default();
         for state in states {
             match prepared.next() {
-                // An accelerated state has had its turn.
-                _ if self.loops.contains_key(&state) => {}
                 Some(mut ahead) => self.expand(system, &mut ahead, budget)?,
                 None => self.expand(system, own.reset(state), budget)?,
             }
-            while let Some(state) = self.urgent.pop_front() {
+            while let Some(&state) = self.urgent.front() {
                 self.expand(system, own.reset(state), budget)?;
+                self.urgent.pop_front();
             }
             self.next = state + 1;
         }
@@ -208,7 +225,7 @@ impl Cover {
         let mut shares: Vec<Vec<Prepared>> =
             states.chunks(MAX_AHEAD).map(|share| share.iter().map(unprepared).collect()).collect();
         budget.threads.share(&mut shares, |_, share| {
-            for ahead in share.iter_mut().filter(|ahead| !self.covered[ahead.state as usize]) {
+            for ahead in share.iter_mut().filter(|ahead| !self.is_done[ahead.state as usize]) {
                 ahead.is_complete = system.try_expand(self.state(ahead.state), &mut ahead.expansion);
                 let successors = (0..).zip(ahead.expansion.successors.chunks_exact(self.width));
                 let uncovered = successors.filter(|(_, next)| !self.is_covered(system, next, system.digest(next)));
@@ -220,8 +237,11 @@ impl Cover {
 
     fn expand(&mut self, system: &mut dyn Monotone, found: &mut Prepared, budget: &Budget) -> Result<(), Stop> {
         let Prepared { state, is_complete, expansion, uncovered } = found;
-        if self.covered[*state as usize] {
+        if self.is_done[*state as usize] {
             return Ok(());
+        }
+        if self.expanded.is_multiple_of(256) {
+            budget.check()?;
         }
         if !*is_complete {
             expansion.clear();
@@ -236,10 +256,6 @@ impl Cover {
         if transitions > budget.max_transitions {
             return Err(Bound::Transitions.into());
         }
-        (self.expanded, self.transitions) = (self.expanded + 1, transitions);
-        if self.expanded.is_multiple_of(256) {
-            budget.check()?;
-        }
         for &successor in &*uncovered {
             let next = &mut expansion.successors[successor as usize * self.width..][..self.width];
             let digest = system.digest(next);
@@ -250,11 +266,12 @@ impl Cover {
                 self.add(system, next, digest, Arrival { parent: *state, successor });
             }
         }
+        (self.is_done[*state as usize], self.expanded, self.transitions) = (true, self.expanded + 1, transitions);
         Ok(())
     }
 
     fn is_covered(&self, system: &dyn Monotone, state: &[u32], digest: Digest) -> bool {
-        let covers = |&(bits, other): &(u64, u32)| digest.bits & !bits == 0 && system.covers(self.state(other), state);
+        let covers = |&(bits, other): &(_, u32)| includes(bits, digest.bits) && system.covers(self.state(other), state);
         self.classes.get(&digest.class).is_some_and(|class| class.members.iter().rev().any(covers))
     }
 
@@ -275,16 +292,14 @@ impl Cover {
         let class = self.classes.entry(digest.class).or_insert(Antichain { first, members: Vec::with_capacity(1) });
         class.members.retain(|&(other_bits, other)| {
             let words = &self.words[other as usize * self.width..][..self.width];
-            let is_covered = other_bits & !bits == 0 && system.covers(state, words);
-            if is_covered {
-                self.covered.set(other as usize, true);
-            }
+            let is_covered = includes(bits, other_bits) && system.covers(state, words);
+            self.is_done[other as usize] |= is_covered;
             !is_covered
         });
         class.members.push((bits, new));
         self.words.extend_from_slice(state);
         self.arrivals.push(arrival);
-        self.covered.push(false);
+        self.is_done.push(false);
     }
 }
 

@@ -18,6 +18,11 @@ pub fn growth_of<T>(vector: &Vec<T>) -> usize {
     if vector.len() < vector.capacity() / 8 * 7 { 0 } else { 2 * vector.capacity() * size_of::<T>() }
 }
 
+/// Like [`growth_of`], for a hash map.
+pub fn map_growth<K, V, H>(map: &std::collections::HashMap<K, V, H>) -> usize {
+    if map.len() < map.capacity() / 8 * 7 { 0 } else { 2 * map.capacity() * (size_of::<(K, V)>() + 1) }
+}
+
 /// A table of distinct slices of any length.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(from = "StoredSlices")]

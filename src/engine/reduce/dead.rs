@@ -26,11 +26,12 @@ use crate::system::local::LocalSteps;
 use dedalus::program::{NodeId, Program};
 use rustc_hash::{FxHashMap, FxHashSet};
 use semantics::budget::{Bound, Budget};
+use serde::{Deserialize, Serialize};
 
 /// A node, one of its local states, and a fact that is sent to it.
 type Pair = [u32; 3];
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 enum Status {
     /// Some known steps lead to a local state in which the message is not quiet. More steps do not change that.
     Alive,
@@ -41,7 +42,7 @@ enum Status {
 }
 
 /// The steps that searches have seen, and the messages that they have dropped.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct DeadMessages {
     /// For each node, whether it drops messages.
     drops: Vec<bool>,
@@ -57,7 +58,9 @@ pub struct DeadMessages {
     pruned: FxHashMap<[u32; 3], u32>,
     epoch: u32,
     tests: u32,
-    budget: Budget,
+    #[serde(skip)]
+    pub(crate) budget: Budget,
+    #[serde(skip)]
     mutation: Option<Mutation>,
     /// The number of steps that were evaluated to find quiet messages.
     pub work: usize,
@@ -152,6 +155,11 @@ impl DeadMessages {
     /// Whether a message was dropped.
     pub fn has_dropped(&self) -> bool {
         !self.dropped.is_empty()
+    }
+
+    /// The number of distinct messages that were dropped, each with its addressee.
+    pub fn dropped(&self) -> usize {
+        self.dropped.iter().map(|&[node, _, fact]| (node, fact)).collect::<FxHashSet<_>>().len()
     }
 
     /// Searches the known steps depth first for a local state in which the message is not quiet.

@@ -29,9 +29,12 @@ use crate::reduce::dead::DeadMessages;
 use crate::system::asynchronous::Asynchronous;
 use crate::system::asynchronous::parts::Part;
 use rustc_hash::{FxHashMap, FxHashSet};
+use search::checkpoint::{Reader, Writer};
 use search::system::{Choice, Stop, System as _};
-use search::words::{Slices, growth_of, number};
+use search::words::{Slices, growth_of, map_growth, number};
 use semantics::budget::{Bound, Budget};
+use serde::{Deserialize, Serialize};
+use std::io;
 use std::ops::Range;
 
 /// The maximum number of places on the silent paths from one place.
@@ -46,7 +49,7 @@ pub const FAILURE: u32 = u32::MAX;
 /// A node, its local state, its buffer, the history and the entry of the ledger. What a program lacks is 0.
 pub type Place = [u32; 5];
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Kind {
     Silent,
     /// The step is silent, but is taken as a move.
@@ -55,7 +58,7 @@ pub enum Kind {
 }
 
 /// A step from a place.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Step {
     /// The numbers of the places before and after it.
     pub from: u32,
@@ -76,7 +79,7 @@ impl Step {
 }
 
 /// What the silent paths from a place lead to.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Summary {
     /// The number of the set of their snapshots.
     pub snapshots: u32,
@@ -86,7 +89,7 @@ pub struct Summary {
     moves: Range<u32>,
 }
 
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Entry {
     place: Place,
     /// The indices of its steps, if they are known, and the number of the set of goals that they violate.
@@ -94,6 +97,7 @@ struct Entry {
     violated: u32,
     summary: Option<Summary>,
     /// The latest walk that has visited it.
+    #[serde(skip)]
     walk: u32,
 }
 
@@ -111,7 +115,7 @@ pub struct Places<'p> {
     pub snapshots: Option<usize>,
     pub mutation: Option<Mutation>,
     pub budget: Budget,
-    /// The number of steps that were taken.
+    /// The number of steps in the table, and of the snapshots that were tested.
     pub work: usize,
     numbers: FxHashMap<Place, u32>,
     entries: Vec<Entry>,
@@ -148,6 +152,7 @@ impl<'p> Places<'p> {
 
     /// Forgets all places, because other messages are dead now.
     pub fn clear(&mut self) {
+        self.work = 0;
         self.numbers.clear();
         self.entries.clear();
         self.steps.clear();
@@ -156,7 +161,37 @@ impl<'p> Places<'p> {
 
     pub fn growth(&self) -> usize {
         let tables = growth_of(&self.entries) + growth_of(&self.steps) + growth_of(&self.moves);
-        self.system.growth() + self.lists.growth() + tables
+        self.system.growth() + self.lists.growth() + map_growth(&self.numbers) + tables
+    }
+
+    /// Checks the limits with `more` work. An unreduced search would have at least a state for each place of a node, and
+    /// about a transition for each unit of work.
+    pub fn check_limits(&self, more: usize) -> Result<(), Bound> {
+        if self.entries.len() > self.budget.max_states.saturating_mul(self.system.nodes()) {
+            return Err(Bound::States);
+        }
+        if self.work + more > self.budget.max_transitions {
+            return Err(Bound::Transitions);
+        }
+        self.budget.check_growth(self.growth())
+    }
+
+    pub fn set_budget(&mut self, budget: &Budget) {
+        self.budget = budget.clone();
+        self.dead.iter_mut().for_each(|dead| dead.budget = budget.clone());
+    }
+
+    pub fn save(&self, to: &mut Writer) -> io::Result<()> {
+        self.system.save(to)?;
+        to.put(&(&self.dead, &self.lists, self.work, &self.entries, &self.steps, &self.moves))
+    }
+
+    pub fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
+        self.system.restore(from)?;
+        (self.dead, self.lists, self.work, self.entries, self.steps, self.moves) = from.get()?;
+        self.set_budget(&self.budget.clone());
+        self.numbers = self.entries.iter().map(|entry| entry.place).zip(0..).collect();
+        Ok(())
     }
 
     /// Returns the place of a node in a state.
@@ -256,9 +291,8 @@ impl<'p> Places<'p> {
         let (state, choices) = self.choices(from)?;
         let (start, mut violated, mut next, mut sent) = (self.steps.len(), Vec::new(), Vec::new(), Vec::new());
         for (index, &choice) in (0..).zip(&choices) {
-            self.work += 1;
-            if self.work.is_multiple_of(256) {
-                self.budget.check_growth(self.growth())?;
+            if index % 256 == 255 {
+                self.check_limits(index as usize)?;
             }
             // The idle step leaves more in flight, and can have the same faults.
             if !self.system.is_ordered() && self.system.is_like_idle(&state, choice) {
@@ -294,6 +328,7 @@ impl<'p> Places<'p> {
             let (to, sent) = (self.number(after), self.lists.intern(&sent));
             self.steps.push(Step { from, to, snapshot, sent, choice: index, kind });
         }
+        self.work += choices.len();
         let violated = self.set_of(violated);
         let entry = &mut self.entries[from as usize];
         (entry.steps, entry.violated) = (Some(number(start)..number(self.steps.len())), violated);
@@ -313,6 +348,9 @@ impl<'p> Places<'p> {
         let (mut places, mut at) = (vec![(start, None)], 0);
         while let Some(&(place, _)) = places.get(at) {
             if self.entries[place as usize].steps.is_none() {
+                if place.is_multiple_of(16) {
+                    self.check_limits(0)?;
+                }
                 self.list_steps(place)?;
             }
             let range = self.entries[place as usize].steps.clone().unwrap_or_default();
@@ -345,7 +383,7 @@ impl<'p> Places<'p> {
 
     /// Computes the summary of a place.
     pub fn summarize(&mut self, place: Place) -> Result<(), Stop> {
-        self.budget.check()?;
+        self.check_limits(0)?;
         let start = self.number(place);
         let places = self.walk(start)?;
         let mut snapshots = self.silent_snapshots(&places);

@@ -16,8 +16,11 @@ use crate::eval::store::FactId;
 use crate::network::traffic::Traffic;
 use crate::reduce::Mutation;
 use rustc_hash::FxHashMap;
+use search::checkpoint::{Reader, Writer};
 use search::cover::{Digest, Expansion, Monotone};
 use search::system::{OMEGA, Stop, System as _};
+use search::words::map_growth;
+use std::io;
 
 /// A result that [`Tables::compute`] must add first.
 #[derive(Debug)]
@@ -58,6 +61,17 @@ impl<'p> Tables<'p> {
         self.receptions.clear();
     }
 
+    pub fn save(&self, to: &mut Writer) -> io::Result<()> {
+        self.places.save(to)?;
+        to.put(&self.verdicts)
+    }
+
+    pub fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
+        self.places.restore(from)?;
+        self.verdicts = from.get()?;
+        Ok(())
+    }
+
     /// Calls `attempt` until it has all that it needs.
     pub fn retry<T>(&mut self, mut attempt: impl FnMut(&Self) -> Result<T, Need>) -> Result<T, Stop> {
         loop {
@@ -75,7 +89,8 @@ impl<'p> Tables<'p> {
             Need::Summary(place) => places.summarize(place)?,
             Need::Verdict(view) => {
                 let mut violated = Vec::new();
-                self.observe(&view, |_, goals| violated.extend(goals))?;
+                let count = self.observe(&view, |_, goals| violated.extend(goals))?;
+                self.places.work += count;
                 self.verdicts.insert(view, self.places.set_of(violated));
             }
             Need::Reception(key @ [node, local, buffer, sent]) => {
@@ -106,16 +121,18 @@ impl<'p> Tables<'p> {
         Ok(view)
     }
 
-    /// Calls `found` with each combination of snapshots in a view that violates goals.
-    pub fn observe(&mut self, view: &[u32], mut found: impl FnMut(&[u32], Vec<u32>)) -> Result<(), Stop> {
+    /// Calls `found` with each combination of snapshots in a view that violates goals. Returns the number of all
+    /// combinations.
+    pub fn observe(&mut self, view: &[u32], mut found: impl FnMut(&[u32], Vec<u32>)) -> Result<usize, Stop> {
         let (places, nodes) = (&mut self.places, self.nodes as usize);
         let own = |node: usize| Some(view[nodes + node]).filter(|&snapshot| snapshot != 0);
         let shown = |node| own(node).into_iter().chain(places.lists.get(view[node]).iter().copied()).collect();
         let options: Vec<Vec<u32>> = (0..nodes).map(shown).collect();
         if options.iter().any(Vec::is_empty) {
-            return Ok(());
+            return Ok(0);
         }
         let (mut state, mut digits) = ([&vec![0; 2 * nodes], &view[nodes..]].concat(), vec![0; nodes]);
+        let mut count = 0usize;
         loop {
             (0..nodes).for_each(|node| state[2 * nodes + node] = options[node][digits[node]]);
             match places.system.observed_violations(&state) {
@@ -124,11 +141,11 @@ impl<'p> Tables<'p> {
                 Err(Stop::RuntimeError { .. }) => found(&state[2 * nodes..3 * nodes], vec![FAILURE]),
                 Err(bound) => return Err(bound),
             }
-            places.work += 1;
-            if places.work.is_multiple_of(256) {
-                places.budget.check()?;
+            count += 1;
+            if count.is_multiple_of(256) {
+                places.check_limits(count)?;
             }
-            let Some(node) = (0..nodes).find(|&node| digits[node] + 1 < options[node].len()) else { return Ok(()) };
+            let Some(node) = (0..nodes).find(|&node| digits[node] + 1 < options[node].len()) else { return Ok(count) };
             digits[node] += 1;
             digits[..node].fill(0);
         }
@@ -211,22 +228,32 @@ impl Monotone for Tables<'_> {
 
     fn digest(&self, state: &[u32]) -> Digest {
         let mix = |hash: u64, word: u32| (hash.rotate_left(26) ^ u64::from(word)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        let bit = |node: u32, word: u32| 1u64 << (mix(mix(1, node), word) >> 58);
-        let mut digest = Digest { class: self.places.shared[0].map_or(0, |history| state[history].into()), bits: 0 };
+        let Places { system, shared: [history, ledger], mutation, .. } = &self.places;
+        let (mut class, mut bits) = (history.map_or(0, |at| state[at].into()), 0u128);
+        // A count has a bit for each of its first units.
+        let mut count = |owner: u32, what: u32, count: u32, mistake: Mutation| {
+            let (hash, units) = (mix(mix(1, owner), what), if *mutation == Some(mistake) { 0 } else { count.min(3) });
+            (0..units).for_each(|unit| bits |= 1 << (hash << (7 * unit) >> 57));
+        };
         for (node, &[local, buffer]) in (0..self.nodes).zip(state.as_chunks().0) {
-            digest.class = mix(digest.class, local);
-            match self.places.system.traffic() {
+            class = mix(class, local);
+            match system.traffic() {
                 Traffic::Any(buffers) => {
-                    buffers.marked_contents(buffer).for_each(|(fact, _)| digest.bits |= bit(node, fact))
+                    buffers
+                        .marked_contents(buffer)
+                        .for_each(|(fact, copies)| count(node, fact, copies, Mutation::CoverCopies));
                 }
-                Traffic::Fifo(..) => digest.class = mix(digest.class, buffer),
+                Traffic::Fifo(..) => class = mix(class, buffer),
             }
             let snapshot = self.places.snapshots.map_or(0, |first| state[first + node as usize]);
-            if snapshot != 0 && self.places.mutation != Some(Mutation::CoverUnseen) {
-                digest.bits |= bit(!node, snapshot);
-            }
+            count(!node, snapshot, snapshot.min(1), Mutation::CoverUnseen);
         }
-        digest
+        if let Some(at) = *ledger {
+            (0..)
+                .zip(system.left(state[at]))
+                .for_each(|(kind, left)| count(self.nodes, kind, left, Mutation::CoverLedger));
+        }
+        Digest { class, bits: [bits as u64, (bits >> 64) as u64] }
     }
 
     fn covers(&self, greater: &[u32], lesser: &[u32]) -> bool {
@@ -272,6 +299,6 @@ impl Monotone for Tables<'_> {
     }
 
     fn growth(&self) -> usize {
-        self.places.growth()
+        self.places.growth() + map_growth(&self.receptions) + map_growth(&self.verdicts)
     }
 }

@@ -3,6 +3,7 @@
 use crate::instance::recheck::Rechecked;
 use dedalus::program::NodeId;
 use engine::reduce::Reductions;
+use engine::tables::Savings;
 use search::explore::Progress;
 
 /// The statistics of one or several searches.
@@ -46,6 +47,8 @@ pub struct Figures {
     pub joint_states: usize,
     /// The number of transitions in these searches. `transitions` does not include them.
     pub joint_transitions: usize,
+    /// What the last search has left out, if it was a search on tables of local steps.
+    pub tables: Option<Savings>,
     /// The number of calls of a solver.
     pub solver_calls: u64,
     /// The tests of choices that reductions left out. `None` if they were not tested.

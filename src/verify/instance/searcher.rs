@@ -4,10 +4,12 @@ use crate::instance::Options;
 use dedalus::program::Program;
 use engine::eval::ground::Ground;
 use engine::system::asynchronous::{Asynchronous, Counting};
+use engine::tables::{End, TableSearch};
 use search::checkpoint::Checkpoints;
 use search::explore::{Exploration, Saving, Stopped, Supervisor, explore_until};
 use search::system::Stop;
 use semantics::budget::{Bound, Budget};
+use std::fmt::Debug;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 /// What a system was created from, and what its search is for.
@@ -34,6 +36,14 @@ pub trait Searcher {
         supervisor: &mut Supervisor<'_>,
     ) -> Exploration;
 
+    /// Runs a search on tables of local steps, which `identity` identifies. It always runs in this process.
+    fn search_tables(
+        &mut self,
+        search: &mut TableSearch<'_>,
+        identity: &dyn Debug,
+        supervisor: &mut Supervisor<'_>,
+    ) -> End;
+
     /// Records that the latest search could go on with greater limits, although the answer may not say so.
     fn note_limit(&mut self) {}
 }
@@ -45,6 +55,17 @@ pub struct Alone {
     pub checkpoints: Option<Checkpoints>,
 }
 
+impl Alone {
+    /// The searches of one answer are about different parts of a program, so each is saved with a hash of its task.
+    fn saving(&self, task: &dyn Debug) -> Option<Saving<'_>> {
+        self.checkpoints.as_ref().map(|checkpoints| {
+            let mut hasher = DefaultHasher::new();
+            format!("{task:?}").hash(&mut hasher);
+            Saving { checkpoints, identity: hasher.finish() }
+        })
+    }
+}
+
 impl Searcher for Alone {
     fn explore(
         &mut self,
@@ -53,19 +74,26 @@ impl Searcher for Alone {
         budget: &Budget,
         supervisor: &mut Supervisor<'_>,
     ) -> Exploration {
-        let saving = self.checkpoints.as_ref().map(|checkpoints| {
-            // The searches of one answer are about different parts of a program, which may have no ground rules.
-            let mut hasher = DefaultHasher::new();
-            format!("{task:?}").hash(&mut hasher);
-            Saving { checkpoints, identity: hasher.finish() }
-        });
-        let found = explore_until(system, budget, saving, supervisor);
+        let found = explore_until(system, budget, self.saving(&task), supervisor);
         if let Some(Stopped::At { stop: Stop::Bound(Bound::Time | Bound::Memory | Bound::Interrupt), .. }) =
             found.stopped
         {
             self.note_limit();
         }
         found
+    }
+
+    fn search_tables(
+        &mut self,
+        search: &mut TableSearch<'_>,
+        identity: &dyn Debug,
+        supervisor: &mut Supervisor<'_>,
+    ) -> End {
+        let end = search.run(self.saving(identity), supervisor);
+        if let End::Bound(Bound::Time | Bound::Memory | Bound::Interrupt) = end {
+            self.note_limit();
+        }
+        end
     }
 
     fn note_limit(&mut self) {

@@ -7,10 +7,12 @@ use dedalus::program::{Feature, Program};
 use engine::eval::ground::Ground;
 use engine::reduce::Reductions;
 use engine::system::asynchronous::{Asynchronous, Counting};
+use engine::tables::{End, TableSearch};
 use search::explore::distributed::{Cluster, Layout, Wanted};
 use search::explore::{Exploration, Supervisor, explore_until};
 use search::system::portable::Portable;
 use semantics::budget::Budget;
+use std::fmt::Debug;
 
 /// The workers of this process, which are connected to all others.
 #[derive(Debug)]
@@ -60,6 +62,11 @@ impl Searcher for Workers {
         let wanted = Wanted { models: options.max_models, everything: options.recheck || !counting.pumped.is_empty() };
         self.searched_together = true;
         self.cluster.explore((bytes, system), wanted, budget, supervisor)
+    }
+
+    fn search_tables(&mut self, search: &mut TableSearch<'_>, _: &dyn Debug, supervisor: &mut Supervisor<'_>) -> End {
+        self.searched_alone = true;
+        search.run(None, supervisor)
     }
 }
 

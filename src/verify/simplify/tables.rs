@@ -36,7 +36,7 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
         return None;
     }
     let mut search = TableSearch::new(program, &solver.budget.search_share(), options.reductions);
-    let cut = match search.run(solver.supervisor) {
+    let cut = match solver.searcher.search_tables(&mut search, &(program, options), solver.supervisor) {
         End::Complete => None,
         End::Dismissed => Some(Cut::Dismissed),
         End::Bound(Bound::Copies) => return None,
@@ -92,6 +92,7 @@ fn figures(search: &TableSearch<'_>) -> Figures {
         duplicates: (transitions + 1).saturating_sub(progress.states),
         local_steps: progress.transitions as u64,
         searches: search.searches,
+        tables: Some(search.savings()),
         ..Figures::default()
     }
 }

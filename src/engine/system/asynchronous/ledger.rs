@@ -223,6 +223,12 @@ impl Ledger {
         words[0] + 2 * words[1]
     }
 
+    /// Iterates over the numbers of faults and inputs that are left.
+    pub fn left(&self, entry: u32) -> impl Iterator<Item = u32> {
+        let words = self.entries.get(entry);
+        words[..FAULTS].iter().chain(&words[self.inputs[0]..self.inputs[1]]).copied()
+    }
+
     /// Whether an entry says the same about nodes as another one, and has at least as many faults and inputs left.
     pub fn covers(&self, greater: u32, lesser: u32) -> bool {
         let (greater, lesser) = (self.entries.get(greater), self.entries.get(lesser));

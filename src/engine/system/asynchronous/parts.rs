@@ -112,6 +112,11 @@ impl<'p> Asynchronous<'p> {
         }
     }
 
+    /// Iterates over the numbers of faults and inputs that an entry of the ledger has left.
+    pub(crate) fn left(&self, entry: u32) -> impl Iterator<Item = u32> {
+        self.ledger.iter().flat_map(move |ledger| ledger.left(entry))
+    }
+
     /// Whether an entry of the ledger allows all that another one allows.
     pub(crate) fn allows_more(&self, greater: u32, lesser: u32) -> bool {
         self.ledger.as_ref().is_some_and(|ledger| ledger.covers(greater, lesser))

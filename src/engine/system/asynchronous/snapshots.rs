@@ -117,6 +117,19 @@ impl Asynchronous<'_> {
         Ok(self.contradictions(state)?.iter().filter(is_never).copied().collect())
     }
 
+    /// Returns all snapshots in which observers have looked for violations: the facts of each node, and then the history.
+    /// Tests compare them between searches.
+    pub fn tested_snapshots(&self) -> BTreeSet<Vec<BTreeSet<Fact>>> {
+        let nodes = self.program.nodes.len();
+        let facts = |&shown: &u32| {
+            self.steps.snapshot(shown - 1).iter().map(|&id| self.steps.fact(FactId(id)).clone()).collect()
+        };
+        let history =
+            |key: &[u32]| self.histories.as_ref().map(|histories| histories.facts(key[nodes])).unwrap_or_default();
+        let keys = self.contradictions.numbers.keys().filter(|key| self.observers && !key[..nodes].contains(&0));
+        keys.map(|key| key[..nodes].iter().map(facts).chain([history(key)]).collect()).collect()
+    }
+
     /// Computes what [`Self::contradictions`] returns.
     fn observe(&self, state: &[u32]) -> Result<Vec<u32>, Stop> {
         let (program, snapshots) = (self.program, self.snapshots(state));

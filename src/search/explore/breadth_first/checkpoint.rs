@@ -6,9 +6,10 @@
 
 use super::Search;
 use super::parallel::Parallel;
-use crate::checkpoint::{Checkpoints, misfit};
+use crate::checkpoint::{Checkpoints, Reader, Writer, misfit};
 use crate::explore::{Graph, Stopped};
 use semantics::budget::Bound;
+use std::io;
 
 /// Where a search is saved.
 #[derive(Debug, Clone, Copy)]
@@ -19,33 +20,59 @@ pub struct Saving<'a> {
     pub identity: u64,
 }
 
+/// The place of one search in a checkpoint file.
+#[derive(Debug, Clone, Copy)]
+pub struct Slot<'a> {
+    saving: Saving<'a>,
+    number: u64,
+}
+
+impl<'a> Saving<'a> {
+    /// Starts the next search.
+    pub fn begin(self) -> Slot<'a> {
+        Slot { saving: self, number: self.checkpoints.begin() }
+    }
+}
+
+impl Slot<'_> {
+    /// Calls `restore` if this search was saved. Returns `false` if that fails. The search is then only partly restored, and
+    /// cannot continue. The caller of the search reports the error.
+    pub fn resume(&self, restore: impl FnOnce(&mut Reader) -> io::Result<()>) -> bool {
+        let Saving { checkpoints, identity } = self.saving;
+        let restored = checkpoints.load(self.number).and_then(|from| {
+            let Some(mut from) = from else { return Ok(()) };
+            // With other limits, another search may have had this number.
+            if from.get::<u64>()? == identity { restore(&mut from) } else { Ok(()) }
+        });
+        restored.map_err(|error| checkpoints.give_up(error)).is_ok()
+    }
+
+    /// Saves the search with `save`, if that is wanted.
+    pub fn save_if(&self, is_wanted: fn(&Checkpoints) -> bool, save: impl FnOnce(&mut Writer<'_>) -> io::Result<()>) {
+        let Saving { checkpoints, identity } = self.saving;
+        if is_wanted(checkpoints) {
+            checkpoints.keep(self.number, |to| to.put(&identity).and_then(|()| save(to)));
+        }
+    }
+}
+
 impl Parallel<'_> {
     /// Restores the search from its segment, if it has one.
     pub(super) fn resume(&mut self, search: &mut Search) -> Result<(), Stopped> {
-        let Some(Saving { checkpoints, identity }) = self.saving else { return Ok(()) };
-        let number = *self.saved_as.insert(checkpoints.begin());
+        let Some(slot) = self.slot else { return Ok(()) };
         let system = &mut *self.team.system;
-        let restored = checkpoints.load(number).and_then(|from| {
-            let Some(mut from) = from else { return Ok(()) };
-            // With other limits, another search may have had this number.
-            if from.get::<u64>()? != identity {
-                return Ok(());
-            }
-            let graph = Graph::restore(system.width(), &self.budget.threads, &mut from)?;
+        let is_restored = slot.resume(|from| {
+            let graph = Graph::restore(system.width(), &self.budget.threads, from)?;
             let saved: Search = from.get()?;
             let expanded = saved.statistics.expansions.checked_sub(saved.statistics.again);
             if (saved.statistics.states, expanded) != (graph.states.len(), Some(graph.expanded())) {
                 return Err(misfit());
             }
-            system.restore(&mut from)?;
+            system.restore(from)?;
             (self.graph, *search) = (graph, saved);
             Ok(())
         });
-        restored.map_err(|error| {
-            // The search is only partly restored, so it cannot continue. The caller reports the error.
-            checkpoints.give_up(error);
-            Stopped::At { stop: Bound::Interrupt.into(), state: 0 }
-        })
+        if is_restored { Ok(()) } else { Err(Stopped::At { stop: Bound::Interrupt.into(), state: 0 }) }
     }
 
     /// Saves the search if the interval has passed.
@@ -59,11 +86,8 @@ impl Parallel<'_> {
     }
 
     pub(super) fn save_if(&self, search: &Search, is_wanted: fn(&Checkpoints) -> bool) {
-        if let (Some(Saving { checkpoints, identity }), Some(number)) = (self.saving, self.saved_as)
-            && is_wanted(checkpoints)
-        {
-            checkpoints.keep(number, |to| {
-                to.put(&identity)?;
+        if let Some(slot) = self.slot {
+            slot.save_if(is_wanted, |to| {
                 self.graph.save(to)?;
                 to.put(search)?;
                 self.team.system.save(to)

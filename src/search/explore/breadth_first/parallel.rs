@@ -4,6 +4,7 @@
 //! Then all threads number the successors ([`Rows::number`](crate::words::Rows::number)), look for pumping
 //! loops, and store the transitions.
 
+use super::checkpoint::Slot;
 use super::{Saving, Search, Sources, Store};
 use crate::explore::part::{Allowance, Cut, Part};
 use crate::explore::{Graph, Statistics, Stopped};
@@ -20,9 +21,7 @@ pub struct Parallel<'s> {
     pub graph: Graph,
     pub team: Team<'s>,
     pub budget: &'s Budget,
-    pub saving: Option<Saving<'s>>,
-    /// The number of this search among those of an answer, if they are saved.
-    pub saved_as: Option<u64>,
+    pub slot: Option<Slot<'s>>,
     /// The greatest number of transitions that a part has had.
     largest: usize,
     /// Buffers for reuse.
@@ -38,8 +37,7 @@ impl<'s> Parallel<'s> {
             graph,
             team: Team::new(system, budget),
             budget,
-            saving,
-            saved_as: None,
+            slot: saving.map(Saving::begin),
             largest: 0,
             parts: Vec::new(),
         }
