@@ -14,7 +14,7 @@
 //!
 //! So this system contains every exact run, with the same local steps. A message is in flight here exactly if it is
 //! in flight in the exact run. Conversely, a run of this system that never reaches ω is a run of the exact system,
-//! step by step.
+//! step by step. All this is also true if K is 0. Then a buffer only says whether it has none or some copies.
 //!
 //! Some messages are delivered at most once ([`crate::reduce::once`]). Then the buffer has a mark instead of a count,
 //! and drops further copies.
@@ -188,7 +188,8 @@ impl Buffers {
                     (n, _) => n + 1,
                 };
             } else {
-                pairs.splice(at..at, [fact, 1]);
+                let is_above_cap = self.cap == 0 && count(fact) == Count::UpToCap;
+                pairs.splice(at..at, [fact, if is_above_cap { OMEGA } else { 1 }]);
             }
         }
         self.slices.intern(&pairs)

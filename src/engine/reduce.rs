@@ -121,6 +121,8 @@ pub enum Mutation {
     /// If divergence depends on a cycle through states that represent symmetric states, the search is not repeated
     /// without symmetry.
     Folded,
+    /// The search with none or some copies ends where there are some.
+    Capped,
 }
 
 /// A condition in the proof of [`once`]. S is the set of atoms that it describes.

@@ -25,6 +25,7 @@ pub mod fairness;
 pub mod lasso;
 mod quiescent;
 pub mod rates;
+mod snapshots;
 
 use crate::explore::components::components;
 use crate::explore::label::Label;
@@ -46,8 +47,8 @@ pub struct Analysis {
     pub models: Models,
     /// The number of maximal fair components. It is 0 only if a limit ended the exploration of the region.
     pub components: usize,
-    /// The `finally` properties that some fair run of the region violates, each with the smallest state that such a run
-    /// visits infinitely often and whose snapshot contradicts the property.
+    /// The `finally` properties that some fair run of the region violates, each with a state that such a run visits
+    /// infinitely often. If states contain snapshots, it is the smallest one that contradicts the property.
     pub contradicted: BTreeMap<u32, u32>,
 }
 
@@ -217,7 +218,7 @@ pub fn analyse(region: &mut Region<'_>, most_models: usize) -> Result<Analysis, 
         let whole = region.component(states)?;
         for part in region.fair_parts(whole)? {
             components += 1;
-            contradictions(region, &part.states, &mut contradicted)?;
+            contradictions(region, &part, &mut contradicted)?;
             tally.add(region, part)?;
         }
     }
@@ -275,10 +276,15 @@ fn closed_parts(region: &mut Region<'_>, states: &[u32]) -> Result<Vec<Vec<u32>>
     Ok(parts)
 }
 
-/// Adds the `finally` properties that the snapshots of these states contradict. The states must be those of a maximal
-/// fair component, so a fair run can visit all of them infinitely often.
-fn contradictions(region: &mut Region<'_>, states: &[u32], found: &mut BTreeMap<u32, u32>) -> Result<(), Stop> {
-    for &state in states {
+/// Adds the `finally` properties that a run in a maximal fair component can violate. A fair run can take all its paths
+/// infinitely often.
+fn contradictions(region: &mut Region<'_>, part: &Component, found: &mut BTreeMap<u32, u32>) -> Result<(), Stop> {
+    if region.system.observed().is_some() {
+        let paths = snapshots::contradicting(region, part, |property| !found.contains_key(&property))?;
+        found.extend(paths.into_keys().map(|property| (property, part.states[0])));
+        return Ok(());
+    }
+    for &state in &part.states {
         for property in region.system.contradicted(region.graph.states.get(state))? {
             let first = found.entry(property).or_insert(state);
             *first = state.min(*first);

@@ -9,7 +9,7 @@
 //!   is contested.
 //!
 //! If neither decides a fact, K grows, up to [`MAX_COPIES`], or further if a node is `serial`. If a limit then cuts the
-//! search, its exactly counted part still counts.
+//! search, its exactly counted part still counts. Two smaller searches are attempted beside it ([`repeated`]).
 
 mod extend;
 pub mod figures;
@@ -18,17 +18,20 @@ mod orbits;
 pub(crate) mod part;
 pub mod recheck;
 mod recount;
+pub mod repeated;
 pub mod searcher;
 #[cfg(feature = "timely")]
 pub mod workers;
 
+use crate::attempts::with_attempts;
 use crate::instance::figures::Figures;
 use crate::instance::judge::Judge;
 use crate::instance::part::Part;
+use crate::instance::repeated::Repeated;
 use crate::instance::searcher::{Alone, Searcher, Task};
 use crate::knowledge::{Cut, Ending, Knowledge, Model};
-use crate::simplify::{OF_RUNS, Solver, Subject, relaxation};
-use dedalus::program::Program;
+use crate::simplify::{OF_RUNS, Solver, relaxation};
+use dedalus::program::{Feature, Program, RelationId};
 use dedalus::schedule::Schedule;
 use engine::eval::ground::Ground;
 use engine::reduce::{Mutation, Reductions};
@@ -36,6 +39,8 @@ use engine::system::asynchronous::{Asynchronous, Counting};
 use search::explore::{Exploration, Progress, Stopped, explore_until};
 use search::system::{Stop, System};
 use semantics::budget::{Bound, Budget};
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::time::Instant;
 
@@ -144,11 +149,28 @@ pub(crate) fn run_ending_with(
 
 /// Searches the runs of a part of an instance. The result contains facts and runs of the whole program.
 pub(crate) fn explore_part(part: &Part<'_>, solver: &mut Solver<'_>) -> Knowledge {
+    let program = part.program();
+    let is_about_fair_runs = program.has(Feature::Outcome) || program.has(Feature::Finally);
+    let is_wanted = is_about_fair_runs && part.wants_run.is_none() && solver.options.reductions != Reductions::NONE;
+    if !is_wanted || !program.is_within(repeated::supports) {
+        return count_copies(part, solver, &mut |_| ());
+    }
+    let (pumped, mut repeated) = (RefCell::new(BTreeSet::new()), Repeated::new(part));
+    with_attempts(
+        solver,
+        repeated::PACE,
+        |solver, work| repeated.attempt(&pumped.borrow(), solver, work),
+        |solver| count_copies(part, solver, &mut |relation| _ = pumped.borrow_mut().insert(relation)),
+    )
+}
+
+/// Searches with growing caps. `on_pumped` gets the relation of each pumped message.
+fn count_copies(part: &Part<'_>, solver: &mut Solver<'_>, on_pumped: &mut dyn FnMut(RelationId)) -> Knowledge {
     let (budget, options) = (solver.budget, solver.options);
     let mut searches = Searches::new(part, options.reductions);
     let mut best: Option<Knowledge> = None;
     loop {
-        let (system, found) = searches.next(solver, best.as_ref().is_some_and(Knowledge::has_violation));
+        let (system, found) = searches.next(solver, best.as_ref().is_some_and(Knowledge::has_violation), on_pumped);
         if let (Some(stopped), Some(best)) = (&found.stopped, &mut best) {
             // The exactly counted part of a cut search consists of real runs. All that the complete search with a smaller
             // cap has found stays valid, so the answer does not mention the cut.
@@ -193,7 +215,7 @@ pub(crate) fn explore_part(part: &Part<'_>, solver: &mut Solver<'_>) -> Knowledg
 /// Adds what holds without the restrictions of the program. Returns whether nothing is open any more.
 fn relax(part: &Part<'_>, solver: &mut Solver<'_>, known: &mut Knowledge) -> bool {
     let is_complete = matches!(known.cut, None | Some(Cut::Bound(Bound::Copies)));
-    let relaxed = is_complete.then(|| relaxation::SIMPLIFICATION.apply(&Subject::new(part.program()), solver));
+    let relaxed = is_complete.then(|| relaxation::solve_afterwards(part.program(), solver));
     let Some(found) = relaxed.flatten() else { return false };
     let searches = known.figures.searches + found.figures.searches;
     if found.outcome.holds() {
@@ -215,14 +237,19 @@ struct Searches<'p> {
 
 impl<'p> Searches<'p> {
     fn new(part: &'p Part<'p>, reductions: Reductions) -> Self {
-        let (counting, reductions) =
-            (Counting { cap: 1, ..Counting::default() }, Reductions { slices: false, ..reductions });
+        let counting = Counting { cap: 1, forgets_steps: reductions != Reductions::NONE, ..Counting::default() };
+        let reductions = Reductions { slices: false, ..reductions };
         Searches { part, counting, reductions, figures: Figures::default() }
     }
 
     /// Searches with the current cap, and starts over as long as a search cannot be judged. `alarm` says that an earlier
     /// search has found a violation.
-    fn next(&mut self, solver: &mut Solver<'_>, alarm: bool) -> (Asynchronous<'p>, Exploration) {
+    fn next(
+        &mut self,
+        solver: &mut Solver<'_>,
+        alarm: bool,
+        on_pumped: &mut dyn FnMut(RelationId),
+    ) -> (Asynchronous<'p>, Exploration) {
         loop {
             let (part, counting, reductions) = (self.part, &self.counting, self.reductions);
             let mut system = part.system(solver.budget, counting, reductions);
@@ -236,6 +263,7 @@ impl<'p> Searches<'p> {
             if !self.starts_over(&system, &found) {
                 return (system, found);
             }
+            self.counting.pumped.iter().for_each(|(_, message)| on_pumped(message.fact.relation));
         }
     }
 
@@ -252,7 +280,12 @@ impl<'p> Searches<'p> {
             // With persistent sets, a node that resends messages may take many steps before their addressee takes one.
             // The search would then miss loops with exact message counts.
             Some(Stopped::Pumped(messages)) => {
-                self.counting.pumped.extend(messages.iter().map(|&message| system.sent_message(message)));
+                let messages = messages.iter().map(|&message| system.sent_message(message));
+                if self.counting.relations.is_empty() {
+                    self.counting.pumped.extend(messages);
+                } else {
+                    self.counting.relations.extend(messages.map(|(_, message)| message.fact.relation));
+                }
                 self.reductions.persistent = false;
             }
             // Without persistent sets and symmetry, the search may find the loop that adds copies sooner. A renamed state
@@ -280,7 +313,7 @@ impl<'p> Searches<'p> {
             in_part: statistics.partial,
             again: statistics.again,
             mapped: statistics.mapped,
-            cap: if self.counting.pumped.is_empty() { 0 } else { self.counting.cap },
+            cap: if self.counting.is_exact() { 0 } else { self.counting.cap.max(1) },
             ..self.figures
         }
     }

@@ -17,6 +17,7 @@
 //! ```
 
 pub mod answer;
+mod attempts;
 pub mod datalog_model;
 pub mod decision;
 pub mod family;

@@ -22,12 +22,13 @@ use search::explore::{Progress, Supervisor};
 use semantics::budget::Budget;
 use std::cell::OnceCell;
 
-/// The simplifications that are tried before a search, in this order. [`relaxation`] is tried after one.
+/// The simplifications that are tried before a search, in this order.
 pub const ALL: &[Simplification] = &[
     needed_faults::SIMPLIFICATION,
     relevant::SIMPLIFICATION,
     choice::SIMPLIFICATION,
     bounded::SIMPLIFICATION,
+    relaxation::SIMPLIFICATION,
     slices::SIMPLIFICATION,
     losses::SIMPLIFICATION,
 ];
@@ -64,9 +65,14 @@ impl<'p> Subject<'p> {
         Subject { program, ground: OnceCell::new() }
     }
 
+    /// Returns the subject for a program that differs only in its restrictions, and so has the same ground rules.
+    fn with_network<'o>(&self, program: &'o Program) -> Subject<'o> {
+        Subject { program, ground: self.ground.clone() }
+    }
+
     /// Returns the ground rules, or `None` if there are too many.
     fn ground(&self, budget: &Budget) -> Option<&Ground> {
-        self.ground.get_or_init(|| Ground::new(self.program, budget)).as_ref()
+        self.ground.get_or_init(|| bounded::ground(self.program, budget)).as_ref()
     }
 }
 

@@ -1,7 +1,7 @@
 //! The transition system of one program on its network (semantics §2), as an implementation of [`System`].
 //!
 //! A state contains, for each node, the number of its local state and the number of its buffer. If a property is about
-//! global snapshots ([`snapshots`]), the state also contains what observers last saw of each node, and the
+//! global snapshots ([`snapshots`]), the state usually also contains what observers last saw of each node, and the
 //! [`history`] if there is one. With faults, `may` or `drift`, it ends with an entry of the [`ledger`]. Two global states are equal
 //! exactly if these numbers are equal, because the future of a node depends on nothing else.
 
@@ -12,6 +12,7 @@ mod ledger;
 mod persistent;
 mod portable;
 pub mod probe;
+mod pumping;
 mod reduced;
 mod snapshots;
 pub mod symmetric;
@@ -26,13 +27,15 @@ use crate::network::traffic::{Lanes, Traffic};
 use crate::network::{Buffers, Delivery, EMPTY, MAX_DELIVERIES, Pairs};
 use crate::reduce::Reductions;
 use batches::Needed;
-use dedalus::program::{Fact, LocatedFact, NodeId, Order, Program};
+use dedalus::program::{Fact, LocatedFact, NodeId, Order, Program, RelationId};
 use history::Histories;
 use ledger::Ledger;
 use reduced::Reduced;
 use rustc_hash::FxHashSet;
 use search::checkpoint::{Reader, Writer};
-use search::system::{Choice, Copies, Effect, Message, MessageKey, Output, OutputBounds, OutputSet, Stop, System};
+use search::system::{
+    Choice, Copies, Effect, Message, MessageKey, Observed, Output, OutputBounds, OutputSet, Stop, System,
+};
 use search::words::equal;
 use semantics::budget::Budget;
 use serde::{Deserialize, Serialize};
@@ -43,14 +46,27 @@ use std::io;
 use symmetric::Symmetric;
 use transitions::Caches;
 
-/// How copies of messages are counted. See [`crate::network`].
+/// How copies of messages are counted ([`crate::network`]), and what else states leave out.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Counting {
     /// The messages that were found to be pumped. They are counted up to `cap`. On ordered channels, each one comes
     /// with its sender.
     pub pumped: BTreeSet<(Option<NodeId>, LocatedFact)>,
+    /// The relations of which all messages count as pumped. This is only for the unordered network.
+    pub relations: BTreeSet<RelationId>,
     /// The greatest count of a pumped message that is not ω.
     pub cap: Copies,
+    /// Whether states with ω have no choices. Then the system has only real runs, but not all of them.
+    pub ends_at_cap: bool,
+    /// Whether states contain no snapshots if only `finally` properties need them ([`System::observed`]).
+    pub forgets_steps: bool,
+}
+
+impl Counting {
+    /// Returns whether all copies are counted.
+    pub fn is_exact(&self) -> bool {
+        self.pumped.is_empty() && self.relations.is_empty()
+    }
 }
 
 /// The transition system of a program, without the choices that reductions leave out.
@@ -63,6 +79,9 @@ pub struct Asynchronous<'p> {
     outputs: Pairs,
     shown: Vec<FactId>,
     pumped: FxHashSet<(u32, u32)>,
+    pumped_relations: BTreeSet<RelationId>,
+    ends_at_cap: bool,
+    /// Whether states contain snapshots.
     observers: bool,
     histories: Option<Histories>,
     ledger: Option<Ledger>,
@@ -95,6 +114,7 @@ impl<'p> Asynchronous<'p> {
         let observers = program.properties.iter().any(|property| program.is_global(property));
         let read = |with_history| if observers { snapshots::relations(program, with_history) } else { Vec::new() };
         let (observed, histories) = (read(true), Histories::new(program, &read(false), budget));
+        let observers = observers && (!counting.forgets_steps || snapshots::are_always_needed(program));
         let mut steps = LocalSteps::new(program, ground, budget, observed);
         let reduced = Reduced::new(program, steps.ground(), reductions);
         let lanes = Lanes::new(program);
@@ -119,7 +139,7 @@ impl<'p> Asynchronous<'p> {
         let pumped = numbered.iter().map(|&(lane, addressee, fact)| (link(lane, addressee), fact)).collect();
         let ledger = Ledger::new(program, &budget.threads);
         // The set of pumped messages is not renamed.
-        let renames = reductions.possible(program).symmetry && counting.pumped.is_empty();
+        let renames = reductions.possible(program).symmetry && counting.is_exact();
         let symmetric = renames.then(|| Symmetric::new(program, &steps, &reduced, reductions.mutation)).flatten();
         Asynchronous {
             program,
@@ -129,6 +149,8 @@ impl<'p> Asynchronous<'p> {
             outputs: Pairs::default(),
             shown: Vec::new(),
             pumped,
+            pumped_relations: counting.relations.clone(),
+            ends_at_cap: counting.ends_at_cap,
             observers,
             histories,
             ledger,
@@ -279,6 +301,7 @@ impl System for Asynchronous<'_> {
             outputs: Pairs::default(),
             shown: Vec::new(),
             pumped: self.pumped.clone(),
+            pumped_relations: self.pumped_relations.clone(),
             histories: self.histories.clone(),
             ledger: self.ledger.clone(),
             contradictions: self.contradictions.clone(),
@@ -331,6 +354,9 @@ impl System for Asynchronous<'_> {
 
     fn enabled(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<(), Stop> {
         choices.clear();
+        if self.ends_at_cap && self.saturated(state) {
+            return Ok(());
+        }
         for node in self.program.node_ids() {
             if let (Some(ledger), Some(&entry)) = (&self.ledger, state.last())
                 && !ledger.may_step(entry, node.0)
@@ -442,12 +468,11 @@ impl System for Asynchronous<'_> {
     }
 
     fn contradicted(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
-        let program = self.program;
-        if program.properties.iter().all(|property| !property.kind.is_eventual()) {
-            return Ok(Vec::new());
-        }
-        let is_eventual = |&&index: &&u32| program.properties[index as usize].kind.is_eventual();
-        Ok(self.contradictions(state)?.iter().filter(is_eventual).copied().collect())
+        self.eventual_contradictions(state)
+    }
+
+    fn observed(&mut self) -> Option<&mut dyn Observed> {
+        if self.observers || !self.has_eventual_properties() { None } else { Some(self) }
     }
 
     fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(Message, Copies)>) {
@@ -493,7 +518,11 @@ impl System for Asynchronous<'_> {
 
     fn outputs(&mut self, state: &[u32], choice: Choice) -> Result<OutputSet, Stop> {
         let Choice { node, inbox, .. } = choice;
-        self.steps.outputs(node, local(state, node), self.traffic.inbox(inbox))
+        let key = [node, local(state, node), inbox];
+        match self.caches.outputs.get(key) {
+            Some(known) => Ok(known),
+            None => Ok(self.caches.outputs.put(key, self.steps.outputs(node, key[1], self.traffic.inbox(inbox))?)),
+        }
     }
 
     fn idle_outputs(&mut self, states: &[&[u32]], node: u32) -> Result<Vec<OutputSet>, Stop> {
@@ -556,27 +585,10 @@ impl System for Asynchronous<'_> {
     }
 
     fn grew(&self, state: &[u32], next: &[u32]) -> bool {
-        self.program.node_ids().filter(|node| ![EMPTY, buffer(state, node.0)].contains(&buffer(next, node.0))).any(
-            |node| {
-                let most = self.traffic.most(buffer(next, node.0));
-                most >= 2 && most.is_power_of_two() && most > self.traffic.most(buffer(state, node.0))
-            },
-        )
+        self.has_grown(state, next)
     }
 
     fn pumped(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>> {
-        let mut more = Vec::new();
-        if self.ledger.is_some() && earlier.last() != later.last() {
-            return None;
-        }
-        if self.program.node_ids().any(|node| local(earlier, node.0) != local(later, node.0)) {
-            return None;
-        }
-        for node in self.program.node_ids() {
-            let (before, after) = (buffer(earlier, node.0), buffer(later, node.0));
-            let grown = self.traffic.covered(before, after, node.0)?;
-            more.extend(grown.into_iter().filter(|pair| !self.pumped.contains(pair) && !self.is_timer(pair.1)));
-        }
-        (!more.is_empty()).then_some(more)
+        self.pumped_between(earlier, later)
     }
 }

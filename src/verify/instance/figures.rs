@@ -26,7 +26,8 @@ pub struct Figures {
     /// The node and the number of messages in flight to it, if their deliveries were too many to list and this ended
     /// the search.
     pub crowd: Option<(NodeId, usize)>,
-    /// The cap on copies of pumped messages in the last search. It is 0 if all messages were counted exactly.
+    /// The cap on copies of pumped messages in the last search. It is 0 if all messages were counted exactly. It is
+    /// also 1 if the search only told none from some copies.
     pub cap: u32,
     /// The number of eager messages in the last search, or in all slices.
     pub eager_messages: usize,

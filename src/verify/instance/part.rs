@@ -121,6 +121,11 @@ impl<'p> Part<'p> {
         self.whole
     }
 
+    /// Whether this part is the whole program.
+    pub fn is_whole(&self) -> bool {
+        self.slice.is_none()
+    }
+
     /// Creates the transition system of this part.
     pub fn system(&self, budget: &Budget, counting: &Counting, reductions: Reductions) -> Asynchronous<'_> {
         Asynchronous::grounded(&self.program, self.ground.clone(), budget, counting, reductions)

@@ -11,16 +11,21 @@
 
 use super::{Simplification, Solver, Subject};
 use crate::knowledge::{Cut, Divergence, Knowledge, Status};
+use analysis::dependency::Dependencies;
+use analysis::infinite::counters;
+use analysis::recurrence::Recurrence;
+use dedalus::function::Function;
 use dedalus::program::{
     Comparator, Condition, Destination, Expr, Feature, Head, HeadTerm, Kind, Program, Property, PropertyKind, Relation,
     RelationId, Rule, RuleKind, Value, VariableId,
 };
+use engine::eval::ground::Ground;
 use engine::reduce::Reductions;
 use semantics::StepRecord;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::check_claim;
 use semantics::violation::check_violation;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use witness::run::{End, Policy, run};
 
 /// The simplification.
@@ -38,6 +43,17 @@ const FACTS: usize = 2_000;
 /// The maximum bound. Programs that compute greater values are searched without a bound.
 const MAX_BOUND: i64 = 1 << 10;
 
+/// The maximum number of facts and rule instances when a program with a counter is grounded. It usually has infinitely many.
+const MAX_COUNTING_FACTS: usize = 1 << 13;
+
+/// Returns the ground rules of a program. Gives up early if its integers may grow forever.
+pub(super) fn ground(program: &Program, budget: &Budget) -> Option<Ground> {
+    let dependencies = Dependencies::of(program);
+    let counts = !counters(program, &dependencies, &Recurrence::of(program, &dependencies)).is_empty();
+    let max_facts = if counts { budget.max_facts.min(MAX_COUNTING_FACTS) } else { budget.max_facts };
+    Ground::new(program, &Budget { max_facts, ..budget.clone() })
+}
+
 /// The bound is one more `never` property, which changes no run as long as it holds.
 fn supports(feature: Feature) -> bool {
     use Feature::*;
@@ -50,12 +66,11 @@ fn supports(feature: Feature) -> bool {
 
 fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     let (program, budget) = (subject.program, solver.budget);
-    if subject.ground(budget).is_some() || solver.options.reductions == Reductions::NONE {
+    if program.merges() || subject.ground(budget).is_some() || solver.options.reductions == Reductions::NONE {
         return None;
     }
     let bounded = bounded(program, budget)?;
-    let smaller = Subject::new(&bounded);
-    smaller.ground(budget)?;
+    let smaller = Subject { program: &bounded, ground: Some(Ground::new(&bounded, budget)?).into() };
     let (found, is_exceeded) = carry_over(program, solver.solve_subject(smaller));
     // If the bound is too low, the program itself is searched, as long as there is time and no violation is known.
     (!is_exceeded || found.has_violation() || budget.check().is_err()).then_some(found)
@@ -134,22 +149,36 @@ fn carry_over(program: &Program, mut found: Knowledge) -> (Knowledge, bool) {
     (Knowledge { contested, cut, ..found.without_outcome() }.with_divergence(divergence), is_exceeded)
 }
 
-/// Returns the expressions of a head whose values a rule computes with arithmetic.
+/// Returns the expressions whose values a rule computes with arithmetic, and puts into its head.
 fn computed(rule: &Rule) -> Vec<Expr> {
-    let mut variables: BTreeSet<VariableId> = BTreeSet::new();
+    let mut variables: BTreeMap<VariableId, Vec<Expr>> = BTreeMap::new();
     for condition in &rule.conditions {
-        if let Condition::Bind { variable, value, .. } = condition
-            && (value.computes() || value.variables().any(|read| variables.contains(&read)))
-        {
-            variables.insert(*variable);
+        if let Condition::Bind { variable, value, .. } = condition {
+            variables.insert(*variable, numbers(value, &variables));
         }
     }
-    let is_computed = |value: &&Expr| value.computes() || value.variables().any(|read| variables.contains(&read));
     let terms = rule.head.terms.iter().filter_map(|term| match term {
         HeadTerm::Expr(value) => Some(value),
         HeadTerm::Aggregate(_) => None,
     });
-    terms.filter(is_computed).cloned().collect()
+    terms.flat_map(|value| numbers(value, &variables)).collect()
+}
+
+/// Returns the computed numbers in the value of an expression. `variables` has those in the values of variables. A tuple,
+/// a set or a map only contains numbers.
+fn numbers(value: &Expr, variables: &BTreeMap<VariableId, Vec<Expr>>) -> Vec<Expr> {
+    let (mut open, mut found) = (vec![value], Vec::new());
+    while let Some(part) = open.pop() {
+        match part {
+            Expr::Constant(_) => {}
+            Expr::Variable(variable) => found.extend(variables.get(variable).into_iter().flatten().cloned()),
+            Expr::Apply(Function::Tuple | Function::Set | Function::Map | Function::Entries, parts) => {
+                open.extend(parts)
+            }
+            Expr::Negate(_) | Expr::Binary(..) | Expr::Apply(..) => found.push(part.clone()),
+        }
+    }
+    found
 }
 
 /// Returns the greatest absolute value of an integer in the facts of some simulated runs. Returns `None` if it still

@@ -2,17 +2,29 @@
 //!
 //! Ordered channels, `serial` and `drift` only remove runs, and some fair run always remains: in rounds, each node in
 //! turn receives what is in flight to it. So what is certain without the restrictions is certain with them, and a
-//! property that holds without them holds with them. If the search with restrictions leaves something open, the program
-//! may still have a single ultimate model without them. Then it is the model of all runs. The reverse is not true: runs
-//! that differ without the restrictions may be impossible with them.
+//! property that holds without them holds with them. If the program has a single ultimate model without them, this is
+//! the model of all runs. The reverse is not true: runs that differ without the restrictions may be impossible with them.
+//! All this is also true if only the order of channels is removed.
+//!
+//! Restrictions switch reductions off, and the order of a channel multiplies the states. So the search without them can be
+//! far smaller. It is attempted beside the search with them, and made in full if that search leaves something open.
 
 use super::{OF_RUNS, Simplification, Solver, Subject};
+use crate::attempts::{Attempt, Pace, with_attempts};
 use crate::instance::figures::Figures;
-use crate::knowledge::{Knowledge, Status};
-use dedalus::program::Feature;
+use crate::knowledge::{Cut, Knowledge, Status};
+use dedalus::program::{Delivery, Feature, Order, Program};
+use engine::reduce::Reductions;
+use semantics::budget::Bound;
 
 /// The simplification.
 pub const SIMPLIFICATION: Simplification = Simplification { name: "relaxation", supports, solve };
+
+/// Many programs need their restrictions, and a transition with a batch costs more than others. So the share is small.
+const PACE: Pace = Pace { first: 1 << 14, growth: 4, allowance: |work| work / 32 };
+
+/// An attempt analyzes the ground rules. It waits until the search has taken this many transitions for each of them.
+const TRANSITIONS_PER_RULE: usize = 32;
 
 /// Returns whether the argument above covers programs with a feature.
 fn supports(feature: Feature) -> bool {
@@ -30,16 +42,54 @@ fn supports(feature: Feature) -> bool {
     }
 }
 
-/// Returns what holds without the restrictions. No counterexample carries over.
+/// Returns the program with fewer and fewer restrictions.
+fn relaxed(program: &Program) -> Vec<Program> {
+    let unordered = (program.has(Feature::Fifo) && program.has(Feature::Serial)).then(|| {
+        let delivery = Delivery { serial: program.delivery.serial.clone(), ..Delivery::default() };
+        Program { order: Order::Any, delivery, ..program.clone() }
+    });
+    unordered.into_iter().chain(program.is_restricted().then(|| program.unrestricted())).collect()
+}
+
+/// Searches with the restrictions, and makes attempts without them.
 fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
-    if !subject.program.is_restricted() {
+    let (program, reductions) = (subject.program, solver.options.reductions);
+    let is_about_fair_runs = program.has(Feature::Outcome) || program.has(Feature::Finally);
+    if !program.is_restricted() || !is_about_fair_runs || reductions == Reductions::NONE {
         return None;
     }
-    let mut found = Solver { simplifications: OF_RUNS, ..solver.reborrow() }.solve(&subject.program.unrestricted());
+    let ground = subject.ground(solver.budget);
+    let rules: usize = ground.iter().flat_map(|ground| program.node_ids().map(|node| ground.rules(node).len())).sum();
+    let mut hopeful = relaxed(program);
+    let attempt = |solver: &mut Solver<'_>, _| {
+        for at in 0..hopeful.len() {
+            let found = solver.solve_subject(subject.with_network(&hopeful[at]));
+            let is_refuted = found.has_violation() || found.outcome.fails() || !found.contested.is_empty();
+            let has_models = found.models_complete || !solver.options.every_model;
+            let holds = found.outcome.holds() && has_models && found.properties.iter().all(Status::holds);
+            if holds {
+                return Attempt::Answers(Box::new(found));
+            }
+            if is_refuted || !matches!(found.cut, Some(Cut::Dismissed | Cut::Bound(Bound::Transitions))) {
+                // A program with even fewer restrictions has these runs, too.
+                hopeful.truncate(at);
+                break;
+            }
+        }
+        if hopeful.is_empty() { Attempt::Useless } else { Attempt::Unfinished }
+    };
+    let pace = Pace { first: PACE.first.max(TRANSITIONS_PER_RULE * rules), ..PACE };
+    Some(with_attempts(solver, pace, attempt, |solver| solver.solve_subject(subject.with_network(program))))
+}
+
+/// Returns what holds with fewer restrictions, if there are any. No counterexample carries over.
+pub(crate) fn solve_afterwards(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
+    let next = relaxed(program).into_iter().next().filter(|_| program.is_within(supports))?;
+    let mut found = Solver { simplifications: OF_RUNS, ..solver.reborrow() }.solve(&next);
     found.properties.iter_mut().filter(|status| status.fails()).for_each(|status| *status = Status::Open);
     if found.outcome.holds() {
         return Some(found);
     }
     let figures = Figures { searches: found.figures.searches, ..Figures::default() };
-    Some(Knowledge { figures, ..Knowledge::open(subject.program) })
+    Some(Knowledge { figures, ..Knowledge::open(program) })
 }

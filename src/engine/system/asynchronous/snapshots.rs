@@ -2,13 +2,16 @@
 //!
 //! There is a snapshot only once every node has taken its first step. Before that, no property is contradicted. With
 //! history, a node starts with the snapshot of its static facts.
+//!
+//! `finally` properties need only the snapshots that recur. A search can find these without snapshots in its states
+//! ([`Observed`]).
 
-use super::Asynchronous;
+use super::{Asynchronous, local};
 use crate::eval::store::FactId;
 use crate::reduce::observed;
-use dedalus::program::{Fact, Program, PropertyKind, RuleKind};
+use dedalus::program::{Fact, Feature, Program, PropertyKind, RuleKind};
 use rustc_hash::FxHashMap;
-use search::system::{Stop, System as _};
+use search::system::{Choice, Observed, Stop, System as _};
 use search::words::equal;
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
@@ -41,7 +44,53 @@ pub fn relations(program: &Program, with_history: bool) -> Vec<bool> {
     read
 }
 
+/// Returns whether snapshots matter although they do not recur: for `never`, for history, or because a rule may fail in one.
+pub fn are_always_needed(program: &Program) -> bool {
+    program.has(Feature::GlobalNever)
+        || program.has(Feature::History)
+        || program.observers.iter().any(|rule| rule.can_err)
+}
+
+impl Observed for Asynchronous<'_> {
+    fn local(&self, state: &[u32], node: u32) -> u32 {
+        local(state, node)
+    }
+
+    fn shows(&mut self, state: &[u32], choice: Choice) -> Result<u32, Stop> {
+        Ok(self.moved(state, choice)?.snapshot + 1)
+    }
+
+    fn contradicted_by(&mut self, state: &[u32], snapshot: &[u32]) -> Result<Vec<u32>, Stop> {
+        let (nodes, ledger) = state.split_at(2 * snapshot.len());
+        Ok(self.contradictions(&[nodes, snapshot, ledger].concat())?.to_vec())
+    }
+}
+
 impl Asynchronous<'_> {
+    /// Whether there is a `finally` or `finally never` property.
+    pub(super) fn has_eventual_properties(&self) -> bool {
+        self.program.properties.iter().any(|property| property.kind.is_eventual())
+    }
+
+    /// See [`search::system::System::contradicted`].
+    pub(super) fn eventual_contradictions(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
+        let program = self.program;
+        if !self.has_eventual_properties() {
+            return Ok(Vec::new());
+        }
+        if self.observers {
+            let is_eventual = |&&index: &&u32| program.properties[index as usize].kind.is_eventual();
+            return Ok(self.contradictions(state)?.iter().filter(is_eventual).copied().collect());
+        }
+        let mut snapshot = vec![1; program.nodes.len()];
+        for (node, shown) in (0..).zip(&mut snapshot) {
+            if !self.has_stopped(state, node) {
+                *shown = self.shows(state, Choice { node, inbox: 0, rest: 0, incidents: 0 })?;
+            }
+        }
+        self.contradicted_by(state, &snapshot)
+    }
+
     /// Whether observers may find less if the step of `node` from `state` to `next` is taken before steps of other
     /// nodes.
     pub(super) fn is_seen_early(&self, state: &[u32], next: &[u32], node: u32) -> bool {
@@ -116,7 +165,7 @@ impl Asynchronous<'_> {
 
     /// Computes what [`Self::contradictions`] returns.
     fn observe(&self, state: &[u32]) -> Result<Vec<u32>, Stop> {
-        let (program, snapshots) = (self.program, self.snapshots(state));
+        let (program, snapshots) = (self.program, &state[2 * self.nodes()..3 * self.nodes()]);
         if snapshots.is_empty() || snapshots.contains(&0) {
             return Ok(Vec::new());
         }

@@ -27,6 +27,8 @@ pub struct Caches {
     pub consequences: Cache<4, Consequences>,
     /// The results of [`Asynchronous::record`].
     pub recorded: Cache<4, [u32; 2]>,
+    /// The output facts of a step, by node, local state and inbox.
+    pub outputs: Cache<3, u32>,
 }
 
 impl Asynchronous<'_> {
@@ -143,7 +145,8 @@ impl Asynchronous<'_> {
         let buffer = if is_plain { buffer } else { self.set_timers(buffer, &mut facts) };
         let (reduced, steps) = (&self.reduced, &self.steps);
         let relation = |fact| steps.fact(FactId(fact)).relation;
-        let exact = |fact| if self.pumped.contains(&(to, fact)) { Count::UpToCap } else { Count::Exact };
+        let pumped: Vec<u32> = facts.iter().copied().filter(|&fact| self.is_pumped((to, fact))).collect();
+        let exact = |fact| if pumped.contains(&fact) { Count::UpToCap } else { Count::Exact };
         let presence = |fact| reduced.is_kept(self.program, to, relation(fact)).then_some(Count::Presence);
         let count = |fact| reduced.count(to, fact).or_else(|| presence(fact)).unwrap_or_else(|| exact(fact));
         let after = if facts.is_empty() {

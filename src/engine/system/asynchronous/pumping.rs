@@ -1,0 +1,40 @@
+//! Finds the messages of which a loop adds copies ([`crate::network`]).
+
+use super::{Asynchronous, buffer, local};
+use crate::eval::store::FactId;
+use crate::network::EMPTY;
+use search::system::MessageKey;
+
+impl Asynchronous<'_> {
+    /// Whether the copies of a message are counted only up to the cap.
+    pub(super) fn is_pumped(&self, message @ (_, fact): MessageKey) -> bool {
+        self.pumped.contains(&message) || self.pumped_relations.contains(&self.steps.fact(FactId(fact)).relation)
+    }
+
+    /// See [`search::system::System::grew`].
+    pub(super) fn has_grown(&self, state: &[u32], next: &[u32]) -> bool {
+        self.program.node_ids().filter(|node| ![EMPTY, buffer(state, node.0)].contains(&buffer(next, node.0))).any(
+            |node| {
+                let most = self.traffic.most(buffer(next, node.0));
+                most >= 2 && most.is_power_of_two() && most > self.traffic.most(buffer(state, node.0))
+            },
+        )
+    }
+
+    /// See [`search::system::System::pumped`].
+    pub(super) fn pumped_between(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>> {
+        let mut more = Vec::new();
+        if self.ledger.is_some() && earlier.last() != later.last() {
+            return None;
+        }
+        if self.program.node_ids().any(|node| local(earlier, node.0) != local(later, node.0)) {
+            return None;
+        }
+        for node in self.program.node_ids() {
+            let (before, after) = (buffer(earlier, node.0), buffer(later, node.0));
+            let grown = self.traffic.covered(before, after, node.0)?;
+            more.extend(grown.into_iter().filter(|&pair| !self.is_pumped(pair) && !self.is_timer(pair.1)));
+        }
+        (!more.is_empty()).then_some(more)
+    }
+}

@@ -1,0 +1,118 @@
+//! Attempts beside a search: other searches that may give its answer much sooner.
+//!
+//! The main search pauses when it has reached a certain size. The attempt then gets an amount of work in proportion to
+//! this size. If that is not enough, it starts over with more work later. So an attempt that never helps costs a fixed share.
+//! Work is counted in transitions, so the same problem always gets the same answer.
+
+use crate::instance::searcher::{Searcher, Task};
+use crate::knowledge::Knowledge;
+use crate::simplify::Solver;
+use engine::system::asynchronous::Asynchronous;
+use search::explore::{Exploration, Progress, Supervisor, explore_until};
+use search::system::System as _;
+use semantics::budget::Budget;
+use std::ops::ControlFlow;
+
+/// When attempts take place, and how much work they get.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Pace {
+    /// The number of transitions of the main search at the first attempt.
+    pub first: usize,
+    /// The factor by which the main search grows between two attempts.
+    pub growth: usize,
+    /// Returns the maximum number of transitions of an attempt, for those of the main search.
+    pub allowance: fn(usize) -> usize,
+}
+
+/// The result of an attempt.
+pub(crate) enum Attempt {
+    /// The main search is no longer needed.
+    Answers(Box<Knowledge>),
+    /// An attempt with more work may give the answer.
+    Unfinished,
+    /// There is nothing to attempt yet.
+    Waits,
+    /// No attempt will give the answer.
+    Useless,
+}
+
+/// Adds up the transitions of searches that follow each other.
+#[derive(Debug, Default)]
+struct Work {
+    earlier: usize,
+    latest: Progress,
+}
+
+impl Work {
+    fn count(&mut self, now: Progress) -> usize {
+        if now.expanded < self.latest.expanded {
+            self.earlier += self.latest.transitions;
+        }
+        self.latest = now;
+        self.earlier + now.transitions
+    }
+}
+
+/// Runs searches in this process, and lists no more choices than a search may take.
+struct Limited;
+
+impl Searcher for Limited {
+    fn explore(
+        &mut self,
+        system: &mut Asynchronous<'_>,
+        _: Task<'_>,
+        budget: &Budget,
+        supervisor: &mut Supervisor<'_>,
+    ) -> Exploration {
+        system.limit_choices(Some(budget.max_transitions.min(engine::network::MAX_DELIVERIES as usize)));
+        explore_until(system, budget, None, supervisor)
+    }
+}
+
+/// Returns the result of `main`, or that of an attempt beside it. `attempt` also gets the work of the main search so far.
+/// Its searches are dismissed as soon as they seem to violate a `never` property, and it is not made again.
+pub(crate) fn with_attempts(
+    solver: &mut Solver<'_>,
+    pace: Pace,
+    mut attempt: impl FnMut(&mut Solver<'_>, usize) -> Attempt,
+    main: impl FnOnce(&mut Solver<'_>) -> Knowledge,
+) -> Knowledge {
+    let Solver { budget, options, simplifications, .. } = *solver;
+    let (mut work, mut turn, mut answer) = (Work::default(), Some(pace.first), None);
+    // The progress that the caller sees includes the attempts.
+    let mut beside = Progress::default();
+    let mut supervisor = |own: Progress| {
+        let report = |beside: Progress| Progress { share: own.share, ..own.after(beside.states, beside.transitions) };
+        (solver.supervisor)(report(beside))?;
+        let done = work.count(own);
+        if turn.is_some_and(|turn| done >= turn) && !own.alarm {
+            let allowance = (pace.allowance)(done).min(budget.max_transitions);
+            let (before, mut spent, mut flow) = (beside, Work::default(), ControlFlow::Continue(()));
+            let mut alarm = false;
+            let mut watch = |now: Progress| {
+                let transitions = spent.count(now);
+                let states = beside.states.max(before.states + now.states);
+                beside = Progress { states, transitions: before.transitions + transitions, ..before };
+                alarm |= now.alarm;
+                flow = (solver.supervisor)(report(beside));
+                if alarm || transitions > allowance { ControlFlow::Break(()) } else { flow }
+            };
+            let budget = &Budget { max_transitions: allowance, ..budget.clone() };
+            let side = &mut Solver { budget, options, simplifications, searcher: &mut Limited, supervisor: &mut watch };
+            match attempt(side, done) {
+                Attempt::Answers(found) => (turn, answer) = (None, Some(*found)),
+                Attempt::Unfinished if !alarm => turn = Some(done.saturating_mul(pace.growth)),
+                Attempt::Waits => {}
+                Attempt::Unfinished | Attempt::Useless => turn = None,
+            }
+            flow?;
+        }
+        if answer.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    };
+    let searcher = &mut *solver.searcher;
+    let found = main(&mut Solver { budget, options, simplifications, searcher, supervisor: &mut supervisor });
+    let Some(mut answer) = answer else { return found };
+    answer.figures.searches += found.figures.searches;
+    answer.figures.local_steps += found.figures.local_steps;
+    answer
+}
