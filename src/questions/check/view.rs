@@ -147,7 +147,8 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> 
         parts.push(points::part(case, points));
     }
     parts.extend(minimized(case));
-    parts.push(view::rows("search", view::search(statistics, figures)).shown(Shown::Verbose));
+    let search = view::search(statistics, figures).into_iter().chain(size::obstacles(case)).collect();
+    parts.push(view::rows("search", search).shown(Shown::Verbose));
     let graph = vec![Block::Graph(case.program, &case.analysis.dependencies)];
     parts.push(Part::new("graph", graph).heading("Which relation reads which").shown(Shown::OnPage));
     let points = case.analysis.points_of_order.iter().map(|point| point.span).collect();

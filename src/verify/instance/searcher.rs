@@ -36,13 +36,15 @@ pub trait Searcher {
         supervisor: &mut Supervisor<'_>,
     ) -> Exploration;
 
-    /// Runs a search on tables of local steps, which `identity` identifies. It always runs in this process.
+    /// Runs a search on tables of local steps, in this process. A checkpoint recognizes it by its identity.
     fn search_tables(
         &mut self,
         search: &mut TableSearch<'_>,
-        identity: &dyn Debug,
+        _identity: &dyn Debug,
         supervisor: &mut Supervisor<'_>,
-    ) -> End;
+    ) -> End {
+        search.run(None, supervisor)
+    }
 
     /// Records that the latest search could go on with greater limits, although the answer may not say so.
     fn note_limit(&mut self) {}

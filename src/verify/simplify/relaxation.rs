@@ -42,12 +42,15 @@ fn supports(feature: Feature) -> bool {
     }
 }
 
+/// Returns the program without the order of its channels, and without `drift`.
+pub(super) fn unordered(program: &Program) -> Program {
+    let delivery = Delivery { serial: program.delivery.serial.clone(), ..Delivery::default() };
+    Program { order: Order::Any, delivery, ..program.clone() }
+}
+
 /// Returns the program with fewer and fewer restrictions.
 fn relaxed(program: &Program) -> Vec<Program> {
-    let unordered = (program.has(Feature::Fifo) && program.has(Feature::Serial)).then(|| {
-        let delivery = Delivery { serial: program.delivery.serial.clone(), ..Delivery::default() };
-        Program { order: Order::Any, delivery, ..program.clone() }
-    });
+    let unordered = (program.has(Feature::Fifo) && program.has(Feature::Serial)).then(|| unordered(program));
     unordered.into_iter().chain(program.is_restricted().then(|| program.unrestricted())).collect()
 }
 

@@ -3,8 +3,12 @@
 //! The general search remains for two kinds of program. If a program is grounded, and neither restrictions nor restarts
 //! nor history switch them off, the reductions on ground rules leave out more. And only the general search can count
 //! messages that pile up on an ordered channel.
+//!
+//! The order of channels only removes runs. So a property that holds without it holds with it, and a search without it is
+//! attempted beside the other.
 
-use super::{Simplification, Solver, Subject};
+use super::{Simplification, Solver, Subject, relaxation};
+use crate::attempts::{Attempt, Pace, with_attempts};
 use crate::instance::figures::Figures;
 use crate::instance::part::Part;
 use crate::instance::shorten_violations;
@@ -25,6 +29,9 @@ const UNREDUCED: [Feature; 7] = {
     [Serial, Fifo, Drift, Restarts, Duplications, Inputs, History]
 };
 
+/// On an ordered channel, no message is dead and no state is covered. So the search without the order is often smaller.
+const UNORDERED: Pace = Pace { first: 1 << 14, growth: 4, allowance: |work| work / 2 };
+
 fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     let (program, options) = (subject.program, solver.options);
     let is_wanted = options.reductions.tables && !options.recheck && !program.properties.is_empty();
@@ -35,6 +42,27 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     if !is_forced && !UNREDUCED.iter().any(|&feature| program.has(feature)) && subject.ground(solver.budget).is_some() {
         return None;
     }
+    if !program.has(Feature::Fifo) {
+        return search(program, solver);
+    }
+    let unordered = relaxation::unordered(program);
+    let attempt = |solver: &mut Solver<'_>, _| match search(&unordered, solver) {
+        Some(found) if found.properties.iter().all(Status::holds) => Attempt::Answers(Box::new(found)),
+        Some(found)
+            if !found.has_violation() && matches!(found.cut, Some(Cut::Dismissed | Cut::Bound(Bound::Transitions))) =>
+        {
+            Attempt::Unfinished
+        }
+        _ => Attempt::Useless,
+    };
+    Some(with_attempts(solver, UNORDERED, attempt, |solver| {
+        search(program, solver).unwrap_or_else(|| solver.solve(program))
+    }))
+}
+
+/// Returns `None` if messages pile up on an ordered channel.
+fn search(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
+    let options = solver.options;
     let mut search = TableSearch::new(program, &solver.budget.search_share(), options.reductions);
     let cut = match solver.searcher.search_tables(&mut search, &(program, options), solver.supervisor) {
         End::Complete => None,

@@ -3,6 +3,7 @@
 use crate::check::Case;
 use crate::view::advice::large_search;
 use dedalus::program::RelationId;
+use engine::tables::symmetry::{self, Obstacle};
 use report::document::{Block, Part, Row};
 
 /// The maximum number of names in a row.
@@ -27,4 +28,15 @@ pub(super) fn part<'a>(case: &Case<'_>) -> Option<Part<'a>> {
     ];
     let heading = format!("What varies most, in a sample of {} states", variety.states);
     Some(Part::new("size", vec![Block::Rows(rows.into_iter().filter_map(row).collect())]).heading(heading))
+}
+
+/// Returns what prevents the symmetry of nodes with the same facts, if the search could have used it.
+pub(super) fn obstacles(case: &Case<'_>) -> Vec<Row> {
+    let row = |obstacle: Obstacle| {
+        let nodes: Vec<String> = obstacle.nodes.iter().map(|&node| case.program.symbols.show(node)).collect();
+        let (nodes, place) = (nodes.join(", "), case.sources.place(obstacle.span));
+        Row::new("no symmetry", format!("{nodes} have the same facts, but {place} {}", obstacle.verb()))
+    };
+    let tables = case.answer.known.figures.tables;
+    tables.iter().flat_map(|_| symmetry::obstacles(case.program)).map(row).collect()
 }
