@@ -108,6 +108,8 @@ pub enum Mutation {
     Unconfirmed,
     /// A message counts as dead although observers or properties notice it.
     DeadUnseen,
+    /// A message counts as dead although outputs show it.
+    DeadOutputs,
     /// Nodes that receive batches drop dead messages too.
     DeadInBatch,
     /// A restart does not count among the steps that can revive a message.

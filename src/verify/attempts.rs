@@ -7,6 +7,7 @@
 use crate::instance::searcher::{Searcher, Task};
 use crate::knowledge::Knowledge;
 use crate::simplify::Solver;
+use engine::network::MAX_DELIVERIES;
 use engine::system::asynchronous::Asynchronous;
 use search::explore::{Exploration, Progress, Supervisor, explore_until};
 use search::system::System as _;
@@ -53,8 +54,11 @@ impl Work {
     }
 }
 
-/// Runs searches in this process, and lists no more choices than a search may take.
-struct Limited;
+/// Runs the searches of an attempt in this process. They list no more choices than they may take.
+struct Limited {
+    /// The number of transitions that all further searches may take together.
+    left: usize,
+}
 
 impl Searcher for Limited {
     fn explore(
@@ -64,8 +68,12 @@ impl Searcher for Limited {
         budget: &Budget,
         supervisor: &mut Supervisor<'_>,
     ) -> Exploration {
-        system.limit_choices(Some(budget.max_transitions.min(engine::network::MAX_DELIVERIES as usize)));
-        explore_until(system, budget, None, supervisor)
+        let budget = Budget { max_transitions: budget.max_transitions.min(self.left), ..budget.clone() };
+        system.limit_choices(Some(budget.max_transitions.min(MAX_DELIVERIES as usize)));
+        let found = explore_until(system, &budget, None, supervisor);
+        system.limit_choices(None);
+        self.left = self.left.saturating_sub(found.statistics.taken);
+        found
     }
 }
 
@@ -79,12 +87,15 @@ pub(crate) fn with_attempts(
 ) -> Knowledge {
     let Solver { budget, options, simplifications, .. } = *solver;
     let (mut work, mut turn, mut answer) = (Work::default(), Some(pace.first), None);
+    if std::env::var_os("WS_SOON").is_some() {
+        turn = Some(0);
+    }
     // The progress that the caller sees includes the attempts.
     let mut beside = Progress::default();
     let mut supervisor = |own: Progress| {
         let report = |beside: Progress| Progress { share: own.share, ..own.after(beside.states, beside.transitions) };
         (solver.supervisor)(report(beside))?;
-        let done = work.count(own);
+        let done = work.count(own) + if std::env::var_os("WS_SOON").is_some() { 1 << 18 } else { 0 };
         if turn.is_some_and(|turn| done >= turn) && !own.alarm {
             let allowance = (pace.allowance)(done).min(budget.max_transitions);
             let (before, mut spent, mut flow) = (beside, Work::default(), ControlFlow::Continue(()));
@@ -98,7 +109,8 @@ pub(crate) fn with_attempts(
                 if alarm || transitions > allowance { ControlFlow::Break(()) } else { flow }
             };
             let budget = &Budget { max_transitions: allowance, ..budget.clone() };
-            let side = &mut Solver { budget, options, simplifications, searcher: &mut Limited, supervisor: &mut watch };
+            let searcher = &mut Limited { left: allowance };
+            let side = &mut Solver { budget, options, simplifications, searcher, supervisor: &mut watch };
             match attempt(side, done) {
                 Attempt::Answers(found) => (turn, answer) = (None, Some(*found)),
                 Attempt::Unfinished if !alarm => turn = Some(done.saturating_mul(pace.growth)),

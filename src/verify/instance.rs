@@ -9,8 +9,9 @@
 //!   is contested.
 //!
 //! If neither decides a fact, K grows, up to [`MAX_COPIES`], or further if a node is `serial`. If a limit then cuts the
-//! search, its exactly counted part still counts. Two smaller searches are attempted beside it ([`repeated`]).
+//! search, its exactly counted part still counts. Smaller searches are attempted beside it ([`coarse`]).
 
+pub mod coarse;
 mod extend;
 pub mod figures;
 mod judge;
@@ -18,16 +19,15 @@ mod orbits;
 pub(crate) mod part;
 pub mod recheck;
 mod recount;
-pub mod repeated;
 pub mod searcher;
 #[cfg(feature = "timely")]
 pub mod workers;
 
 use crate::attempts::with_attempts;
+use crate::instance::coarse::Coarse;
 use crate::instance::figures::Figures;
 use crate::instance::judge::Judge;
 use crate::instance::part::Part;
-use crate::instance::repeated::Repeated;
 use crate::instance::searcher::{Alone, Searcher, Task};
 use crate::knowledge::{Cut, Ending, Knowledge, Model};
 use crate::simplify::{OF_RUNS, Solver, relaxation};
@@ -152,14 +152,14 @@ pub(crate) fn explore_part(part: &Part<'_>, solver: &mut Solver<'_>) -> Knowledg
     let program = part.program();
     let is_about_fair_runs = program.has(Feature::Outcome) || program.has(Feature::Finally);
     let is_wanted = is_about_fair_runs && part.wants_run.is_none() && solver.options.reductions != Reductions::NONE;
-    if !is_wanted || !program.is_within(repeated::supports) {
+    if !is_wanted || !program.is_within(coarse::supports) {
         return count_copies(part, solver, &mut |_| ());
     }
-    let (pumped, mut repeated) = (RefCell::new(BTreeSet::new()), Repeated::new(part));
+    let (pumped, mut coarse) = (RefCell::new(BTreeSet::new()), Coarse::new(part, solver.options.reductions));
     with_attempts(
         solver,
-        repeated::PACE,
-        |solver, work| repeated.attempt(&pumped.borrow(), solver, work),
+        coarse::PACE,
+        |solver, work| coarse.attempt(&pumped.borrow(), solver, work),
         |solver| count_copies(part, solver, &mut |relation| _ = pumped.borrow_mut().insert(relation)),
     )
 }
@@ -184,7 +184,8 @@ fn count_copies(part: &Part<'_>, solver: &mut Solver<'_>, on_pumped: &mut dyn Fn
             best.limit_models(options.max_models);
             break;
         }
-        let figures = searches.figures_of(&system, &found);
+        let cap = if searches.counting.is_exact() { 0 } else { searches.counting.cap };
+        let figures = searches.figures.with_search(&system, &found, cap);
         let budget_to_judge = budget.after_interrupt();
         let mut judge = Judge { part, budget: &budget_to_judge, options, system, found, figures };
         let best = best.insert(judge.knowledge());
@@ -258,6 +259,12 @@ impl<'p> Searches<'p> {
             let mut supervisor = |now: Progress| (solver.supervisor)(Progress { alarm: alarm || now.alarm, ..now });
             let found = solver.searcher.explore(&mut system, task, &solver.budget.search_share(), &mut supervisor);
             system.settle();
+            if std::env::var_os("WS_TRACE").is_some() {
+                eprintln!(
+                    "main {} {} {} {:?}",
+                    self.counting.cap, found.statistics.states, found.statistics.taken, found.stopped
+                );
+            }
             self.figures.searches += 1;
             self.figures.local_steps += found.statistics.taken as u64;
             if !self.starts_over(&system, &found) {
@@ -280,12 +287,7 @@ impl<'p> Searches<'p> {
             // With persistent sets, a node that resends messages may take many steps before their addressee takes one.
             // The search would then miss loops with exact message counts.
             Some(Stopped::Pumped(messages)) => {
-                let messages = messages.iter().map(|&message| system.sent_message(message));
-                if self.counting.relations.is_empty() {
-                    self.counting.pumped.extend(messages);
-                } else {
-                    self.counting.relations.extend(messages.map(|(_, message)| message.fact.relation));
-                }
+                self.counting.pumped.extend(messages.iter().map(|&message| system.sent_message(message)));
                 self.reductions.persistent = false;
             }
             // Without persistent sets and symmetry, the search may find the loop that adds copies sooner. A renamed state
@@ -298,24 +300,6 @@ impl<'p> Searches<'p> {
             _ => return false,
         }
         true
-    }
-
-    /// Returns the statistics of all searches, of which `found` is the last one.
-    fn figures_of(&self, system: &Asynchronous<'_>, found: &Exploration) -> Figures {
-        let statistics = found.statistics;
-        Figures {
-            states: statistics.states,
-            frontier: statistics.states - statistics.expanded(),
-            transitions: statistics.transitions(),
-            // For each state but the first, there is one transition that led to a new state.
-            duplicates: (statistics.transitions() + 1).saturating_sub(statistics.states),
-            eager_messages: system.eager_messages(),
-            in_part: statistics.partial,
-            again: statistics.again,
-            mapped: statistics.mapped,
-            cap: if self.counting.is_exact() { 0 } else { self.counting.cap.max(1) },
-            ..self.figures
-        }
     }
 }
 

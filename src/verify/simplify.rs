@@ -5,6 +5,7 @@
 
 pub mod bounded;
 pub mod choice;
+pub mod invariants;
 pub mod losses;
 pub mod needed_faults;
 pub mod relaxation;
@@ -25,6 +26,7 @@ use std::cell::OnceCell;
 
 /// The simplifications that are tried before a search, in this order.
 pub const ALL: &[Simplification] = &[
+    invariants::SIMPLIFICATION,
     needed_faults::SIMPLIFICATION,
     relevant::SIMPLIFICATION,
     tables::SIMPLIFICATION,
@@ -36,7 +38,7 @@ pub const ALL: &[Simplification] = &[
 ];
 
 /// The simplifications that leave the question as it is: they ignore `choice`, and keep all faults and rules.
-pub const OF_RUNS: &[Simplification] = ALL.split_at(4).1;
+pub const OF_RUNS: &[Simplification] = ALL.split_at(5).1;
 
 /// One way to solve a problem by solving smaller ones.
 #[derive(Debug, Clone, Copy)]

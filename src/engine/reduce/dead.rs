@@ -1,7 +1,7 @@
 //! Dead messages: messages that can no longer have an effect, such as those of an earlier term.
 //!
 //! A message is *quiet* in a local state if the step that delivers it has the same result as the idle step: the same next
-//! local state, messages, snapshot and violations. It is *dead* there if it is quiet in this local state and in all that
+//! local state, messages, snapshot, output facts and violations. It is *dead* there if it is quiet in this local state and in all that
 //! follow it. A search drops dead messages.
 //!
 //! **Guess and check.** Which local states follow is known only after the search. So the search guesses from the steps
@@ -55,6 +55,7 @@ pub struct DeadMessages {
     is_dropped: FxHashSet<Pair>,
     /// The results of [`Self::prune`], by node, local state and buffer.
     pruned: FxHashMap<[u32; 3], u32>,
+    compares_outputs: bool,
     epoch: u32,
     tests: u32,
     budget: Budget,
@@ -78,6 +79,7 @@ impl DeadMessages {
             dropped: Vec::new(),
             is_dropped: FxHashSet::default(),
             pruned: FxHashMap::default(),
+            compares_outputs: !program.outputs.is_empty() && mutation != Some(Mutation::DeadOutputs),
             epoch: 0,
             tests: 0,
             budget: budget.clone(),
@@ -208,7 +210,11 @@ impl DeadMessages {
                 (idle.next, idle.sent) == (moved.next, moved.sent)
             }
             // Steps that violate properties may violate different ones.
-            (Ok(idle), Ok(moved)) => idle == moved && !moved.alarm,
+            (Ok(idle), Ok(moved)) => {
+                let shows_same =
+                    |steps: &mut LocalSteps| steps.outputs(node, local, &[]) == steps.outputs(node, local, &[fact]);
+                idle == moved && !moved.alarm && (!self.compares_outputs || shows_same(steps))
+            }
             _ => false,
         };
         let status = if is_quiet { Status::Quiet(0) } else { Status::Alive };

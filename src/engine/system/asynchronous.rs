@@ -6,6 +6,7 @@
 //! exactly if these numbers are equal, because the future of a node depends on nothing else.
 
 mod batches;
+pub mod dropping;
 mod history;
 mod incidents;
 mod ledger;
@@ -82,6 +83,7 @@ pub struct Asynchronous<'p> {
     pumped: FxHashSet<(u32, u32)>,
     pumped_relations: BTreeSet<RelationId>,
     ends_at_cap: bool,
+    dropping: Option<Box<dropping::Dropping>>,
     /// Whether states contain snapshots.
     observers: bool,
     histories: Option<Histories>,
@@ -152,6 +154,7 @@ impl<'p> Asynchronous<'p> {
             pumped,
             pumped_relations: counting.relations.clone(),
             ends_at_cap: counting.ends_at_cap,
+            dropping: None,
             observers,
             histories,
             ledger,
@@ -313,7 +316,8 @@ impl System for Asynchronous<'_> {
         Self: 's,
     {
         Some(Box::new(Asynchronous {
-            steps: self.steps.fork()?,
+            steps: self.dropping.is_none().then(|| self.steps.fork())??,
+            dropping: None,
             traffic: self.traffic.clone(),
             messages: Pairs::default(),
             outputs: Pairs::default(),

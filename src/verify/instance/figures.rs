@@ -3,7 +3,8 @@
 use crate::instance::recheck::Rechecked;
 use dedalus::program::NodeId;
 use engine::reduce::Reductions;
-use search::explore::Progress;
+use engine::system::asynchronous::Asynchronous;
+use search::explore::{Exploration, Progress};
 
 /// The statistics of one or several searches.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
@@ -54,6 +55,24 @@ pub struct Figures {
 }
 
 impl Figures {
+    /// Returns the statistics of all searches, of which `found` is the last one. It has this cap.
+    pub(super) fn with_search(self, system: &Asynchronous<'_>, found: &Exploration, cap: u32) -> Figures {
+        let statistics = found.statistics;
+        Figures {
+            states: statistics.states,
+            frontier: statistics.states - statistics.expanded(),
+            transitions: statistics.transitions(),
+            // For each state but the first, there is one transition that led to a new state.
+            duplicates: (statistics.transitions() + 1).saturating_sub(statistics.states),
+            eager_messages: system.eager_messages(),
+            in_part: statistics.partial,
+            again: statistics.again,
+            mapped: statistics.mapped,
+            cap,
+            ..self
+        }
+    }
+
     /// Adds the statistics of another instance.
     pub fn add(&mut self, other: &Figures) {
         self.states += other.states;

@@ -6,7 +6,7 @@
 //! find out which copies are in flight.
 
 use dedalus::program::{Fact, LocatedFact, NodeId, Program};
-use dedalus::schedule::{Schedule, ScheduledStep};
+use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use semantics::budget::Budget;
 use semantics::simulate::{Buffer, Impossible, Simulation};
 use std::collections::{BTreeMap, BTreeSet};
@@ -126,6 +126,31 @@ pub fn recount(
     }
     let cycle = take(&mut completion, &schedule.cycle)?;
     Ok(Schedule { stem, cycle })
+}
+
+/// Adds a step for each copy that a lasso leaves in flight, before its loop and at the end of its loop. This completes a run
+/// of a search that drops dead messages, unless idle steps have an effect there.
+pub fn deliver_leftovers(program: &Program, schedule: &mut Schedule) {
+    let Schedule { stem, cycle } = schedule;
+    let delivered = cycle.iter().flat_map(|step| step.deliver.iter().map(|copies| (step.node, copies.fact.clone())));
+    let delivered: BTreeSet<(NodeId, Fact)> = delivered.collect();
+    let mut simulation = Simulation::new(program, &Budget::default());
+    for steps in [stem, cycle] {
+        if steps.iter().any(|step| simulation.deliver(step).is_err()) {
+            return;
+        }
+        let first = steps.len();
+        for node in program.node_ids() {
+            let left = simulation.in_flight_to(node).into_iter();
+            for copies in left.filter(|copies| !delivered.contains(&(node, copies.fact.clone()))) {
+                let step = ScheduledStep::of(node, [Delivered { copies: 1, ..copies.clone() }]);
+                steps.extend((0..copies.copies).map(|_| step.clone()));
+            }
+        }
+        if steps[first..].iter().any(|step| simulation.deliver(step).is_err()) {
+            return;
+        }
+    }
 }
 
 fn take<F: Fn(NodeId, &Fact) -> Timing>(

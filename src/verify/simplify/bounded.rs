@@ -19,6 +19,7 @@ use dedalus::program::{
     Comparator, Condition, Destination, Expr, Feature, Head, HeadTerm, Kind, Program, Property, PropertyKind, Relation,
     RelationId, Rule, RuleKind, Value, VariableId,
 };
+use dedalus::source::Span;
 use engine::eval::ground::Ground;
 use engine::reduce::Reductions;
 use semantics::StepRecord;
@@ -42,6 +43,9 @@ const FACTS: usize = 2_000;
 
 /// The maximum bound. Programs that compute greater values are searched without a bound.
 const MAX_BOUND: i64 = 1 << 10;
+
+/// What is added to the bound if simulated runs probably miss the greatest values.
+const MARGIN: i64 = 2;
 
 /// The maximum number of facts and rule instances when a program with a counter is grounded. It usually has infinitely many.
 const MAX_COUNTING_FACTS: usize = 1 << 13;
@@ -69,39 +73,27 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     if program.merges() || subject.ground(budget).is_some() || solver.options.reductions == Reductions::NONE {
         return None;
     }
-    let bounded = bounded(program, budget)?;
-    let smaller = Subject { program: &bounded, ground: Some(Ground::new(&bounded, budget)?).into() };
+    if program.rules.iter().all(|rule| computed(rule).is_empty()) {
+        return None;
+    }
+    let most = greatest(program, budget).filter(|&most| most <= MAX_BOUND)?;
+    // Simulated runs have no faults. And if nodes receive one message at a time, they miss more of the orders.
+    let is_rough = program.faults.allow_any() || program.has(Feature::Serial);
+    let mut bounds = is_rough.then_some(most + MARGIN).into_iter().chain([most]);
+    let (ground, bounded) = bounds.find_map(|most| {
+        let bounded = bounded(program, most);
+        Ground::new(&bounded, budget).map(|ground| (ground, bounded))
+    })?;
+    let smaller = Subject { program: &bounded, ground: Some(ground).into() };
     let (found, is_exceeded) = carry_over(program, solver.solve_subject(smaller));
     // If the bound is too low, the program itself is searched, as long as there is time and no violation is known.
     (!is_exceeded || found.has_violation() || budget.check().is_err()).then_some(found)
 }
 
-/// Returns the program with a bound for the results of arithmetic, as simulated runs suggest it. Returns `None` if no
-/// rule computes an integer, or if the values seem to grow forever.
-fn bounded(program: &Program, budget: &Budget) -> Option<Program> {
-    if program.rules.iter().all(|rule| computed(rule).is_empty()) {
-        return None;
-    }
-    let most = greatest(program, budget).filter(|&most| most <= MAX_BOUND)?;
-    let exceeded = RelationId(u32::try_from(program.relations.len()).ok()?);
-    let mut bounded = program.clone();
-    let span = program.rules[0].span;
-    bounded.relations.push(Relation {
-        name: "integer_exceeded".to_string(),
-        arity: 0,
-        kind: Kind::Idb,
-        lattice: None,
-        observer: false,
-        builtin: false,
-        normalised: false,
-        span,
-    });
-    bounded.strata.push(program.strata.iter().max().map_or(0, |last| last + 1));
-    bounded.observer_strata.push(0);
-    bounded.integers.push(Vec::new());
-    // The new property must not end the question about the outcome.
-    bounded.outputs_declared = program.asks_for_outcome();
-    bounded.properties.push(Property { kind: PropertyKind::Never, relation: exceeded, span, promise: None });
+/// Returns the program with a bound for the results of arithmetic. It must have a rule.
+fn bounded(program: &Program, most: i64) -> Program {
+    let (mut bounded, span) = (program.clone(), program.rules[0].span);
+    let exceeded = add_never(&mut bounded, "integer_exceeded", false, span);
     for at in 0..program.rules.len() {
         for value in computed(&program.rules[at]) {
             let compare = |comparator, bound| Condition::Compare {
@@ -120,7 +112,30 @@ fn bounded(program: &Program, budget: &Budget) -> Option<Program> {
             bounded.rules[at].conditions.extend([compare(Comparator::Le, most), compare(Comparator::Ge, -most)]);
         }
     }
-    Some(bounded)
+    bounded
+}
+
+/// Adds a relation without columns and rules, and a last property which says that it never holds.
+pub(super) fn add_never(program: &mut Program, name: &str, observer: bool, span: Span) -> RelationId {
+    let (relation, name) = (RelationId(program.relations.len() as u32), name.to_string());
+    let (arity, kind) = (0, Kind::Idb);
+    program.relations.push(Relation {
+        name,
+        arity,
+        kind,
+        lattice: None,
+        observer,
+        builtin: false,
+        normalised: false,
+        span,
+    });
+    program.strata.push(program.strata.iter().max().map_or(0, |last| last + 1));
+    program.observer_strata.push(0);
+    program.integers.push(Vec::new());
+    // The new property must not end the question about the outcome.
+    program.outputs_declared = program.asks_for_outcome();
+    program.properties.push(Property { kind: PropertyKind::Never, relation, span, promise: None });
+    relation
 }
 
 /// Returns what a search of the bounded program shows about `program`, and whether the bound failed: some run exceeds it,
@@ -133,20 +148,24 @@ fn carry_over(program: &Program, mut found: Knowledge) -> (Knowledge, bool) {
         Some(Status::Open) => found.cut.is_none(),
         _ => true,
     };
-    let budget = Budget { max_facts: FACTS, ..Budget::default() };
+    (replaying(program, found, &Budget { max_facts: FACTS, ..Budget::default() }), is_exceeded)
+}
+
+/// Returns only those counterexamples of a search that replay in `program`. It then counts as dismissed.
+pub(crate) fn replaying(program: &Program, mut found: Knowledge, budget: &Budget) -> Knowledge {
     for (status, property) in found.properties.iter_mut().zip(&program.properties) {
-        let is_real = |schedule| check_violation(program, schedule, property, &budget).is_ok();
+        let is_real = |schedule| check_violation(program, schedule, property, budget).is_ok();
         if !status.counterexample().is_some_and(is_real) {
             *status = Status::Open;
         }
     }
     let divergence = found.outcome.counterexample().cloned().filter(|Divergence { fact, holds, lacks }| {
-        let is_real = |schedule, claim| check_claim(program, schedule, fact, claim, &budget).is_ok();
+        let is_real = |schedule, claim| check_claim(program, schedule, fact, claim, budget).is_ok();
         is_real(holds, true) && is_real(lacks, false)
     });
     let contested = divergence.iter().map(|found| found.fact.clone()).collect();
     let cut = found.cut.take().or(Some(Cut::Dismissed));
-    (Knowledge { contested, cut, ..found.without_outcome() }.with_divergence(divergence), is_exceeded)
+    Knowledge { contested, cut, ..found.without_outcome() }.with_divergence(divergence)
 }
 
 /// Returns the expressions whose values a rule computes with arithmetic, and puts into its head.

@@ -60,26 +60,25 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     }
     let ground = subject.ground(solver.budget);
     let rules: usize = ground.iter().flat_map(|ground| program.node_ids().map(|node| ground.rules(node).len())).sum();
-    let mut hopeful = relaxed(program);
-    let attempt = |solver: &mut Solver<'_>, _| {
-        for at in 0..hopeful.len() {
-            let found = solver.solve_subject(subject.with_network(&hopeful[at]));
-            let is_refuted = found.has_violation() || found.outcome.fails() || !found.contested.is_empty();
-            let has_models = found.models_complete || !solver.options.every_model;
-            let holds = found.outcome.holds() && has_models && found.properties.iter().all(Status::holds);
-            if holds {
-                return Attempt::Answers(Box::new(found));
-            }
-            if is_refuted || !matches!(found.cut, Some(Cut::Dismissed | Cut::Bound(Bound::Transitions))) {
-                // A program with even fewer restrictions has these runs, too.
-                hopeful.truncate(at);
-                break;
-            }
-        }
-        if hopeful.is_empty() { Attempt::Useless } else { Attempt::Unfinished }
-    };
     let pace = Pace { first: PACE.first.max(TRANSITIONS_PER_RULE * rules), ..PACE };
-    Some(with_attempts(solver, pace, attempt, |solver| solver.solve_subject(subject.with_network(program))))
+    Some(solve_beside(subject, &relaxed(program), pace, solver))
+}
+
+fn solve_beside(subject: &Subject<'_>, relaxed: &[Program], pace: Pace, solver: &mut Solver<'_>) -> Knowledge {
+    let Some((first, others)) = relaxed.split_first() else {
+        return solver.solve_subject(subject.with_network(subject.program));
+    };
+    let attempt = |solver: &mut Solver<'_>, _| {
+        let found = solver.solve_subject(subject.with_network(first));
+        let has_models = found.models_complete || !solver.options.every_model;
+        if found.outcome.holds() && has_models && found.properties.iter().all(Status::holds) {
+            return Attempt::Answers(Box::new(found));
+        }
+        let is_refuted = found.has_violation() || !found.contested.is_empty();
+        let is_cut = matches!(found.cut, Some(Cut::Dismissed | Cut::Bound(Bound::Transitions)));
+        if is_cut && !is_refuted { Attempt::Unfinished } else { Attempt::Useless }
+    };
+    with_attempts(solver, pace, attempt, |solver| solve_beside(subject, others, pace, solver))
 }
 
 /// Returns what holds with fewer restrictions, if there are any. No counterexample carries over.

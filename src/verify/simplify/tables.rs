@@ -20,7 +20,7 @@ use semantics::violation::failing_step;
 pub const SIMPLIFICATION: Simplification = Simplification { name: "tables", supports, solve };
 
 /// The features with which reductions on ground rules leave out little.
-const UNREDUCED: [Feature; 7] = {
+pub(super) const UNREDUCED: [Feature; 7] = {
     use Feature::*;
     [Serial, Fifo, Drift, Restarts, Duplications, Inputs, History]
 };

@@ -249,6 +249,11 @@ impl Reduced {
         self.future.is_some()
     }
 
+    /// Switches persistent sets off.
+    pub fn stop_looking_ahead(&mut self) {
+        self.future = None;
+    }
+
     /// Finds the nodes outside a set that may send something to it before a node of the set takes a step from
     /// `state`. `apart` marks the nodes of the set. Writes the result into `senders`, sorted. `senders` is cleared
     /// first.

@@ -53,6 +53,9 @@ impl Asynchronous<'_> {
         } else if moved.sent != 0 {
             self.send(node, moved.sent, next);
         }
+        if self.dropping.is_some() {
+            self.drop_dead_messages(state, node, next)?;
+        }
         if self.observers {
             next[2 * self.program.nodes.len() + node as usize] = moved.snapshot + 1;
             if self.histories.is_some() {
