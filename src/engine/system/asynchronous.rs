@@ -16,10 +16,12 @@ mod portable;
 pub mod probe;
 mod pumping;
 mod reduced;
+pub mod sample;
 mod snapshots;
 pub mod symmetric;
 mod timers;
 mod transitions;
+pub mod variety;
 
 use super::local::{LocalSteps, Moved};
 use crate::eval::ground::Ground;
@@ -89,6 +91,8 @@ pub struct Asynchronous<'p> {
     histories: Option<Histories>,
     ledger: Option<Ledger>,
     contradictions: Contradictions,
+    /// The number of observer rules and facts that were evaluated, summed over all snapshots and histories.
+    observing: usize,
     reduced: Reduced,
     symmetric: Option<Symmetric>,
     needed: Needed,
@@ -159,6 +163,7 @@ impl<'p> Asynchronous<'p> {
             histories,
             ledger,
             contradictions: Contradictions::default(),
+            observing: 0,
             reduced,
             symmetric,
             needed: Needed::default(),

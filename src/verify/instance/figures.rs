@@ -5,6 +5,7 @@ use dedalus::program::NodeId;
 use engine::reduce::Reductions;
 use engine::system::asynchronous::Asynchronous;
 use search::explore::{Exploration, Progress};
+use engine::tables::Savings;
 
 /// The statistics of one or several searches.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
@@ -48,6 +49,8 @@ pub struct Figures {
     pub joint_states: usize,
     /// The number of transitions in these searches. `transitions` does not include them.
     pub joint_transitions: usize,
+    /// What the last search has left out, if it was a search on tables of local steps.
+    pub tables: Option<Savings>,
     /// The number of calls of a solver.
     pub solver_calls: u64,
     /// The tests of choices that reductions left out. `None` if they were not tested.

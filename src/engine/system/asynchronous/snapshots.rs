@@ -143,6 +143,9 @@ impl Asynchronous<'_> {
             Some(&number) => number,
             None => {
                 let found = self.observe(state)?;
+                let facts =
+                    self.snapshots(state).iter().map(|shown| self.steps.snapshot(shown.saturating_sub(1)).len());
+                self.observing += self.program.observers.len() + facts.sum::<usize>();
                 let Contradictions { numbers, properties, .. } = &mut self.contradictions;
                 numbers.insert(key.into(), properties.len());
                 properties.push(found);
@@ -161,6 +164,19 @@ impl Asynchronous<'_> {
         let program = self.program;
         let is_never = |&&index: &&u32| program.properties[index as usize].kind == PropertyKind::Never;
         Ok(self.contradictions(state)?.iter().filter(is_never).copied().collect())
+    }
+
+    /// Returns all snapshots in which observers have looked for violations: the facts of each node, and then the history.
+    /// Tests compare them between searches.
+    pub fn tested_snapshots(&self) -> BTreeSet<Vec<BTreeSet<Fact>>> {
+        let nodes = self.program.nodes.len();
+        let facts = |&shown: &u32| {
+            self.steps.snapshot(shown - 1).iter().map(|&id| self.steps.fact(FactId(id)).clone()).collect()
+        };
+        let history =
+            |key: &[u32]| self.histories.as_ref().map(|histories| histories.facts(key[nodes])).unwrap_or_default();
+        let keys = self.contradictions.numbers.keys().filter(|key| self.observers && !key[..nodes].contains(&0));
+        keys.map(|key| key[..nodes].iter().map(facts).chain([history(key)]).collect()).collect()
     }
 
     /// Computes what [`Self::contradictions`] returns.
