@@ -6,6 +6,7 @@
 mod analysis;
 mod answer_sets;
 mod artifacts;
+mod attempts;
 mod book;
 mod browser;
 mod cases;

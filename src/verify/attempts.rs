@@ -12,6 +12,7 @@ use engine::system::asynchronous::Asynchronous;
 use search::explore::{Exploration, Progress, Supervisor, explore_until};
 use search::system::System as _;
 use semantics::budget::Budget;
+use std::cell::Cell;
 use std::ops::ControlFlow;
 
 /// When attempts take place, and how much work they get.
@@ -85,18 +86,16 @@ pub(crate) fn with_attempts(
     mut attempt: impl FnMut(&mut Solver<'_>, usize) -> Attempt,
     main: impl FnOnce(&mut Solver<'_>) -> Knowledge,
 ) -> Knowledge {
-    let Solver { budget, options, simplifications, .. } = *solver;
+    let Solver { budget, options, simplifications, only_lists, .. } = *solver;
+    let is_needless = || only_lists.is_some_and(Cell::get);
     let (mut work, mut turn, mut answer) = (Work::default(), Some(pace.first), None);
-    if std::env::var_os("WS_SOON").is_some() {
-        turn = Some(0);
-    }
     // The progress that the caller sees includes the attempts.
     let mut beside = Progress::default();
     let mut supervisor = |own: Progress| {
         let report = |beside: Progress| Progress { share: own.share, ..own.after(beside.states, beside.transitions) };
         (solver.supervisor)(report(beside))?;
-        let done = work.count(own) + if std::env::var_os("WS_SOON").is_some() { 1 << 18 } else { 0 };
-        if turn.is_some_and(|turn| done >= turn) && !own.alarm {
+        let done = work.count(own) + options.head_start;
+        if turn.is_some_and(|turn| done >= turn) && !own.alarm && !is_needless() {
             let allowance = (pace.allowance)(done).min(budget.max_transitions);
             let (before, mut spent, mut flow) = (beside, Work::default(), ControlFlow::Continue(()));
             let mut alarm = false;
@@ -106,11 +105,11 @@ pub(crate) fn with_attempts(
                 beside = Progress { states, transitions: before.transitions + transitions, ..before };
                 alarm |= now.alarm;
                 flow = (solver.supervisor)(report(beside));
-                if alarm || transitions > allowance { ControlFlow::Break(()) } else { flow }
+                if alarm || is_needless() || transitions > allowance { ControlFlow::Break(()) } else { flow }
             };
             let budget = &Budget { max_transitions: allowance, ..budget.clone() };
             let searcher = &mut Limited { left: allowance };
-            let side = &mut Solver { budget, options, simplifications, searcher, supervisor: &mut watch };
+            let side = &mut Solver { budget, options, simplifications, only_lists, searcher, supervisor: &mut watch };
             match attempt(side, done) {
                 Attempt::Answers(found) => (turn, answer) = (None, Some(*found)),
                 Attempt::Unfinished if !alarm => turn = Some(done.saturating_mul(pace.growth)),
@@ -122,7 +121,8 @@ pub(crate) fn with_attempts(
         if answer.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     };
     let searcher = &mut *solver.searcher;
-    let found = main(&mut Solver { budget, options, simplifications, searcher, supervisor: &mut supervisor });
+    let found =
+        main(&mut Solver { budget, options, simplifications, only_lists, searcher, supervisor: &mut supervisor });
     let Some(mut answer) = answer else { return found };
     answer.figures.searches += found.figures.searches;
     answer.figures.local_steps += found.figures.local_steps;

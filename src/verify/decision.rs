@@ -15,7 +15,7 @@ use crate::simplify::Solver;
 use dedalus::program::{Program, PropertyKind};
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 use std::ops::ControlFlow;
 
 /// The number of transitions at which the methods have their first turn beside a search. A smaller search takes only a
@@ -164,7 +164,7 @@ impl<'d> Decision<'d> {
     ) -> (Knowledge, Option<usize>) {
         let (program, before, options) = (&*self.problem.program, self.known.figures, self.plan.search);
         let budget = self.budget.after(before.states, before.transitions);
-        let mut dismissed_at = None;
+        let (mut dismissed_at, only_lists) = (None, Cell::new(false));
         self.known.cut = None;
         let mut supervisor = |own: Progress| {
             let progress = if before.searches > 0 { own.after(before.states, before.transitions) } else { own };
@@ -174,10 +174,12 @@ impl<'d> Decision<'d> {
                 self.next_turn += (1 << self.next_turn.ilog2()) / 4;
             }
             watch(Progress { alarm: self.known.has_violation(), ..progress });
+            only_lists.set(goals.properties.is_empty() && self.known.outcome.fails());
             dismissed_at = self.dismisses(goals, own).then_some(own.transitions);
             if dismissed_at.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
-        let found = Solver::new(&budget, options, searcher, &mut supervisor).solve(&goals.program(program));
+        let solver = Solver::new(&budget, options, searcher, &mut supervisor);
+        let found = Solver { only_lists: Some(&only_lists), ..solver }.solve(&goals.program(program));
         (goals.widen(program, found), dismissed_at)
     }
 

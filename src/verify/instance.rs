@@ -70,12 +70,15 @@ pub struct Options {
     pub every_model: bool,
     /// Whether to test the choices that reductions leave out ([`recheck`], `--verify-reduction`).
     pub recheck: bool,
+    /// The number of transitions that a search seems to have at its start. With it, tests get the attempts that only large
+    /// searches have beside them.
+    pub head_start: usize,
 }
 
 impl Options {
     /// The options of a command line without options.
     pub const DEFAULT: Options =
-        Options { max_models: 1000, reductions: Reductions::ALL, every_model: false, recheck: false };
+        Options { max_models: 1000, reductions: Reductions::ALL, every_model: false, recheck: false, head_start: 0 };
 }
 
 impl Default for Options {
@@ -259,12 +262,6 @@ impl<'p> Searches<'p> {
             let mut supervisor = |now: Progress| (solver.supervisor)(Progress { alarm: alarm || now.alarm, ..now });
             let found = solver.searcher.explore(&mut system, task, &solver.budget.search_share(), &mut supervisor);
             system.settle();
-            if std::env::var_os("WS_TRACE").is_some() {
-                eprintln!(
-                    "main {} {} {} {:?}",
-                    self.counting.cap, found.statistics.states, found.statistics.taken, found.stopped
-                );
-            }
             self.figures.searches += 1;
             self.figures.local_steps += found.statistics.taken as u64;
             if !self.starts_over(&system, &found) {

@@ -22,7 +22,7 @@ use dedalus::program::feature::Supports;
 use engine::eval::ground::Ground;
 use search::explore::{Progress, Supervisor};
 use semantics::budget::Budget;
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 
 /// The simplifications that are tried before a search, in this order.
 pub const ALL: &[Simplification] = &[
@@ -87,6 +87,8 @@ pub(crate) struct Solver<'s> {
     pub searcher: &'s mut dyn Searcher,
     pub supervisor: &'s mut Supervisor<'s>,
     pub simplifications: &'static [Simplification],
+    /// Becomes true if the only goal is refuted, and the search goes on to list contested facts.
+    pub only_lists: Option<&'s Cell<bool>>,
 }
 
 impl<'s> Solver<'s> {
@@ -97,7 +99,7 @@ impl<'s> Solver<'s> {
         searcher: &'s mut dyn Searcher,
         supervisor: &'s mut Supervisor<'s>,
     ) -> Self {
-        Solver { budget, options, searcher, supervisor, simplifications: ALL }
+        Solver { budget, options, searcher, supervisor, simplifications: ALL, only_lists: None }
     }
 
     /// Returns what the first simplification that helps finds out, or else what a search does.
@@ -120,14 +122,21 @@ impl<'s> Solver<'s> {
 
     /// Returns a copy that can have other settings.
     pub fn reborrow(&mut self) -> Solver<'_> {
-        let Solver { budget, options, simplifications, .. } = *self;
-        Solver { budget, options, simplifications, searcher: &mut *self.searcher, supervisor: &mut *self.supervisor }
+        let Solver { budget, options, simplifications, only_lists, .. } = *self;
+        Solver {
+            budget,
+            options,
+            simplifications,
+            only_lists,
+            searcher: &mut *self.searcher,
+            supervisor: &mut *self.supervisor,
+        }
     }
 
     /// Calls `work` with a solver for one of several searches. It has what is left after earlier searches with this
     /// progress, and reports the progress of all of them.
     pub fn after<T>(&mut self, earlier: Progress, work: impl FnOnce(&mut Solver<'_>) -> T) -> T {
-        let Solver { budget, options, simplifications, .. } = *self;
+        let Solver { budget, options, simplifications, only_lists, .. } = *self;
         let budget = &budget.after(earlier.states, earlier.transitions);
         let mut supervisor = |now: Progress| {
             (self.supervisor)(Progress {
@@ -139,6 +148,7 @@ impl<'s> Solver<'s> {
             budget,
             options,
             simplifications,
+            only_lists,
             searcher: &mut *self.searcher,
             supervisor: &mut supervisor,
         })

@@ -19,7 +19,7 @@ pub fn explore(program: &Program, reductions: Reductions) -> Knowledge {
 }
 
 fn options(reductions: Reductions) -> instance::Options {
-    instance::Options { max_models: 64, reductions, every_model: true, recheck: false }
+    instance::Options { max_models: 64, reductions, every_model: true, ..instance::Options::DEFAULT }
 }
 
 /// Like [`explore`], but also tests every choice that the reductions leave out. Returns an error if a necessary choice

@@ -171,17 +171,6 @@ impl<'p> Coarse<'p> {
             let task = Task { program, ground, counting: &self.counting, options: solver.options };
             let budget = Budget { max_transitions, ..solver.budget.search_share() };
             let found = solver.searcher.explore(system, task, &budget, solver.supervisor);
-            if std::env::var_os("WS_TRACE").is_some() {
-                eprintln!(
-                    "coarse {} {} {} {} {:?} {}",
-                    self.counting.cap,
-                    self.counting.relations.len(),
-                    found.statistics.states,
-                    found.statistics.taken,
-                    found.stopped,
-                    system.drops_often()
-                );
-            }
             spent += found.statistics.taken.max(1);
             self.figures.searches += 1;
             self.figures.local_steps += found.statistics.taken as u64;

@@ -4,8 +4,8 @@ use crate::instance::recheck::Rechecked;
 use dedalus::program::NodeId;
 use engine::reduce::Reductions;
 use engine::system::asynchronous::Asynchronous;
-use search::explore::{Exploration, Progress};
 use engine::tables::Savings;
+use search::explore::{Exploration, Progress};
 
 /// The statistics of one or several searches.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]

@@ -1,0 +1,156 @@
+//! Tests the searches that are attempted beside large searches for fair runs, and states without snapshots. Their answers
+//! must be those of the search without reductions.
+
+use dedalus::program::resolve;
+use dedalus::syntax::load::Input;
+use engine::reduce::{Mutation, Reductions};
+use rand::rngs::ChaCha8Rng;
+use rand::seq::IndexedRandom;
+use rand::{RngExt, SeedableRng};
+use semantics::budget::Budget;
+use verify::answer::{Answer, Basis, Verdict};
+use verify::instance::Options;
+use verify::plan::Until;
+use verify::{Plan, Problem};
+
+/// With these options, all attempts take place before the first state is expanded, or as soon as a message is pumped.
+const AT_ONCE: Options = Options { head_start: 1 << 18, ..Options::DEFAULT };
+
+fn answer(text: &str, options: Options) -> Option<Answer> {
+    let input = Input::Text { name: "test.ded".to_string(), text: text.to_string() };
+    let (program, analysis) = verify::read::read(&[input], &resolve::Options::default()).program?;
+    let plan = Plan { methods: &[], ..Plan::CHECK }.until(Until::AllDecided).searching(options);
+    let budget = Budget { max_transitions: 60_000, ..Budget::default() };
+    verify::decide(&Problem::new(&program, &analysis), plan, &budget, &mut |_| ()).ok()
+}
+
+fn verdict(text: &str, mutation: Option<Mutation>) -> Verdict {
+    let options = Options { reductions: Reductions { mutation, ..Reductions::ALL }, ..AT_ONCE };
+    answer(text, options).expect("an answer").verdict
+}
+
+/// Asserts the verdict of a program, and that a mutation gives a wrong one.
+fn assert_detects(text: &str, right: Verdict, mutation: Mutation) {
+    assert_eq!(verdict(text, None), right);
+    let wrong = verdict(text, Some(mutation));
+    assert!(matches!(wrong, Verdict::Holds | Verdict::Confluent), "{mutation:?} gives {wrong:?}");
+}
+
+#[test]
+fn none_or_some_copies_decide_heartbeats() {
+    let text = "finally never behind; serial; nodes leader, f1, f2; table last(-> index);
+        last(#leader, 2)@1; last(#f1, 0)@1; last(#f2, 0)@1; boot(#leader)@1;
+        tick(#leader)@async :- boot(#leader); tick(#leader)@async :- tick(#leader);
+        heartbeat(#F)@async :- tick(#leader), node(F), F != leader;
+        have(#leader, F, I)@async :- heartbeat(#F), last(#F, I);
+        entry(#F, I + 1)@async :- have(F, I), last(L), I < L;
+        last(I)@next :- entry(I), last(L), I == L + 1;
+        behind(#F) :- last(#F, I), last(#leader, L), I < L;";
+    let found = answer(text, Options::DEFAULT).expect("an answer");
+    assert!(found.verdict == Verdict::Holds && found.known.figures.states < 2_000, "{:?}", found.known.figures);
+}
+
+#[test]
+fn states_with_some_copies_are_expanded() {
+    let text = "finally never heard; nodes a, b; on(#a); beat(#b)@async :- on(#a);
+        heard() :- beat(), notin quiet(); quiet()@next :- beat();";
+    assert_detects(text, Verdict::Violated, Mutation::Capped);
+}
+
+/// The message changes nothing but an output.
+#[test]
+fn a_message_that_outputs_show_is_not_dead() {
+    let text = "output busy; serial; nodes a, b; on(#a); beat(#b)@async :- on(#a); busy() :- beat();";
+    assert_detects(text, Verdict::Diffluent, Mutation::DeadOutputs);
+}
+
+/// The message has no effect until another one has arrived.
+#[test]
+fn guesses_of_dead_messages_are_confirmed() {
+    let text = "finally never hit; serial; nodes a, b; go(#a)@1; keep armed, hit;
+        shot(#b)@async :- go(#a); arm(#b)@async :- go(#a); armed() :- arm(); hit() :- shot(), armed();";
+    assert_detects(text, Verdict::Violated, Mutation::Unconfirmed);
+}
+
+/// The message that loses the race is dead, and both runs must still deliver it.
+#[test]
+fn counterexamples_get_the_dropped_deliveries() {
+    let text = "output first; serial; nodes a, b; go(#a, x)@1; go(#a, y)@1; keep first;
+        m(#b, X)@async :- go(X); first(X)@next :- m(X), notin first(_);";
+    let found = answer(text, AT_ONCE).expect("an answer");
+    assert_eq!((found.verdict, found.basis), (Verdict::Diffluent, Basis::Runs));
+}
+
+/// Each of `ping` and `pong` holds in a step of its node again and again. They meet unless nodes answer a step later.
+#[test]
+fn only_snapshots_that_a_run_has_count() {
+    let text = |rules: &str| {
+        format!(
+            "finally never both; nodes a, b; go(#a)@1; ping(#b)@async :- go(#a); both(#a) :- pong(#a), ping(#b); {rules}"
+        )
+    };
+    assert_eq!(verdict(&text("pong(#a)@async :- ping(#b); ping(#b)@async :- pong(#a);"), None), Verdict::Violated);
+    let later = "rest()@next :- ping(); rest()@next :- pong(); pong(#a)@async :- rest(#b); ping(#b)@async :- rest(#a);";
+    assert_eq!(verdict(&text(later), None), Verdict::Holds);
+}
+
+#[test]
+fn restrictions_do_not_hide_a_small_search() {
+    let text = "output answer; fifo; nodes leader, a, b, c; voter(a); voter(b); voter(c); keep answer;
+        order(#leader, 1)@1; order(#leader, 2)@2; order(#leader, 3)@3; order(#leader, 4)@4; order(#leader, 5)@5;
+        ask(#V, Id)@async :- order(Id), voter(V); vote(#leader, V, Id)@async :- ask(#V, Id);
+        got(V, Id) :- vote(V, Id); got(V, Id)@next :- got(V, Id), notin answer(Id);
+        answer(Id) :- got(a, Id), got(b, Id), got(c, Id);";
+    let found = answer(text, AT_ONCE).expect("an answer");
+    assert!(found.verdict == Verdict::Confluent && found.known.figures.states < 200, "{:?}", found.known.figures);
+}
+
+/// Returns a program in which two nodes have flags, and send messages once, in reply, or forever.
+fn random_program(seed: u64) -> String {
+    let random = &mut ChaCha8Rng::seed_from_u64(seed);
+    let pick = |random: &mut ChaCha8Rng, options: &[&'static str]| *options.choose(random).expect("an option");
+    let goals = ["output p;", "output o;", "finally never o;", "finally o;", "finally never g;", "never g; finally p;"];
+    let network = ["serial;", "serial;", "serial;", "", "fifo;", "serial; fifo;", "serial a;"];
+    let mut text = format!("nodes a, b; {} {}\n", pick(random, &goals), pick(random, &network));
+    text += "peer(#a, b); peer(#b, a); go(#a)@1; go(#b)@1; on(#a); keep p;
+        m(#P)@async :- go(), peer(P); tick(#N)@async :- go(#N), on(#N); tick(#N)@async :- tick(#N);\n";
+    let (causes, flags) = (["m()", "m()", "n()", "n()", "k()", "tick()", "go()"], ["p()", "q()", "r()", "on()"]);
+    let guard = |random: &mut ChaCha8Rng| match random.random_range(0..3) {
+        0 => String::new(),
+        1 => format!(", {}", pick(random, &flags)),
+        _ => format!(", notin {}", pick(random, &flags)),
+    };
+    for head in ["n", "k", pick(random, &["m", "n", "k"])] {
+        text += &format!("{head}(#P)@async :- {}, peer(P){};\n", pick(random, &causes), guard(random));
+    }
+    for flag in ["p", "q", "r"] {
+        text += &format!("{flag}()@next :- {}{};\n", pick(random, &causes), guard(random));
+    }
+    text += pick(random, &["keep q;", "q()@next :- q(), notin k();", "keep q, r;"]);
+    let shown = ["p()", "q()", "r()", "n()", "k()"];
+    text += &format!("\no() :- {}{};\n", pick(random, &shown), guard(random));
+    text + &format!("g(#a) :- {}(#a), {}(#b);", pick(random, &["o", "q", "n"]), pick(random, &["o", "r", "k"]))
+}
+
+#[test]
+fn random_programs_have_the_answers_of_the_search_without_reductions() {
+    let count = std::env::var("WATERSHED_RANDOM").map_or(Ok(150), |number| number.parse()).expect("a number");
+    let (mut holding, mut failing) = (0, 0);
+    for seed in 0..count {
+        let text = random_program(seed);
+        let plain = Options { reductions: Reductions::NONE, ..Options::DEFAULT };
+        let [Some(plain), Some(found)] = [plain, AT_ONCE].map(|options| answer(&text, options)) else { continue };
+        for goal in plain.goals.iter() {
+            let [right, given] = [&plain, &found].map(|answer| answer.ruling(goal).holds());
+            assert!(right.is_none() || given.is_none() || right == given, "seed {seed}: {goal:?}\n{text}");
+            assert!(given.is_some() || right.is_none() || plain.known.cut.is_some(), "seed {seed}: open\n{text}");
+            holding += u64::from(right == Some(true));
+            failing += u64::from(right == Some(false));
+        }
+        if plain.known.outcome.holds() && found.known.outcome.holds() {
+            assert_eq!(plain.known.certain, found.known.certain, "seed {seed}\n{text}");
+        }
+    }
+    println!("{holding} goals hold, and {failing} fail");
+    assert!(holding.min(failing) > count / 10);
+}
