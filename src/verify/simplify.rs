@@ -5,6 +5,7 @@
 
 pub mod bounded;
 pub mod choice;
+pub mod invariants;
 pub mod losses;
 pub mod needed_faults;
 pub mod relaxation;
@@ -21,10 +22,11 @@ use dedalus::program::feature::Supports;
 use engine::eval::ground::Ground;
 use search::explore::{Progress, Supervisor};
 use semantics::budget::Budget;
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 
 /// The simplifications that are tried before a search, in this order.
 pub const ALL: &[Simplification] = &[
+    invariants::SIMPLIFICATION,
     needed_faults::SIMPLIFICATION,
     relevant::SIMPLIFICATION,
     tables::SIMPLIFICATION,
@@ -36,7 +38,7 @@ pub const ALL: &[Simplification] = &[
 ];
 
 /// The simplifications that leave the question as it is: they ignore `choice`, and keep all faults and rules.
-pub const OF_RUNS: &[Simplification] = ALL.split_at(4).1;
+pub const OF_RUNS: &[Simplification] = ALL.split_at(5).1;
 
 /// One way to solve a problem by solving smaller ones.
 #[derive(Debug, Clone, Copy)]
@@ -85,6 +87,8 @@ pub(crate) struct Solver<'s> {
     pub searcher: &'s mut dyn Searcher,
     pub supervisor: &'s mut Supervisor<'s>,
     pub simplifications: &'static [Simplification],
+    /// Becomes true if the only goal is refuted, and the search goes on to list contested facts.
+    pub only_lists: Option<&'s Cell<bool>>,
 }
 
 impl<'s> Solver<'s> {
@@ -95,7 +99,7 @@ impl<'s> Solver<'s> {
         searcher: &'s mut dyn Searcher,
         supervisor: &'s mut Supervisor<'s>,
     ) -> Self {
-        Solver { budget, options, searcher, supervisor, simplifications: ALL }
+        Solver { budget, options, searcher, supervisor, simplifications: ALL, only_lists: None }
     }
 
     /// Returns what the first simplification that helps finds out, or else what a search does.
@@ -118,14 +122,21 @@ impl<'s> Solver<'s> {
 
     /// Returns a copy that can have other settings.
     pub fn reborrow(&mut self) -> Solver<'_> {
-        let Solver { budget, options, simplifications, .. } = *self;
-        Solver { budget, options, simplifications, searcher: &mut *self.searcher, supervisor: &mut *self.supervisor }
+        let Solver { budget, options, simplifications, only_lists, .. } = *self;
+        Solver {
+            budget,
+            options,
+            simplifications,
+            only_lists,
+            searcher: &mut *self.searcher,
+            supervisor: &mut *self.supervisor,
+        }
     }
 
     /// Calls `work` with a solver for one of several searches. It has what is left after earlier searches with this
     /// progress, and reports the progress of all of them.
     pub fn after<T>(&mut self, earlier: Progress, work: impl FnOnce(&mut Solver<'_>) -> T) -> T {
-        let Solver { budget, options, simplifications, .. } = *self;
+        let Solver { budget, options, simplifications, only_lists, .. } = *self;
         let budget = &budget.after(earlier.states, earlier.transitions);
         let mut supervisor = |now: Progress| {
             (self.supervisor)(Progress {
@@ -137,6 +148,7 @@ impl<'s> Solver<'s> {
             budget,
             options,
             simplifications,
+            only_lists,
             searcher: &mut *self.searcher,
             supervisor: &mut supervisor,
         })
