@@ -7,8 +7,8 @@ use crate::session::options::{Format, ProgramOptions};
 use crate::session::page::PageFormat;
 use crate::session::progress::Watch;
 use crate::session::{Loaded, Session, json_text};
-use analysis::Analysis;
 use analysis::classify::persistence_rule;
+use analysis::infinite;
 use analysis::polarity::distributive;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
@@ -215,8 +215,12 @@ fn warn(case: &Case<'_>, session: &mut Session) {
         (Verdict::Inconclusive, Basis::Bound(Bound::Interrupt)) | (Verdict::Confluent | Verdict::Holds, _) => {}
         (Verdict::Inconclusive, Basis::Bound(Bound::Timely)) => {}
         (Verdict::Inconclusive, Basis::Bound(bound)) if bound != Bound::Proof => {
-            let counters = advice::growing_counters(case.analysis, case.answer, bound);
-            session.report(case.sources, &Analysis { counters, ..case.analysis.clone() }.warnings(case.program));
+            let growing = advice::growing_counters(case.analysis, case.answer, bound);
+            let others: Vec<_> = case.analysis.counters.iter().filter(|one| !growing.contains(one)).cloned().collect();
+            let (mut warnings, unfounded) =
+                (case.analysis.warnings(case.program), infinite::warnings(case.program, &others));
+            warnings.retain(|warning| !unfounded.contains(warning));
+            session.report(case.sources, &warnings);
         }
         (Verdict::Inconclusive, _) => session.report(case.sources, &case.analysis.warnings(case.program)),
         (Verdict::Diffluent | Verdict::Violated, _) => {

@@ -1,8 +1,9 @@
 //! Random runs, with faults. They find violations and outcomes that are too far away for a search.
 //!
-//! A run takes random steps ([`draw`]) on remembered local steps ([`run`]). For `finally` and for outcomes, it then ends
-//! in a fair loop ([`rounds`]). A run that shows something is shortened ([`shorten`]). The runs count all copies exactly
-//! and use no reduction, so they are real. If they find nothing, this proves nothing.
+//! A run often starts like an earlier one ([`starts`]). It takes random steps ([`draw`]) on remembered local steps
+//! ([`run`]). For `finally` and for outcomes, it then ends in a fair loop ([`rounds`]). A run that shows something is
+//! shortened ([`shorten`]). The runs count all copies exactly and use no reduction, so they are real. If they find
+//! nothing, this proves nothing.
 //!
 //! Work is counted and not timed, so the same program always gets the same runs. A unit of work takes about as long as a
 //! transition of a fast search.
@@ -11,6 +12,7 @@ mod draw;
 mod rounds;
 mod run;
 mod shorten;
+mod starts;
 
 use crate::eval::store::FactId;
 use dedalus::program::{Feature, LocatedFact, NodeId, Order, Program};
@@ -20,6 +22,7 @@ use run::{Event, Run};
 use rustc_hash::FxHashMap;
 use search::system::Stop;
 use semantics::budget::{Bound, Budget};
+use starts::Starts;
 use std::collections::BTreeSet;
 
 /// Returns whether the runs are real for programs with a feature. `reachable` must be asked as `never`.
@@ -82,6 +85,7 @@ pub struct Sampler<'p> {
     pub compares: bool,
     /// The latest runtime error or limit of values that has ended a run.
     pub error: Option<Stop>,
+    starts: Starts,
     outcomes: Vec<Outcome>,
     endings: FxHashMap<Ending, usize>,
     /// The messages that still get a run of their own. `None` before the first run.
@@ -99,10 +103,11 @@ impl<'p> Sampler<'p> {
     pub fn new(program: &'p Program, budget: &Budget) -> Self {
         Sampler {
             run: Run::new(program, &Budget { max_facts: budget.max_facts.min(MAX_FACTS), ..budget.clone() }),
-            random: Random(draw::param(5)[0].into()),
+            random: Random(std::env::var("SEED").map_or(0, |s| s.parse().unwrap_or(0))),
             seeks: vec![false; program.properties.len()],
             compares: false,
             error: None,
+            starts: Starts::default(),
             outcomes: Vec::new(),
             endings: FxHashMap::default(),
             focuses: None,
@@ -175,7 +180,7 @@ impl<'p> Sampler<'p> {
         if self.run.all_work() - self.run.work > MAX_EVALUATION {
             let run = Run::new(program, &self.run.budget);
             (self.earlier_work, self.focuses) = (self.work(), Some(Vec::new()));
-            (self.outcomes, self.endings) = Default::default();
+            (self.starts, self.outcomes, self.endings) = Default::default();
             let steps = std::mem::replace(&mut self.run, run).steps;
             self.run.steps = steps;
         }
@@ -190,11 +195,7 @@ impl<'p> Sampler<'p> {
         let is_fair = (self.compares || sought(true)) && !(sought(false) && self.fair_work > before / 2);
         let climate = self.climate(is_fair);
         let apart = self.random.one_in(2) && !is_first && program.order == Order::Any;
-        let left = self.steps_left();
-        self.run.reset();
-        self.run.max_clock = left.min(run::MAX_STEPS as usize) as u32;
-        let walked = Walk::take(&mut self.run, &mut self.random, climate);
-        (self.runs, self.length) = (self.runs + 1, self.run.clock);
+        let walked = self.walk(climate);
         let closed = walked.and_then(|()| (is_fair || is_first).then(|| self.run.close(apart)).transpose());
         if is_first {
             self.focuses = Some(focuses(&self.run.log));
@@ -213,6 +214,19 @@ impl<'p> Sampler<'p> {
         self.violations(closed, apart)
     }
 
+    /// Starts a run, perhaps like an earlier one, and takes its random steps.
+    fn walk(&mut self, mut climate: Climate) -> Result<(), Stop> {
+        let (left, resumes) = (self.steps_left(), climate.focus.is_none() && !self.random.one_in(3));
+        let start = if resumes { self.starts.pick(&mut self.random) } else { &[] };
+        self.run.replay(start, None)?;
+        self.run.max_clock = left.min(run::MAX_STEPS as usize) as u32;
+        climate.follow(start, self.run.clock);
+        let walked = Walk::take(&mut self.run, &mut self.random, climate);
+        (self.runs, self.length) = (self.runs + 1, self.run.clock);
+        self.starts.add(&self.run.log, &self.run.news, &mut self.random);
+        walked
+    }
+
     /// Draws the climate of the next run. The first run has only rounds, and every second one after it has a focus.
     fn climate(&mut self, is_fair: bool) -> Climate {
         let (random, nodes) = (&mut self.random, self.run.nodes());
@@ -220,7 +234,7 @@ impl<'p> Sampler<'p> {
         let focus = if self.runs % 2 == 1 { focuses.pop() } else { None };
         let mut climate = if focus.is_some() { Climate::default() } else { Climate::draw(random) };
         climate.length =
-            nodes << if is_fair && focus.is_none() { random.below(8) as u32 } else { random.pick(draw::param(6)) };
+            nodes << if is_fair && focus.is_none() { random.below(8) as u32 } else { random.pick(&[3, 4, 5, 5, 6, 7]) };
         climate.is_patient &= !is_fair || random.one_in(2);
         let faults = &self.run.system.program.faults;
         // Outcomes are compared with those of runs without faults.

@@ -17,29 +17,14 @@ use search::system::Stop;
 /// The speed of a step that nothing slows down.
 const FULL_SPEED: u32 = 50;
 
-/// A run ends after this many steps for each node that repeat earlier steps.
-const MAX_REPEATS: u32 = 8;
+/// The least speed, except for messages that a [`Focus`] holds back.
+const MIN_SPEED: u32 = 8;
 
-pub fn param(i: usize) -> &'static [u32] {
-    static P: std::sync::OnceLock<Vec<Vec<u32>>> = std::sync::OnceLock::new();
-    &P.get_or_init(|| {
-        let mut d: Vec<Vec<u32>> = vec![
-            vec![1, 4, 8],
-            vec![1, 4, 8],
-            vec![0, 3, 6],
-            vec![0, 4, 8, 16],
-            vec![0, 1, 1, 1],
-            vec![0],
-            vec![4, 5, 6, 7, 8],
-            vec![0, 0, 32, 128],
-        ];
-        for part in std::env::var("P").unwrap_or_default().split_whitespace() {
-            let (k, v) = part.split_once('=').expect("");
-            d[k.parse::<usize>().expect("")] = v.split(',').map(|x| x.parse().expect("")).collect();
-        }
-        d
-    })[i]
-}
+/// How much slower a single message is that is delayed by accident.
+const ACCIDENT: u32 = 12;
+
+/// A run ends after this many steps for each node that repeat earlier steps.
+const MAX_REPEATS: u32 = 4;
 
 /// A generator of random numbers (SplitMix64).
 #[derive(Debug, Clone, Copy)]
@@ -95,7 +80,6 @@ pub struct Climate {
     timer_delay: u32,
     delay_odds: u32,
     batch_odds: u32,
-    change_odds: u32,
 }
 
 impl Climate {
@@ -103,21 +87,50 @@ impl Climate {
     pub fn draw(random: &mut Random) -> Self {
         Climate {
             seed: random.next(),
-            relation_spread: random.pick(param(0)),
-            link_spread: random.pick(param(1)),
-            timer_delay: random.pick(param(2)),
-            delay_odds: random.pick(param(3)),
-            is_patient: random.pick(param(4)) == 1,
+            relation_spread: random.pick(&[1, 4, 8]),
+            link_spread: random.pick(&[1, 4, 8]),
+            timer_delay: random.pick(&[0, 3, 6]),
+            delay_odds: random.pick(&[0, 4, 8, 16]),
+            is_patient: !random.one_in(4),
             batch_odds: random.pick(&[0, 0, 8, 2]),
-            change_odds: random.pick(param(7)),
             ..Climate::default()
         }
     }
 
-    /// Returns how much slower something is in this run.
-    fn delay(&self, what: [u32; 2], spread: u32) -> u32 {
-        Random(self.seed ^ (u64::from(what[0]) << 32 | u64::from(what[1]))).below(spread.into()) as u32
+    /// Adapts the limits to a run that starts with these events and this many steps.
+    pub fn follow(&mut self, start: &[Event], steps: u32) {
+        self.length += steps;
+        for event in start {
+            let left = match event {
+                Event::Omission { .. } => &mut self.faults.omissions,
+                Event::Duplication { .. } => &mut self.faults.duplications,
+                Event::Restart => &mut self.faults.restarts,
+                Event::Crash { .. } => &mut self.faults.crashes,
+                _ => continue,
+            };
+            *left = left.saturating_sub(1);
+        }
     }
+
+    /// Returns how much slower something is in this run.
+    fn delay(&self, what: Slowed) -> u32 {
+        let ([kind, one, other], spread) = match what {
+            Slowed::Idle(node) => ([0, node, 0], self.relation_spread),
+            Slowed::Inputs(node) => ([1, node, 0], self.relation_spread),
+            Slowed::Relation(relation) => ([2, relation, 0], self.relation_spread),
+            Slowed::Link(from, to) => ([3, from, to], self.link_spread),
+        };
+        let name = u64::from(one) << 32 | u64::from(other << 2 | kind);
+        Random(self.seed ^ name).below(spread.into()) as u32
+    }
+}
+
+/// What has a speed of its own.
+enum Slowed {
+    Idle(u32),
+    Inputs(u32),
+    Relation(u32),
+    Link(u32, u32),
 }
 
 /// Takes the random steps of one run.
@@ -131,6 +144,8 @@ pub struct Walk<'w, 'p> {
     shown: Vec<Option<u32>>,
     /// The number of the latest steps that repeat earlier local steps of the run.
     repeats: u32,
+    /// The running sums of the weights of all actions.
+    sums: Vec<u64>,
 }
 
 enum Action {
@@ -144,7 +159,7 @@ impl<'w, 'p> Walk<'w, 'p> {
     pub fn take(run: &'w mut Run<'p>, random: &'w mut Random, climate: Climate) -> Result<(), Stop> {
         let nodes = run.nodes();
         let (own, shown) = (vec![[0; 2]; nodes as usize], vec![None; nodes as usize]);
-        let mut walk = Walk { run, random, climate, own, shown, repeats: 0 };
+        let mut walk = Walk { run, random, climate, own, shown, repeats: 0, sums: Vec::new() };
         (0..nodes).for_each(|node| walk.wake(node));
         while walk.run.clock < walk.climate.length
             && walk.repeats < MAX_REPEATS * nodes
@@ -158,14 +173,14 @@ impl<'w, 'p> Walk<'w, 'p> {
     }
 
     fn weight(&self, delay: u32) -> u64 {
-        1 << FULL_SPEED.saturating_sub(delay + self.repeats).max(8)
+        1 << FULL_SPEED.saturating_sub(delay + self.repeats).max(MIN_SPEED)
     }
 
     fn wake(&mut self, node: u32) {
-        let delay = |what| self.climate.delay([what, node], self.climate.relation_spread);
+        let climate = &self.climate;
         let has_inputs = !self.run.system.program.environment.inputs.is_empty();
-        let input = if has_inputs { self.weight(delay(u32::MAX - 1) + self.climate.timer_delay) } else { 0 };
-        self.own[node as usize] = [self.weight(delay(u32::MAX - 2)), input];
+        let input = if has_inputs { self.weight(climate.delay(Slowed::Inputs(node)) + climate.timer_delay) } else { 0 };
+        self.own[node as usize] = [self.weight(climate.delay(Slowed::Idle(node))), input];
     }
 
     fn weigh(&mut self, letter: &Letter) -> u64 {
@@ -176,28 +191,43 @@ impl<'w, 'p> Walk<'w, 'p> {
         let way = if letter.from == letter.to {
             climate.timer_delay
         } else {
-            climate.delay([letter.from, letter.to], climate.link_spread)
-                + if self.random.one_in(climate.delay_odds) { 12 } else { 0 }
+            let accident = if self.random.one_in(climate.delay_odds) { ACCIDENT } else { 0 };
+            climate.delay(Slowed::Link(letter.from, letter.to)) + accident
         };
-        self.weight(way + climate.delay([u32::MAX, letter.relation.0], climate.relation_spread))
+        self.weight(way + climate.delay(Slowed::Relation(letter.relation.0)))
+    }
+
+    /// Whether a letter can arrive now, and is not known to be without effect.
+    fn is_ready(&mut self, at: usize) -> bool {
+        let Letter { to, fact, waits, void_in, .. } = self.run.letters[at];
+        let local = local(&self.run.state, to);
+        if waits || void_in == Some(local) || !self.run.may_step(to) {
+            return false;
+        }
+        !self.run.voids.get([to, local, fact]).is_some_and(|void| self.sleeps(at, void))
     }
 
     fn choose(&mut self) -> Option<Action> {
-        for at in 0..self.run.letters.len() {
-            if self.run.letters[at].weight == 0 {
-                self.run.letters[at].weight = self.weigh(&{ self.run.letters[at] });
+        let mut sum = 0;
+        self.sums.clear();
+        for (node, weights) in (0..).zip(&self.own) {
+            for weight in weights {
+                sum += u64::from(self.run.may_step(node)) * weight;
+                self.sums.push(sum);
             }
         }
-        let run = &*self.run;
-        let is_ready = |letter: &Letter| {
-            !letter.waits && letter.void_in != Some(local(&run.state, letter.to)) && run.may_step(letter.to)
-        };
-        let own = |node: u32| if run.may_step(node) { self.own[node as usize] } else { [0; 2] };
-        let weights = (0..run.nodes()).flat_map(own);
-        let mut weights = weights.chain(run.letters.iter().map(|letter| u64::from(is_ready(letter)) * letter.weight));
-        let mut left = self.random.below(weights.clone().sum());
-        let at = weights.position(|weight| left.checked_sub(weight).map(|rest| left = rest).is_none())?;
-        self.run.work += 1 + (self.own.len() + self.run.letters.len()) / 16;
+        for at in 0..self.run.letters.len() {
+            if self.is_ready(at) {
+                if self.run.letters[at].weight == 0 {
+                    self.run.letters[at].weight = self.weigh(&{ self.run.letters[at] });
+                }
+                sum += self.run.letters[at].weight;
+            }
+            self.sums.push(sum);
+        }
+        self.run.work += 1 + self.sums.len() / 12;
+        let drawn = self.random.below(sum);
+        let at = self.sums.iter().position(|&sum| sum > drawn)?;
         Some(match at.checked_sub(2 * self.own.len()) {
             Some(at) => Action::Deliver(at),
             None if at % 2 == 0 => Action::Idle(at as u32 / 2),
@@ -233,7 +263,6 @@ impl<'w, 'p> Walk<'w, 'p> {
                     self.run.receive(at, 1);
                     self.add_batch(node);
                 } else if self.is_void(at)? {
-                    self.run.letters[at].void_in = Some(local(&self.run.state, node));
                     return Ok(None);
                 } else {
                     self.run.receive(at, 1);
@@ -260,20 +289,37 @@ impl<'w, 'p> Walk<'w, 'p> {
         moved.alarm && !self.run.alarms.contains_key(&key)
     }
 
-    /// Whether a letter should stay in flight, because its step would be like the idle step.
+    /// Whether the step of a letter would be like the idle step, and the letter now sleeps.
     fn is_void(&mut self, at: usize) -> Result<bool, Stop> {
-        let letter @ Letter { to, fact, .. } = self.run.letters[at];
-        let (step @ (_, moved), (_, idle)) = (self.run.preview(to, Some(fact))?, self.run.preview(to, None)?);
-        if (moved.next, moved.snapshot) != (idle.next, idle.snapshot) || self.is_new_alarm(step) {
+        let Letter { to, fact, .. } = self.run.letters[at];
+        let key = [to, local(&self.run.state, to), fact];
+        if self.run.voids.get(key).is_some() {
             return Ok(false);
         }
-        let run = &*self.run;
-        let others = |sent| run.sent(sent).iter().filter(|&&message| message != [to, fact]);
-        let holds_up = letter.connection.is_some()
-            && run.letters.iter().any(|other| other.waits && other.channel() == letter.channel());
-        let may_stay =
-            self.climate.is_patient && letter.connection.is_none() || run.sent(moved.sent).contains(&[to, fact]);
-        Ok(may_stay && !holds_up && others(moved.sent).eq(others(idle.sent)))
+        let (step @ (_, moved), (_, idle)) = (self.run.preview(to, Some(fact))?, self.run.preview(to, None)?);
+        if self.is_new_alarm(step) {
+            return Ok(false);
+        }
+        let others = |sent| self.run.sent(sent).iter().filter(|&&message| message != [to, fact]);
+        let is_idle =
+            (moved.next, moved.snapshot) == (idle.next, idle.snapshot) && others(moved.sent).eq(others(idle.sent));
+        let void = self.run.voids.put(key, [is_idle, self.run.sent(moved.sent).contains(&[to, fact])]);
+        Ok(self.sleeps(at, void))
+    }
+
+    /// Lets a letter without effect stay in flight until its addressee changes, unless it holds up others. Returns whether
+    /// it does.
+    fn sleeps(&mut self, at: usize, [is_idle, is_resent]: [bool; 2]) -> bool {
+        let letter = &self.run.letters[at];
+        let sleeps = is_idle
+            && match letter.channel() {
+                None => is_resent || self.climate.is_patient,
+                channel => is_resent && !self.run.letters.iter().any(|other| other.waits && other.channel() == channel),
+            };
+        if sleeps {
+            self.run.letters[at].void_in = Some(local(&self.run.state, letter.to));
+        }
+        sleeps
     }
 
     fn step(&mut self, node: u32) -> Result<(), Stop> {
@@ -284,10 +330,6 @@ impl<'w, 'p> Walk<'w, 'p> {
         self.run.taken.put(key, first_step);
         self.repeats = if is_repeated { self.repeats + 1 } else { 0 };
         self.shown[node as usize] = Some(moved.snapshot);
-        if self.random.one_in(self.climate.change_odds) {
-            self.climate.seed = self.random.next();
-            self.run.letters.iter_mut().for_each(|letter| letter.weight = 0);
-        }
         self.wake(node);
         self.run.complete(step, &faults)
     }

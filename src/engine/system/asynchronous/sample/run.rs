@@ -12,7 +12,7 @@ use crate::system::cache::Cache;
 use crate::system::local::Moved;
 use dedalus::program::{Affected, Fact, Fault, LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::{Delivered, ScheduledStep};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use search::system::{Choice, Stop, System as _};
 use search::words::Slices;
 use semantics::budget::{Bound, Budget};
@@ -143,6 +143,13 @@ pub struct Run<'p> {
     pub taken: Cache<3, usize>,
     /// For local steps, the number of their set of output facts.
     pub outputs: Cache<3, u32>,
+    /// For steps with one message, whether they are like the idle step, and whether they send the message again.
+    pub voids: Cache<3, [bool; 2]>,
+    /// The lengths of the log after the steps that have led to a new snapshot, or without observers to a new
+    /// local state.
+    pub news: Vec<usize>,
+    /// The nodes with the local states that steps have led to.
+    reached: FxHashSet<[u32; 2]>,
     roles: Vec<Role>,
     /// The sets of several delivered facts.
     batches: Slices,
@@ -173,6 +180,9 @@ impl<'p> Run<'p> {
             hits: vec![None; program.properties.len()],
             steps: 0,
             work: 0,
+            voids: Cache::default(),
+            news: Vec::new(),
+            reached: FxHashSet::default(),
             taken: Cache::default(),
             outputs: Cache::default(),
             roles: (0..program.relations.len() as u32).map(RelationId).map(role).collect(),
@@ -187,6 +197,7 @@ impl<'p> Run<'p> {
         self.system.initial(&mut self.state);
         self.letters.clear();
         self.log.clear();
+        self.news.clear();
         self.delivered.clear();
         self.crashed.fill(false);
         self.violated.fill(false);
@@ -196,7 +207,7 @@ impl<'p> Run<'p> {
 
     /// The work of all runs. Observer rules use the reference evaluator, which is slower.
     pub fn all_work(&self) -> usize {
-        self.work + self.system.steps.work() + 8 * self.system.observing
+        self.work + self.system.steps.work() / 2 + 12 * self.system.observing
     }
 
     pub fn nodes(&self) -> u32 {
@@ -317,14 +328,22 @@ impl<'p> Run<'p> {
             let is_volatile = |of: RelationId| roles[of.0 as usize] == Role::Timer && !program.is_durable(of);
             self.letters.retain(|letter| letter.to != node || !is_volatile(letter.relation));
         }
+        let observing = self.system.observing;
         let choice = Choice { node, inbox: 0, rest: EMPTY, incidents };
         let alarm = self.system.lead(&self.state, choice, Moved { sent: 0, ..moved }, &mut self.next)?;
         std::mem::swap(&mut self.state, &mut self.next);
+        let is_new = match self.system.observers {
+            true => self.system.observing > observing,
+            false => moved.next != key[1] && self.reached.insert([node, moved.next]),
+        };
+        if is_new {
+            self.news.push(self.log.len());
+        }
         if alarm {
             self.note_violations(key, moved)?;
         }
         self.delivered.clear();
-        (self.clock, self.steps, self.work) = (self.clock + 1, self.steps + 1, self.work + 2);
+        (self.clock, self.steps, self.work) = (self.clock + 1, self.steps + 1, self.work + 3);
         Ok(())
     }
 
