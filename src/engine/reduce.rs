@@ -140,11 +140,15 @@ pub enum Mutation {
     Alike,
     /// Symmetry does not compare aggregates.
     Aggregated,
+    /// The symmetry that is found in the rules ignores one way in which symbols can differ.
+    Overlooked(crate::tables::symmetry::Difference),
     /// Paths through states that represent symmetric states are not renamed.
     Unrenamed,
     /// If divergence depends on a cycle through states that represent symmetric states, the search is not repeated
     /// without symmetry.
     Folded,
+    /// The search with none or some copies ends where there are some.
+    Capped,
 }
 
 /// A condition in the proof of [`once`]. S is the set of atoms that it describes.

@@ -3,6 +3,7 @@
 use crate::instance::recheck::Rechecked;
 use dedalus::program::NodeId;
 use engine::reduce::Reductions;
+use engine::tables::Savings;
 use search::explore::Progress;
 
 /// The statistics of one or several searches.
@@ -26,7 +27,8 @@ pub struct Figures {
     /// The node and the number of messages in flight to it, if their deliveries were too many to list and this ended
     /// the search.
     pub crowd: Option<(NodeId, usize)>,
-    /// The cap on copies of pumped messages in the last search. It is 0 if all messages were counted exactly.
+    /// The cap on copies of pumped messages in the last search. It is 0 if all messages were counted exactly. It is
+    /// also 1 if the search only told none from some copies.
     pub cap: u32,
     /// The number of eager messages in the last search, or in all slices.
     pub eager_messages: usize,
@@ -46,6 +48,8 @@ pub struct Figures {
     pub joint_states: usize,
     /// The number of transitions in these searches. `transitions` does not include them.
     pub joint_transitions: usize,
+    /// What the last search has left out, if it was a search on tables of local steps.
+    pub tables: Option<Savings>,
     /// The number of calls of a solver.
     pub solver_calls: u64,
     /// The tests of choices that reductions left out. `None` if they were not tested.
