@@ -37,6 +37,7 @@ mod pages {
 }
 mod pairs;
 mod properties;
+mod protocols;
 mod races;
 mod readme;
 mod recheck;

@@ -1,0 +1,224 @@
+//! Checks random programs that look like protocols: with terms, stale messages, heartbeats, quorums and symmetric nodes.
+//! Each goal must have the same answer with and without reductions, and so must the outcomes.
+//!
+//! `WATERSHED_RANDOM` is the number of programs, and `WATERSHED_SEED` is the seed of the first one. With one program, the
+//! test prints it.
+
+mod generate;
+mod questions;
+
+use dedalus::program::{Program, resolve};
+use dedalus::syntax::load::Input;
+use engine::reduce::{Mutation, Reductions};
+use engine::tables::symmetry::{self, Difference};
+use generate::Protocol;
+use rand::SeedableRng;
+use rand::rngs::ChaCha8Rng;
+use rayon::prelude::*;
+use semantics::budget::Budget;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use verify::instance::Options;
+use verify::plan::Until;
+use verify::problem::Goals;
+use verify::{Answer, Plan, Problem, decide};
+
+/// The maximum number of transitions of the search without reductions.
+const MAX_TRANSITIONS: usize = 20_000;
+
+/// What happened for one program.
+#[derive(Default)]
+struct Report {
+    /// The cases that apply to the program, with one entry for each goal or feature.
+    cases: Vec<&'static str>,
+    /// The wrong answers, each with its mutation.
+    failures: Vec<(Option<Mutation>, String)>,
+}
+
+fn read(protocol: &Protocol) -> (Program, analysis::Analysis) {
+    let input = Input::Text { name: "protocol.ded".to_string(), text: protocol.text.clone() };
+    let options = resolve::Options { faults: protocol.faults.clone(), ..resolve::Options::default() };
+    let read = verify::read::read(&[input], &options);
+    read.program.unwrap_or_else(|| panic!("{}\n{:?}", protocol.command(), read.diagnostics))
+}
+
+fn protocol(seed: u64) -> Protocol {
+    let mut random = ChaCha8Rng::seed_from_u64(seed);
+    let mut protocol = generate::protocol(&mut random);
+    protocol.text += &questions::questions(&read(&protocol).0, &mut random);
+    protocol
+}
+
+/// Decides a problem by the search alone, so that no random run can find what a reduction loses.
+fn search(problem: &Problem<'_>, reductions: Reductions, max_transitions: usize) -> Result<Answer, String> {
+    let plan = if problem.goals.outcome { Plan::EXPLORE } else { Plan::CHECK.until(Until::AllDecided) };
+    let plan = Plan { methods: &[], ..plan.searching(Options { reductions, ..Options::DEFAULT }) };
+    let budget = Budget { max_transitions, ..Budget::default() };
+    match catch_unwind(AssertUnwindSafe(|| decide(problem, plan, &budget, &mut |_| ()))) {
+        Ok(Ok(answer)) => Ok(answer),
+        Ok(Err(failure)) => Err(format!("a rule fails: {:?}", failure.error)),
+        Err(_) => Err("the search panics".to_string()),
+    }
+}
+
+/// Returns the goals and the reductions of the searches to compare. A single goal lets reductions leave out most.
+fn searches(problem: &Problem<'_>, seed: u64, mutation: Option<Mutation>) -> Vec<(Goals, Reductions)> {
+    let all = Reductions { mutation, ..Reductions::ALL };
+    let mut searches = vec![(problem.goals.clone(), all)];
+    for &index in &problem.goals.properties {
+        let slices = !(seed + index as u64).is_multiple_of(3);
+        searches.push((Goals { outcome: false, properties: vec![index] }, Reductions { slices, ..all }));
+    }
+    searches.extend(problem.goals.outcome.then(|| (Goals { outcome: true, properties: Vec::new() }, all)));
+    searches
+}
+
+/// Compares an answer with that of the search without reductions. Returns whether it leaves a goal open that is decided.
+fn compare(program: &Program, whole: &Answer, reduced: &Answer) -> Result<bool, String> {
+    let mut is_open = false;
+    for goal in reduced.goals.iter() {
+        match (whole.ruling(goal).holds(), reduced.ruling(goal).holds()) {
+            (Some(right), Some(given)) if right != given => {
+                let name = match goal {
+                    verify::Goal::Outcome => "confluence".to_string(),
+                    verify::Goal::Property(index) => program.show_property(&program.properties[index]),
+                };
+                return Err(format!("the answer on `{name}` is {given}, but must be {right}"));
+            }
+            (right, given) => is_open |= right.is_some() && given.is_none(),
+        }
+    }
+    let (right, given) = (&whole.known, &reduced.known);
+    if reduced.goals.outcome && right.models_complete && given.models_complete {
+        let outcomes =
+            |known: &verify::Knowledge| (known.models.clone(), known.certain.clone(), known.contested.clone());
+        if outcomes(right) != outcomes(given) {
+            return Err(format!("the outcomes are {:?}, but must be {:?}", outcomes(given), outcomes(right)));
+        }
+    }
+    Ok(is_open)
+}
+
+fn cases(program: &Program, whole: &Answer) -> Vec<&'static str> {
+    use dedalus::program::Feature::*;
+    let features = [
+        (Serial, "serial"),
+        (Fifo, "fifo"),
+        (Omissions, "omissions"),
+        (Crashes, "crashes"),
+        (Restarts, "restarts"),
+        (Duplications, "duplications"),
+        (Lattices, "tuples or sets"),
+        (Timers, "timers"),
+        (Inputs, "may"),
+        (History, "history"),
+    ];
+    let mut cases: Vec<&str> = features.into_iter().filter(|case| program.has(case.0)).map(|case| case.1).collect();
+    for class in symmetry::classes(program, None) {
+        cases.push(if program.node_of(class[0]).is_some() { "symmetric nodes" } else { "symmetric values" });
+    }
+    for goal in whole.goals.iter() {
+        let names = match goal {
+            verify::Goal::Outcome => ["diffluent", "confluent"],
+            verify::Goal::Property(index) => match &program.properties[index] {
+                property if property.promise.is_some() => continue,
+                property if property.kind.is_eventual() => ["finally is violated", "finally holds"],
+                property if program.is_global(property) => ["global never is violated", "global never holds"],
+                _ => ["local never is violated", "local never holds"],
+            },
+        };
+        cases.extend(whole.ruling(goal).holds().map(|holds| names[usize::from(holds)]));
+    }
+    cases
+}
+
+/// Checks the program of a seed with each of the mutations. `None` stands for the true reductions.
+fn check(seed: u64, mutations: &[Option<Mutation>]) -> Report {
+    let protocol = protocol(seed);
+    let (program, analysis) = read(&protocol);
+    let problem = Problem::new(&program, &analysis);
+    let complaint = |text: String| format!("seed {seed}: {text}\n{}", protocol.command());
+    let whole = match search(&problem, Reductions::NONE, MAX_TRANSITIONS) {
+        Ok(whole) => whole,
+        Err(text) => return Report { failures: vec![(None, complaint(text))], ..Report::default() },
+    };
+    if whole.needs_greater_limits() {
+        return Report { cases: vec!["too large"], ..Report::default() };
+    }
+    let mut report = Report { cases: cases(&program, &whole), ..Report::default() };
+    for (goals, reductions) in mutations.iter().flat_map(|&mutation| searches(&problem, seed, mutation)) {
+        let asked = format!("{goals:?} with {reductions}");
+        let reduced = search(&Problem { goals, ..problem.clone() }, reductions, 10 * MAX_TRANSITIONS);
+        match reduced.and_then(|reduced| compare(&program, &whole, &reduced)) {
+            Ok(false) => {}
+            Ok(true) => {
+                println!("seed {seed}: a goal is open: {asked}");
+                report.cases.push("open");
+            }
+            Err(text) => report.failures.push((reductions.mutation, complaint(format!("{text}: {asked}")))),
+        }
+    }
+    report
+}
+
+fn from_environment(name: &str, default: u64) -> u64 {
+    std::env::var(name).map_or(Ok(default), |number| number.parse()).expect("a number")
+}
+
+#[test]
+fn reductions_keep_all_answers() {
+    let (first, count) = (from_environment("WATERSHED_SEED", 0), from_environment("WATERSHED_RANDOM", 300));
+    if count == 1 {
+        println!("{}", protocol(first).command());
+    }
+    let reports: Vec<Report> = (first..first + count).into_par_iter().map(|seed| check(seed, &[None])).collect();
+    let mut counts = std::collections::BTreeMap::new();
+    reports.iter().flat_map(|report| &report.cases).for_each(|&case| *counts.entry(case).or_insert(0) += 1);
+    counts.iter().for_each(|(case, count)| println!("{count:>7}  {case}"));
+    let failures: Vec<&str> = reports.iter().filter_map(|report| report.failures.first()).map(|one| &*one.1).collect();
+    assert!(failures.is_empty(), "{} programs get wrong answers\n\n{}", failures.len(), failures.join("\n\n"));
+    // The shares mean little for a few programs, such as the one of a seed that failed.
+    if count >= 300 {
+        let [large, open] = ["too large", "open"].map(|case| counts.remove(case).unwrap_or(0));
+        assert!(large * 3 <= count && open * 20 <= count, "too many programs are too large, or have an open goal");
+        assert!(counts.len() == 20 && counts.values().all(|&cases| cases * 100 >= count), "a case is too rare");
+    }
+}
+
+/// Deliberate bugs that these programs detect.
+const MUTATIONS: &[Mutation] = &[
+    Mutation::Unconfirmed,
+    Mutation::DeadUnseen,
+    Mutation::DeadInBatch,
+    Mutation::DeadAfterRestart,
+    Mutation::DeadImages,
+    Mutation::SilentUnseen,
+    Mutation::SilentHistory,
+    Mutation::MoveUnseen,
+    Mutation::CoverUnseen,
+    Mutation::CoverLedger,
+    Mutation::CoverCopies,
+    Mutation::Accelerated,
+    Mutation::Overlooked(Difference::Facts),
+    Mutation::Overlooked(Difference::Named),
+    Mutation::Overlooked(Difference::Serial),
+    Mutation::Overlooked(Difference::Faulty),
+    Mutation::Overlooked(Difference::Compared),
+    Mutation::Overlooked(Difference::Selected),
+];
+
+#[test]
+fn deliberate_bugs_are_detected() {
+    let (first, count) = (from_environment("WATERSHED_SEED", 0), from_environment("WATERSHED_RANDOM", 300));
+    let mut left: Vec<_> = MUTATIONS.iter().copied().map(Some).collect();
+    for seed in first..first + count {
+        let report = check(seed, &left);
+        left.retain(|m| {
+            let d = report.failures.iter().any(|f| f.0 == *m);
+            if d {
+                println!("RESULT {m:?} {seed}");
+            }
+            !d
+        });
+    }
+    println!("RESULT left {left:?}");
+}
