@@ -38,6 +38,7 @@ mod pages {
 }
 mod pairs;
 mod properties;
+mod protocols;
 mod races;
 mod readme;
 mod recheck;
