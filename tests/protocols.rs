@@ -7,15 +7,20 @@
 mod generate;
 mod questions;
 
-use dedalus::program::{Program, resolve};
+use dedalus::program::{Fact, Program, Value, resolve};
 use dedalus::syntax::load::Input;
+use engine::reduce::symmetry::exchange;
 use engine::reduce::{Mutation, Reductions};
+use engine::system::asynchronous::{Asynchronous, Counting};
 use engine::tables::symmetry::{self, Difference};
+use engine::tables::{End, TableSearch};
 use generate::Protocol;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 use rayon::prelude::*;
 use semantics::budget::Budget;
+use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use verify::instance::Options;
 use verify::plan::Until;
@@ -184,6 +189,52 @@ fn reductions_keep_all_answers() {
     }
 }
 
+/// Returns the snapshots with all their renamings.
+fn with_images(program: &Program, mut open: Vec<Vec<BTreeSet<Fact>>>) -> BTreeSet<Vec<BTreeSet<Fact>>> {
+    let (classes, mut all) = (symmetry::classes(program, None), BTreeSet::new());
+    while let Some(snapshot) = open.pop() {
+        let is_new = all.insert(snapshot.clone());
+        for pair in classes.iter().flat_map(|class| class.windows(2)).filter(|_| is_new) {
+            let value = |&value: &Value| symmetry::renamed(value, &|value| exchange((pair[0], pair[1]), value));
+            let fact = |fact: &Fact| Fact { relation: fact.relation, values: fact.values.iter().map(value).collect() };
+            let nodes =
+                program.nodes.iter().filter_map(|node| program.node_of(value(node))).map(|node| node.0 as usize);
+            open.push(nodes.chain([program.nodes.len()]).map(|at| snapshot[at].iter().map(fact).collect()).collect());
+        }
+    }
+    all
+}
+
+/// The only property is never violated, so both searches are complete. Its rule adds, so it may fail as far as the search
+/// knows, and no snapshot stands for another one.
+#[test]
+fn the_search_on_tables_reaches_the_same_snapshots() {
+    let (first, count) = (from_environment("WATERSHED_SEED", 0), from_environment("WATERSHED_RANDOM", 300));
+    let compare = |seed: u64| {
+        let mut protocol = protocol(seed);
+        protocol.text += "never unseen; unit(1); unseen(#A) :- unit(#A, X), unit(#B, Y), X + Y == 0;\n";
+        let (mut program, _) = read(&protocol);
+        let unseen = program.relation_named("unseen");
+        program.properties.retain(|property| Some(property.relation) == unseen);
+        (program.outputs, program.choices) = (Vec::new(), Vec::new());
+        let budget = Budget { max_transitions: MAX_TRANSITIONS, ..Budget::default() };
+        let mut whole = Asynchronous::grounded(&program, None, &budget, &Counting::default(), Reductions::NONE);
+        // A search that stops at a pumped message has seen only some of the snapshots.
+        let is_complete = search::explore::reference::explore(&mut whole, &budget).stopped.is_none();
+        let mut tables = TableSearch::new(&program, &budget, Reductions::ALL);
+        if tables.run(None, &mut |_| ControlFlow::Continue(())) != End::Complete {
+            return 0;
+        }
+        let (right, given) = (whole.tested_snapshots(), tables.system().tested_snapshots());
+        let given = with_images(&program, given.into_iter().collect());
+        assert!(right.is_subset(&given) && (right == given || !is_complete), "seed {seed}\n{}", protocol.command());
+        u64::from(is_complete && right.len() > 4)
+    };
+    let compared: u64 = (first..first + count).into_par_iter().map(compare).sum();
+    println!("{compared} programs with more than four snapshots have the same ones");
+    assert!(count < 300 || compared * 5 > count, "only {compared} programs were compared");
+}
+
 /// Deliberate bugs that these programs detect.
 const MUTATIONS: &[Mutation] = &[
     Mutation::Unconfirmed,
@@ -193,6 +244,7 @@ const MUTATIONS: &[Mutation] = &[
     Mutation::DeadImages,
     Mutation::SilentUnseen,
     Mutation::SilentHistory,
+    Mutation::ShowsMore,
     Mutation::MoveUnseen,
     Mutation::CoverUnseen,
     Mutation::CoverLedger,

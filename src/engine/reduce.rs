@@ -120,6 +120,8 @@ pub enum Mutation {
     SilentUnseen,
     /// A step counts as silent although history rules may notice when it is taken.
     SilentHistory,
+    /// A snapshot stands for those with fewer facts, even if observers negate them.
+    ShowsMore,
     /// A move is left out although only it has its snapshot.
     MoveUnseen,
     /// A state covers another one whatever their snapshots are.

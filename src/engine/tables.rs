@@ -65,7 +65,8 @@ pub enum End {
     Dismissed,
     /// A rule fails with a runtime error.
     Failure,
-    /// A limit was reached. [`Bound::Copies`] means that an ordered channel grows, which needs another search.
+    /// A limit was reached. [`Bound::Copies`] means that an ordered channel grows, or that a node can receive too many
+    /// batches. That needs the general search.
     Bound(Bound),
 }
 

@@ -3,7 +3,7 @@
 
 use super::library;
 use dedalus::program::Program;
-use engine::reduce::{Mutation, Reductions};
+use engine::reduce::Reductions;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use verify::instance::{self, explore_instance};
@@ -88,7 +88,7 @@ fn without_outputs(text: &str) -> Option<Program> {
 }
 
 #[test]
-fn violations_do_not_depend_on_stale_messages() {
+fn violations_do_not_depend_on_dead_messages() {
     let (mut violated, mut holds) = (0, 0);
     for seed in 0..150 {
         let Some(program) = without_outputs(&program(seed)) else { continue };
@@ -105,17 +105,4 @@ fn violations_do_not_depend_on_stale_messages() {
         assert_eq!(is_found, whole, "seed {seed}: {:?}\n{}", answer.verdict, self::program(seed));
     }
     assert!(violated > 20 && holds > 20, "{violated} violated, {holds} hold");
-}
-
-/// After term 2, the node forgets its term. Only then can a message of term 1 still have an effect.
-#[test]
-fn a_message_that_counts_as_stale_too_early_is_noticed() {
-    let text =
-        "nodes a, b; never bad; output term; term(#b, 0)@1; go(#a, 1)@1; go(#a, 2)@1; up(#b, T)@async :- go(#a, T);
-        seen(T) :- term(T); seen(T) :- up(T); now(max<T>) :- seen(T); term(T)@next :- now(T), notin reset();
-        reset(#b)@async :- up(#b, 2); was()@next :- reset(); was()@next :- was(); bad() :- was(), term(1);";
-    let program = without_outputs(text).expect("a program");
-    let mutated = Reductions { mutation: Some(Mutation::Stale), ..Reductions::ALL };
-    assert_eq!(is_violated(&program, Reductions::ALL), Some(true));
-    assert_eq!(is_violated(&program, mutated), Some(false), "this mistake would go unnoticed");
 }

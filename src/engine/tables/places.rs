@@ -13,6 +13,9 @@
 //! **Snapshots.** The state after a move has the snapshot of its last step, because the node may never take another. If
 //! some silent path from there has the same snapshot, the state needs none.
 //!
+//! A snapshot also stands for each one that shows *less*: it has no more facts that observers need, and no fewer that they
+//! forbid. Whatever observers find with that one, they find with this one.
+//!
 //! **Moves that are left out.** Let two moves send the same, and let a silent path lead from the end of the first to the
 //! end of the second. Then the second is needed only for its snapshot, and is left out if the first or a silent path after
 //! it has this snapshot too.
@@ -22,12 +25,15 @@
 //! left out. It shortens the rest of a silent path, so the search reaches each end of one.
 
 use super::renaming::Renaming;
+use crate::eval::store::FactId;
 use crate::network::EMPTY;
 use crate::network::traffic::Traffic;
 use crate::reduce::Mutation;
 use crate::reduce::dead::DeadMessages;
+use crate::reduce::observed::{Reading, is_seen_early, readings};
 use crate::system::asynchronous::Asynchronous;
 use crate::system::asynchronous::parts::Part;
+use dedalus::program::Rule;
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::checkpoint::{Reader, Writer};
 use search::system::{Choice, Stop, System as _};
@@ -42,6 +48,9 @@ const MAX_PLACES: usize = 1 << 10;
 
 /// The maximum number of equal entries in an ordered channel. Loops that add such entries are not accelerated.
 const MAX_ORDERED_COPIES: u32 = 4;
+
+/// The maximum number of batches that a node can receive in one place.
+const MAX_BATCHES: usize = 1 << 12;
 
 /// Stands for a runtime error among the goals that a step or a snapshot violates.
 pub const FAILURE: u32 = u32::MAX;
@@ -117,6 +126,10 @@ pub struct Places<'p> {
     pub budget: Budget,
     /// The number of steps in the table, and of the snapshots that were tested.
     pub work: usize,
+    /// How observers read each relation. `None` if they may find less although a snapshot shows more.
+    readings: Option<Vec<Reading>>,
+    /// For sets of snapshots, the set of those that no other one stands for.
+    greatest: FxHashMap<u32, u32>,
     numbers: FxHashMap<Place, u32>,
     entries: Vec<Entry>,
     steps: Vec<Step>,
@@ -129,10 +142,16 @@ impl<'p> Places<'p> {
         if let (_, Traffic::Any(buffers)) = system.tables_mut() {
             buffers.is_sparing = true;
         }
+        system.limit_choices(Some(MAX_BATCHES));
         let (parts, mut lists) = (system.parts(), Slices::default());
         let index = |wanted: Part| parts.iter().position(|&part| part == wanted);
         lists.intern(&[]);
+        // An error must not be missed, and `exact` can read a column that merges.
+        let program = system.program();
+        let is_plain = |rule: &Rule| !rule.can_err && program.relation(rule.head.relation).lattice.is_none();
         Places {
+            readings: program.observers.iter().all(is_plain).then(|| readings(program)),
+            greatest: FxHashMap::default(),
             system,
             dead: None,
             renaming: None,
@@ -245,8 +264,10 @@ impl<'p> Places<'p> {
     pub fn choices(&mut self, place: u32) -> Result<(Vec<u32>, Vec<Choice>), Stop> {
         let (mut state, mut choices) = (vec![0; self.system.width()], Vec::new());
         self.write(place, &mut state);
-        self.system.add_choices(&state, self.entries[place as usize].place[0], &mut choices)?;
-        Ok((state, choices))
+        match self.system.add_choices(&state, self.entries[place as usize].place[0], &mut choices) {
+            Err(Stop::Bound(Bound::Transitions)) => Err(Bound::Copies.into()),
+            listed => listed.map(|_| (state, choices)),
+        }
     }
 
     /// Takes a step. Returns the goals that it violates, without those of observers.
@@ -370,15 +391,40 @@ impl<'p> Places<'p> {
         self.entries[place as usize].walk == self.walks
     }
 
-    /// Returns the snapshots of the silent steps from these places, sorted.
-    fn silent_snapshots(&self, places: &[(u32, Option<Step>)]) -> Vec<u32> {
+    /// Whether observers find with one snapshot of a node all that they find with another. With 0, they find nothing.
+    fn stands_for(&self, snapshot: u32, other: u32) -> bool {
+        let (steps, mutation) = (self.system.local_steps(), self.mutation);
+        let shows_more = |readings: &Vec<Reading>| {
+            let (more, less) = (steps.snapshot(snapshot - 1), steps.snapshot(other - 1));
+            let ignores_negation = mutation == Some(Mutation::ShowsMore) && less.iter().all(|fact| more.contains(fact));
+            ignores_negation || !is_seen_early(readings, less, more, |fact| steps.fact(FactId(fact)).relation)
+        };
+        other == 0 || snapshot == other || snapshot != 0 && self.readings.as_ref().is_some_and(shows_more)
+    }
+
+    /// Returns the number of a set of snapshots that stand for those of all silent steps from these places.
+    fn silent_snapshots(&mut self, places: &[(u32, Option<Step>)]) -> u32 {
         let steps = places.iter().flat_map(|&(place, _)| self.steps(place));
-        let mut snapshots: Vec<u32> =
-            steps.filter(|step| step.kind == Kind::Silent).map(|step| step.snapshot).collect();
+        let mut snapshots: Vec<u32> = steps.filter(|step| step.is_silent()).map(|step| step.snapshot).collect();
         snapshots.dedup();
-        snapshots.sort_unstable();
-        snapshots.dedup();
-        snapshots
+        snapshots.truncate(if self.mutation == Some(Mutation::SilentUnseen) { 1 } else { usize::MAX });
+        let all = self.set_of(snapshots);
+        if self.readings.is_none() || self.lists.get(all).len() < 2 {
+            return all;
+        }
+        if let Some(&greatest) = self.greatest.get(&all) {
+            return greatest;
+        }
+        let mut kept: Vec<u32> = Vec::new();
+        for &snapshot in self.lists.get(all) {
+            if !kept.iter().any(|&other| self.stands_for(other, snapshot)) {
+                kept.retain(|&other| !self.stands_for(snapshot, other));
+                kept.push(snapshot);
+            }
+        }
+        let greatest = self.set_of(kept);
+        self.greatest.insert(all, greatest);
+        greatest
     }
 
     /// Computes the summary of a place.
@@ -386,8 +432,7 @@ impl<'p> Places<'p> {
         self.check_limits(0)?;
         let start = self.number(place);
         let places = self.walk(start)?;
-        let mut snapshots = self.silent_snapshots(&places);
-        snapshots.truncate(if self.mutation == Some(Mutation::SilentUnseen) { 1 } else { usize::MAX });
+        let snapshots = self.silent_snapshots(&places);
         let violated = places.iter().flat_map(|&(place, _)| self.violated(place)).copied().collect();
         let (mut moves, mut loud, mut seen) = (Vec::new(), Vec::new(), FxHashSet::default());
         for step in places.iter().flat_map(|&(place, _)| self.steps(place)) {
@@ -402,7 +447,7 @@ impl<'p> Places<'p> {
         }
         let range = number(self.moves.len())..number(self.moves.len() + moves.len());
         self.moves.extend(moves);
-        let summary = Summary { snapshots: self.set_of(snapshots), violated: self.set_of(violated), moves: range };
+        let summary = Summary { snapshots, violated: self.set_of(violated), moves: range };
         self.entries[start as usize].summary = Some(summary);
         Ok(())
     }
@@ -420,10 +465,12 @@ impl<'p> Places<'p> {
             }
             let places = self.walk(step.to)?;
             let later = self.silent_snapshots(&places);
-            let is_shown = |snapshot: u32| snapshot == 0 || later.binary_search(&snapshot).is_ok();
+            let is_shown =
+                |snapshot| snapshot == 0 || self.lists.get(later).iter().any(|&one| self.stands_for(one, snapshot));
             let ignores = self.mutation == Some(Mutation::MoveUnseen);
             let is_needed = |other: &Step| {
-                !(self.was_walked(other.to) && (other.snapshot == step.snapshot || is_shown(other.snapshot) || ignores))
+                let is_seen = || self.stands_for(step.snapshot, other.snapshot) || is_shown(other.snapshot);
+                !(self.was_walked(other.to) && (ignores || is_seen()))
             };
             open.retain(is_needed);
             kept.retain(is_needed);

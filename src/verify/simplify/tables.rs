@@ -1,8 +1,10 @@
 //! Decides a problem that has only `never` properties by the search on tables of local steps ([`engine::tables`]).
 //!
-//! The general search remains for two kinds of program. If a program is grounded, and neither restrictions nor restarts
-//! nor history switch them off, the reductions on ground rules leave out more. And only the general search can count
-//! messages that pile up on an ordered channel.
+//! The general search remains for two kinds of program:
+//!
+//! - If a program is grounded and has none of [`UNREDUCED`], the reductions on ground rules can leave out far more. The
+//!   search on tables is then attempted beside it.
+//! - Only the general search can count messages that pile up on an ordered channel, or reduce very many batches.
 //!
 //! The order of channels only removes runs. So a property that holds without it holds with it, and a search without it is
 //! attempted beside the other.
@@ -32,35 +34,41 @@ pub(super) const UNREDUCED: [Feature; 7] = {
 /// On an ordered channel, no message is dead and no state is covered. So the search without the order is often smaller.
 const UNORDERED: Pace = Pace { first: 1 << 14, growth: 4, allowance: |work| work / 2 };
 
+/// A transition between ground states costs a fraction of one on tables, so the share is small.
+const GROUNDED: Pace = Pace { first: 1 << 16, growth: 4, allowance: |work| work / 32 };
+
 fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     let (program, options) = (subject.program, solver.options);
     let is_wanted = options.reductions.tables && !options.recheck && !program.properties.is_empty();
     if !is_wanted || program.nodes.is_empty() {
         return None;
     }
-    let is_forced = !options.reductions.slices || std::env::var_os("WS_FORCE").is_some();
-    if !is_forced && !UNREDUCED.iter().any(|&feature| program.has(feature)) && subject.ground(solver.budget).is_some() {
-        return None;
+    let is_reduced = options.reductions.slices && !UNREDUCED.iter().any(|&feature| program.has(feature));
+    let general = |solver: &mut Solver<'_>| solver.solve_subject(subject.with_network(program));
+    if is_reduced && subject.ground(solver.budget).is_some() {
+        return Some(with_attempts(solver, GROUNDED, |solver, _| attempt(program, true, solver), general));
     }
     if !program.has(Feature::Fifo) {
         return search(program, solver);
     }
     let unordered = relaxation::unordered(program);
-    let attempt = |solver: &mut Solver<'_>, _| match search(&unordered, solver) {
-        Some(found) if found.properties.iter().all(Status::holds) => Attempt::Answers(Box::new(found)),
-        Some(found)
-            if !found.has_violation() && matches!(found.cut, Some(Cut::Dismissed | Cut::Bound(Bound::Transitions))) =>
-        {
-            Attempt::Unfinished
-        }
-        _ => Attempt::Useless,
-    };
-    Some(with_attempts(solver, UNORDERED, attempt, |solver| {
-        search(program, solver).unwrap_or_else(|| solver.solve(program))
-    }))
+    let ordered = |solver: &mut Solver<'_>| search(program, solver).unwrap_or_else(|| general(solver));
+    Some(with_attempts(solver, UNORDERED, |solver, _| attempt(&unordered, false, solver), ordered))
 }
 
-/// Returns `None` if messages pile up on an ordered channel.
+/// Tries to show that all properties hold, or with `may_refute`, that one is violated.
+fn attempt(program: &Program, may_refute: bool, solver: &mut Solver<'_>) -> Attempt {
+    match search(program, solver) {
+        Some(found) if found.has_violation() && !may_refute => Attempt::Useless,
+        Some(found) if found.has_violation() || found.properties.iter().all(Status::holds) => {
+            Attempt::Answers(Box::new(found))
+        }
+        Some(Knowledge { cut: Some(Cut::Dismissed | Cut::Bound(Bound::Transitions)), .. }) => Attempt::Unfinished,
+        _ => Attempt::Useless,
+    }
+}
+
+/// Returns `None` if the program needs the general search.
 fn search(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
     let options = solver.options;
     let mut search = TableSearch::new(program, &solver.budget.search_share(), options.reductions);
