@@ -9,10 +9,12 @@ use crate::knowledge::Knowledge;
 use crate::simplify::Solver;
 use engine::network::MAX_DELIVERIES;
 use engine::system::asynchronous::Asynchronous;
+use engine::tables::{End, TableSearch};
 use search::explore::{Exploration, Progress, Supervisor, explore_until};
 use search::system::System as _;
 use semantics::budget::Budget;
 use std::cell::Cell;
+use std::fmt::Debug;
 use std::ops::ControlFlow;
 
 /// When attempts take place, and how much work they get.
@@ -39,19 +41,20 @@ pub(crate) enum Attempt {
 }
 
 /// Adds up the transitions of searches that follow each other.
+///
+/// What a search has before its first report comes from a checkpoint, and does not count. Attempts are not saved, so they
+/// would otherwise take all the time of each command that resumes the search.
 #[derive(Debug, Default)]
 struct Work {
-    earlier: usize,
-    latest: Progress,
+    sum: usize,
+    latest: Option<Progress>,
 }
 
 impl Work {
     fn count(&mut self, now: Progress) -> usize {
-        if now.expanded < self.latest.expanded {
-            self.earlier += self.latest.transitions;
-        }
-        self.latest = now;
-        self.earlier + now.transitions
+        let before = self.latest.replace(now).filter(|before| before.expanded <= now.expanded);
+        self.sum += before.map_or(0, |before| now.transitions.saturating_sub(before.transitions));
+        self.sum
     }
 }
 
@@ -75,6 +78,10 @@ impl Searcher for Limited {
         system.limit_choices(None);
         self.left = self.left.saturating_sub(found.statistics.taken);
         found
+    }
+
+    fn search_tables(&mut self, search: &mut TableSearch<'_>, _: &dyn Debug, supervisor: &mut Supervisor<'_>) -> End {
+        search.run(None, supervisor)
     }
 }
 
