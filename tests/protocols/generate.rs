@@ -10,7 +10,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 
 /// The maximum of [`Generator::size`].
-const MAX_SIZE: u32 = 8;
+const MAX_SIZE: u32 = 9;
 
 /// A program with its faults.
 pub struct Protocol {
@@ -73,7 +73,7 @@ fn attempt(random: &mut ChaCha8Rng) -> Option<Protocol> {
             generator.add_effect(phase);
         }
     }
-    if generator.chance(15) {
+    if generator.chance(20) {
         generator.add_difference(phases);
     }
     let faults = generator.add_faults();
@@ -234,7 +234,8 @@ send$(P, T, V) :- out$(P, T, V);  send$(P, T, V) :- beat$(P, T, V), term(T);"
         // In the first phase, a node must be able to accept a message in its initial state.
         let others = if phase == 1 { [", term(U), T > U"; 2] } else { [", term(T)", ", notin held(none)"] };
         let guard = self.pick(&[guards.as_slice(), &others].concat());
-        self.add_for(phase, &format!("ok$(F, T, V) :- m$(F, T, V){guard};"));
+        let gate = if self.chance(25) { self.add_gate(phase) } else { "" };
+        self.add_for(phase, &format!("ok$(F, T, V) :- m$(F, T, V){guard}{gate};"));
         if self.chance(60) {
             self.add_one(phase, &["bump(T) :- ok$(_, T, _);", "bump(T) :- m$(_, T, _);"]);
         }
@@ -260,6 +261,23 @@ e$(F, T, V) :- ok$(F, T, V), heard$(T, S), size(S) >= QUORUM, notin did$(T);  di
         let quorum = if phase == 1 { "1" } else { self.pick(&["1", "2"]) };
         self.add_for(phase, &line.replace("QUORUM", quorum));
         self.state.push(format!("{state}{phase}"));
+    }
+
+    /// Adds a condition that lets a message have an effect some time after it seemed to have none. Returns its literal.
+    fn add_gate(&mut self, phase: u32) -> &'static str {
+        let gate = self.pick(&[
+            "shut$()@next :- m$(_, _, _), notin shut$();  shut$()@next :- shut$(), notin go(_);
+open$() :- term(_), notin shut$();",
+            "may 1 unlock$() :- term(T), T > 0;  open$()@next :- unlock$();  keep open$;
+bump(T) :- m$(_, T, _);",
+            "timer unlock$;  unlock$()@async :- bump(_);  open$()@next :- unlock$();  keep open$;
+bump(T) :- m$(_, T, _);",
+            "may 1 knock$() :- term(_);  door$(#P)@async :- knock$(#N), s(#N, P), P != N;
+open$()@next :- door$();  keep open$;",
+        ]);
+        self.size += u32::from(gate.contains("unlock") || gate.contains("knock"));
+        self.add_for(phase, gate);
+        ", open$()"
     }
 
     fn add_effect(&mut self, phase: u32) {
@@ -303,7 +321,7 @@ e$(F, T, V) :- ok$(F, T, V), heard$(T, S), size(S) >= QUORUM, notin did$(T);  di
 
     fn add_faults(&mut self) -> Faults {
         let mut faults = Faults::default();
-        for _ in 0..self.pick(&[0, 0, 0, 0, 1, 1, 1, 1, 2]) {
+        for _ in 0..self.pick(&[0, 0, 0, 1, 1, 1, 1, 2]) {
             self.size += 2;
             match self.random.random_range(0..7) {
                 0 => faults.omissions += 1,

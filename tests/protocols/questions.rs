@@ -1,10 +1,10 @@
 //! Generates properties that are about as likely to hold as not.
 //!
-//! A property describes a few facts that random runs show at some nodes, and a few that they do not show. The nodes may
-//! be seen at different times or in different runs, so often no snapshot has this combination, or very few have. The
-//! runs only approximate the semantics: they ignore order and faults. That cannot make the test wrong.
+//! A property describes some nodes by a few facts that they have, and a few that they lack. The facts come from random
+//! runs. Of several such descriptions, the one that fits the fewest snapshots is taken. So a search that loses a few
+//! snapshots can give a wrong answer. The runs only approximate the semantics, which cannot make the test wrong.
 
-use dedalus::program::{Fact, LocatedFact, NodeId, Program, Value, When};
+use dedalus::program::{Fact, LocatedFact, NodeId, Program, Relation, Value, When};
 use dedalus::value::Shape;
 use engine::reduce::symmetry::exchange;
 use engine::tables::symmetry::{classes, renamed};
@@ -15,12 +15,15 @@ use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, Outcome};
 use semantics::snapshot::{Snapshot, located};
 use std::collections::BTreeSet;
+use std::iter::repeat;
 
-const RUNS: usize = 4;
+const RUNS: usize = 6;
+/// The number of descriptions from which one is taken.
+const TRIES: usize = 20;
 const STEPS: usize = 20;
 
 /// The relations that properties read, without the numbers of their phases.
-const STATE: [&str; 10] = ["term", "held", "log", "last", "odd", "late", "both", "did", "heard", "busy"];
+const STATE: [&str; 11] = ["open", "term", "held", "log", "last", "odd", "late", "both", "did", "heard", "busy"];
 const OTHERS: [&str; 9] = ["m", "e", "go", "send", "fresh", "votes", "saw", "after", "idle"];
 
 /// The facts of a snapshot that properties can read, each with its location first.
@@ -35,12 +38,17 @@ fn run(program: &Program, random: &mut ChaCha8Rng) -> Vec<Seen> {
     let mut naive = Naive::new(program, 10_000);
     let (mut latest, mut steps) = (vec![Outcome::default(); program.nodes.len()], vec![0; program.nodes.len()]);
     let (mut flying, mut history, mut snapshots) = (Vec::<LocatedFact>::new(), BTreeSet::new(), Vec::new());
-    let mut inputs = program.environment.inputs.first().and_then(|rule| rule.limit).unwrap_or(0);
+    let mut inputs: Vec<u32> = program.environment.inputs.iter().filter_map(|rule| rule.limit).collect();
+    let (mut restarts, mut duplications) = (program.faults.restarts, program.faults.duplications);
+    let is_plain = |relation: &Relation| !relation.is_edb() && relation.lattice.is_none();
+    let is_shown = |fact: &&Fact| is_plain(program.relation(fact.relation));
     let is_offer = |sent: &LocatedFact| program.input_rule(sent.fact.relation).is_some();
     for turn in 0..STEPS {
         let delivers = turn >= steps.len() && !flying.is_empty() && random.random_bool(0.85);
         let message = delivers.then(|| flying.swap_remove(random.random_range(0..flying.len())));
-        inputs -= u32::from(message.as_ref().is_some_and(is_offer));
+        if let Some(rule) = message.as_ref().and_then(|message| program.input_rule(message.fact.relation)) {
+            inputs[rule] -= 1;
+        }
         let node = message.as_ref().map_or(NodeId((turn % steps.len()) as u32), |message| message.node);
         let at = node.0 as usize;
         steps[at] += 1;
@@ -57,17 +65,28 @@ fn run(program: &Program, random: &mut ChaCha8Rng) -> Vec<Seen> {
             if program.is_message(sent.fact.relation) || !flying.contains(sent) {
                 flying.push(sent.clone());
             }
+            let can_double = program.is_message(sent.fact.relation) && sent.node != node && program.faults.allow(node);
+            if duplications > 0 && can_double && random.random_bool(0.4) {
+                duplications -= 1;
+                flying.push(sent.clone());
+            }
         }
-        flying.retain(|sent| inputs > 0 || !is_offer(sent));
+        if restarts > 0 && delivers && program.faults.allow(node) && random.random_bool(0.3) {
+            restarts -= 1;
+            latest[at].next.retain(|fact| program.is_durable(fact.relation));
+            latest[at].next.extend(program.boot_facts(node));
+            flying.retain(|sent| sent.node != node || program.is_message(sent.fact.relation));
+        }
+        flying.retain(|sent| program.input_rule(sent.fact.relation).is_none_or(|rule| inputs[rule] > 0));
         let derived = latest.iter().map(|step| Some(&step.derived)).collect();
         let snapshot = Snapshot { latest: derived, crashed: vec![false; steps.len()], history: &history };
-        history = snapshot.history_after(&mut naive, node).expect("no rule fails");
+        if !program.environment.history.is_empty() {
+            history = snapshot.history_after(&mut naive, node).expect("no rule fails");
+        }
         let mut seen = history.clone();
         for (node, step) in program.node_ids().zip(&latest) {
-            seen.extend(step.derived.iter().map(|fact| located(program, node, fact)));
+            seen.extend(step.derived.iter().filter(is_shown).map(|fact| located(program, node, fact)));
         }
-        seen.retain(|fact| is_among(program, fact, &STATE) || is_among(program, fact, &OTHERS));
-        seen.retain(|fact| program.relation(fact.relation).lattice.is_none());
         if turn + 1 >= steps.len() && snapshots.last() != Some(&seen) {
             snapshots.push(seen);
         }
@@ -75,17 +94,39 @@ fn run(program: &Program, random: &mut ChaCha8Rng) -> Vec<Seen> {
     snapshots
 }
 
-/// Adds the symmetric snapshots.
-fn with_images(program: &Program, mut snapshots: BTreeSet<Seen>) -> Vec<Seen> {
-    for class in classes(program, None) {
-        for pair in class.iter().enumerate().flat_map(|(at, &one)| class[..at].iter().map(move |&other| (one, other))) {
-            let value = |&value: &Value| renamed(value, &|symbol| exchange(pair, symbol));
-            let fact = |fact: &Fact| Fact { values: fact.values.iter().map(value).collect(), ..*fact };
-            let images: Vec<Seen> = snapshots.iter().map(|seen| seen.iter().map(fact).collect()).collect();
-            snapshots.extend(images);
+/// Snapshots as a table, with the symmetric ones.
+struct Samples {
+    facts: Vec<Fact>,
+    /// For each snapshot, whether it has each of the facts.
+    rows: Vec<Vec<bool>>,
+}
+
+impl Samples {
+    fn new<'s>(program: &Program, snapshots: impl Iterator<Item = &'s Seen> + Clone, names: &[&str]) -> Samples {
+        let classes = classes(program, None);
+        let pairs =
+            classes.iter().flat_map(|class| (1..class.len()).flat_map(|to| class[..to].iter().zip(repeat(&class[to]))));
+        let image = |(&one, &other), fact: &Fact| {
+            let values = fact.values.iter().map(|&value| renamed(value, &|symbol| exchange((one, other), symbol)));
+            Fact { values: values.collect(), ..*fact }
+        };
+        let mut all: Seen = snapshots.clone().flatten().collect::<BTreeSet<_>>().into_iter().cloned().collect();
+        all.retain(|fact| is_among(program, fact, names));
+        for pair in pairs.clone() {
+            all.extend(all.iter().map(|fact| image(pair, fact)).collect::<Vec<Fact>>());
         }
+        let facts = Vec::from_iter(all);
+        let mut rows: Vec<Vec<bool>> =
+            snapshots.map(|seen| facts.iter().map(|fact| seen.contains(fact)).collect()).collect();
+        for pair in pairs {
+            let from: Vec<usize> =
+                facts.iter().map(|fact| facts.binary_search(&image(pair, fact)).expect("an image")).collect();
+            rows.extend(rows.iter().map(|row| from.iter().map(|&at| row[at]).collect()).collect::<Vec<_>>());
+            rows.sort();
+            rows.dedup();
+        }
+        Samples { facts, rows }
     }
-    snapshots.into_iter().collect()
 }
 
 /// Writes the body of a rule.
@@ -135,43 +176,51 @@ impl Body<'_> {
     }
 }
 
-/// Returns facts about some nodes, each with whether it holds. Each node is described as it is in one of the `snapshots`.
-/// A single node is described by a mix of them.
-fn describe<'s>(
+/// Where the facts of a description come from.
+#[derive(Clone, Copy, PartialEq)]
+enum Source {
+    /// All are from one snapshot, so some run probably fits.
+    One,
+    /// Each node is described by a snapshot of its own. A single node is described by a mix.
+    Several,
+}
+
+/// Returns the indexes of facts about some nodes, each with whether it holds.
+fn describe(
     program: &Program,
-    (snapshots, all): (&'s [Seen], &'s Seen),
+    samples: &Samples,
     nodes: &[Value],
+    source: Source,
     random: &mut ChaCha8Rng,
-) -> Vec<(&'s Fact, bool)> {
+) -> Vec<(usize, bool)> {
     let mut literals = Vec::new();
+    let mut snapshot = samples.rows.choose(random).expect("a snapshot");
     for &node in nodes {
-        let mut snapshot = snapshots.choose(random).expect("a snapshot");
-        let is_here = |fact: &&Fact| fact.values[0] == node || nodes.len() > 1 && program.is_history(fact.relation);
-        for _ in 0..random.random_range(1..=3) + usize::from(nodes.len() == 1) {
-            if nodes.len() == 1 && random.random_bool(0.3) {
-                snapshot = snapshots.choose(random).expect("a snapshot");
+        let is_here = |fact: &Fact| fact.values[0] == node || nodes.len() > 1 && program.is_history(fact.relation);
+        for number in 0..random.random_range(1..=3) + usize::from(nodes.len() == 1 || source == Source::One) {
+            if source == Source::Several && (number == 0 || nodes.len() == 1 && random.random_bool(0.3)) {
+                snapshot = samples.rows.choose(random).expect("a snapshot");
             }
             let holds = random.random_bool(0.75);
-            let fitting = all.iter().filter(is_here).filter(|fact| snapshot.contains(fact) == holds);
-            literals.extend(fitting.choose(random).map(|fact| (fact, holds)));
+            let fitting = (0..snapshot.len()).filter(|&at| snapshot[at] == holds && is_here(&samples.facts[at]));
+            literals.extend(fitting.collect::<Vec<usize>>().choose(random).map(|&at| (at, holds)));
         }
     }
     literals
 }
 
-/// Returns a body about some nodes. With `tries` above 1, it prefers a body that is true in none of the snapshots.
-fn body(program: &Program, seen: (&[Seen], &Seen), nodes: usize, tries: usize, random: &mut ChaCha8Rng) -> String {
+/// Returns a body about some nodes: of `tries` descriptions, the one that fits the fewest snapshots.
+fn body(program: &Program, samples: &Samples, source: Source, tries: usize, random: &mut ChaCha8Rng) -> String {
     let is_general = random.random_bool(0.85);
     let mut body = Body { program, is_general, literals: Vec::new(), variables: BTreeSet::new() };
-    let nodes: Vec<Value> = program.nodes.sample(random, nodes).copied().collect();
-    let mut literals = Vec::new();
-    for _ in 0..tries {
-        literals = describe(program, seen, &nodes, random);
-        if !seen.0.iter().any(|snapshot| literals.iter().all(|&(fact, holds)| snapshot.contains(fact) == holds)) {
-            break;
-        }
-    }
-    literals.into_iter().for_each(|(fact, holds)| body.add(fact, if holds { "" } else { "notin " }));
+    let count = *[1, 2, 2, 2, 3].choose(random).expect("a choice");
+    let nodes: Vec<Value> = program.nodes.sample(random, count).copied().collect();
+    let fitting = |literals: &Vec<(usize, bool)>| {
+        samples.rows.iter().filter(|row| literals.iter().all(|&(at, holds)| row[at] == holds)).count()
+    };
+    let descriptions = (0..tries).map(|_| describe(program, samples, &nodes, source, random));
+    let literals = descriptions.min_by_key(fitting).expect("a description");
+    literals.into_iter().for_each(|(at, holds)| body.add(&samples.facts[at], if holds { "" } else { "notin " }));
     if program.faults.crashes > 0 && random.random_bool(0.3) {
         let node = body.term(nodes[0]);
         body.literals.push(format!("{}crashed(#{node})", if random.random_bool(0.5) { "notin " } else { "" }));
@@ -182,27 +231,25 @@ fn body(program: &Program, seen: (&[Seen], &Seen), nodes: usize, tries: usize, r
 /// Returns declarations and rules that ask questions about a protocol.
 pub fn questions(program: &Program, random: &mut ChaCha8Rng) -> String {
     let runs: Vec<Vec<Seen>> = (0..RUNS).map(|_| run(program, random)).collect();
-    let snapshots = with_images(program, runs.iter().flatten().cloned().collect());
-    let mut all: Seen = snapshots.iter().flatten().cloned().collect();
+    let samples = Samples::new(program, runs.iter().flatten(), &[STATE.as_slice(), &OTHERS].concat());
     let mut text = String::new();
     let kind = random.random_range(0..10);
-    for number in 0..if kind < 6 { 6 } else { 1 } {
-        let nodes = *[1, 2, 2, 2, 3].choose(random).expect("a choice");
+    for number in 0..if kind < 6 { 8 } else { 1 } {
+        let source = if number % 4 == 1 { Source::One } else { Source::Several };
         let word = if random.random_bool(0.1) { "reachable" } else { "never" };
-        let body = body(program, (&snapshots, &all), nodes, if number == 1 { 1 } else { 30 }, random);
+        let body = body(program, &samples, source, TRIES, random);
         text += &format!("{word} q{number};  q{number}() :- {body};\n");
     }
-    all.retain(|fact| is_among(program, fact, &STATE));
+    let ends = Samples::new(program, runs.iter().filter_map(|run| run.last()), &STATE);
     if let 6..8 = kind {
-        let ends: Vec<Seen> = runs.iter().filter_map(|run| run.last()).map(|last| last & &all).collect();
         for number in 0..3 {
-            let (word, nodes) =
-                (*["finally", "finally never"].choose(random).expect("a choice"), random.random_range(1..3));
-            let body = body(program, (&ends, &all), nodes, if word == "finally" { 1 } else { 30 }, random);
+            let kinds = [("finally", Source::One, 1), ("finally never", Source::Several, TRIES)];
+            let (word, source, tries) = *kinds.choose(random).expect("a choice");
+            let body = body(program, &ends, source, tries, random);
             text += &format!("{word} f{number};  f{number}() :- {body};\n");
         }
     } else if kind >= 8 {
-        let names: BTreeSet<&str> = all.iter().map(|fact| &*program.relation(fact.relation).name).collect();
+        let names: BTreeSet<&str> = ends.facts.iter().map(|fact| &*program.relation(fact.relation).name).collect();
         text += &format!("output {};\n", names.into_iter().sample(random, 2).join(", "));
     }
     if kind >= 6 && !program.environment.timers.is_empty() && random.random_bool(0.2) {
