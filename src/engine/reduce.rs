@@ -108,6 +108,8 @@ pub enum Mutation {
     Unconfirmed,
     /// A message counts as dead although observers or properties notice it.
     DeadUnseen,
+    /// A message counts as dead although outputs show it.
+    DeadOutputs,
     /// Nodes that receive batches drop dead messages too.
     DeadInBatch,
     /// A restart does not count among the steps that can revive a message.
@@ -147,6 +149,8 @@ pub enum Mutation {
     /// If divergence depends on a cycle through states that represent symmetric states, the search is not repeated
     /// without symmetry.
     Folded,
+    /// The search with none or some copies ends where there are some.
+    Capped,
 }
 
 /// A condition in the proof of [`once`]. S is the set of atoms that it describes.

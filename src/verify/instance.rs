@@ -9,8 +9,9 @@
 //!   is contested.
 //!
 //! If neither decides a fact, K grows, up to [`MAX_COPIES`], or further if a node is `serial`. If a limit then cuts the
-//! search, its exactly counted part still counts.
+//! search, its exactly counted part still counts. Smaller searches are attempted beside it ([`coarse`]).
 
+pub mod coarse;
 mod extend;
 pub mod figures;
 mod judge;
@@ -22,13 +23,15 @@ pub mod searcher;
 #[cfg(feature = "timely")]
 pub mod workers;
 
+use crate::attempts::with_attempts;
+use crate::instance::coarse::Coarse;
 use crate::instance::figures::Figures;
 use crate::instance::judge::Judge;
 use crate::instance::part::Part;
 use crate::instance::searcher::{Alone, Searcher, Task};
 use crate::knowledge::{Cut, Ending, Knowledge, Model};
-use crate::simplify::{OF_RUNS, Solver, Subject, relaxation};
-use dedalus::program::Program;
+use crate::simplify::{OF_RUNS, Solver, relaxation};
+use dedalus::program::{Feature, Program, RelationId};
 use dedalus::schedule::Schedule;
 use engine::eval::ground::Ground;
 use engine::reduce::{Mutation, Reductions};
@@ -36,6 +39,8 @@ use engine::system::asynchronous::{Asynchronous, Counting};
 use search::explore::{Exploration, Progress, Stopped, explore_until};
 use search::system::{Stop, System};
 use semantics::budget::{Bound, Budget};
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::time::Instant;
 
@@ -65,12 +70,15 @@ pub struct Options {
     pub every_model: bool,
     /// Whether to test the choices that reductions leave out ([`recheck`], `--verify-reduction`).
     pub recheck: bool,
+    /// The number of transitions that a search seems to have at its start. With it, tests get the attempts that only large
+    /// searches have beside them.
+    pub head_start: usize,
 }
 
 impl Options {
     /// The options of a command line without options.
     pub const DEFAULT: Options =
-        Options { max_models: 1000, reductions: Reductions::ALL, every_model: false, recheck: false };
+        Options { max_models: 1000, reductions: Reductions::ALL, every_model: false, recheck: false, head_start: 0 };
 }
 
 impl Default for Options {
@@ -144,11 +152,28 @@ pub(crate) fn run_ending_with(
 
 /// Searches the runs of a part of an instance. The result contains facts and runs of the whole program.
 pub(crate) fn explore_part(part: &Part<'_>, solver: &mut Solver<'_>) -> Knowledge {
+    let program = part.program();
+    let is_about_fair_runs = program.has(Feature::Outcome) || program.has(Feature::Finally);
+    let is_wanted = is_about_fair_runs && part.wants_run.is_none() && solver.options.reductions != Reductions::NONE;
+    if !is_wanted || !program.is_within(coarse::supports) {
+        return count_copies(part, solver, &mut |_| ());
+    }
+    let (pumped, mut coarse) = (RefCell::new(BTreeSet::new()), Coarse::new(part, solver.options.reductions));
+    with_attempts(
+        solver,
+        coarse::PACE,
+        |solver, work| coarse.attempt(&pumped.borrow(), solver, work),
+        |solver| count_copies(part, solver, &mut |relation| _ = pumped.borrow_mut().insert(relation)),
+    )
+}
+
+/// Searches with growing caps. `on_pumped` gets the relation of each pumped message.
+fn count_copies(part: &Part<'_>, solver: &mut Solver<'_>, on_pumped: &mut dyn FnMut(RelationId)) -> Knowledge {
     let (budget, options) = (solver.budget, solver.options);
     let mut searches = Searches::new(part, options.reductions);
     let mut best: Option<Knowledge> = None;
     loop {
-        let (system, found) = searches.next(solver, best.as_ref().is_some_and(Knowledge::has_violation));
+        let (system, found) = searches.next(solver, best.as_ref().is_some_and(Knowledge::has_violation), on_pumped);
         if let (Some(stopped), Some(best)) = (&found.stopped, &mut best) {
             // The exactly counted part of a cut search consists of real runs. All that the complete search with a smaller
             // cap has found stays valid, so the answer does not mention the cut.
@@ -162,7 +187,8 @@ pub(crate) fn explore_part(part: &Part<'_>, solver: &mut Solver<'_>) -> Knowledg
             best.limit_models(options.max_models);
             break;
         }
-        let figures = searches.figures_of(&system, &found);
+        let cap = if searches.counting.is_exact() { 0 } else { searches.counting.cap };
+        let figures = searches.figures.with_search(&system, &found, cap);
         let budget_to_judge = budget.after_interrupt();
         let mut judge = Judge { part, budget: &budget_to_judge, options, system, found, figures };
         let best = best.insert(judge.knowledge());
@@ -193,7 +219,7 @@ pub(crate) fn explore_part(part: &Part<'_>, solver: &mut Solver<'_>) -> Knowledg
 /// Adds what holds without the restrictions of the program. Returns whether nothing is open any more.
 fn relax(part: &Part<'_>, solver: &mut Solver<'_>, known: &mut Knowledge) -> bool {
     let is_complete = matches!(known.cut, None | Some(Cut::Bound(Bound::Copies)));
-    let relaxed = is_complete.then(|| relaxation::SIMPLIFICATION.apply(&Subject::new(part.program()), solver));
+    let relaxed = is_complete.then(|| relaxation::solve_afterwards(part.program(), solver));
     let Some(found) = relaxed.flatten() else { return false };
     let searches = known.figures.searches + found.figures.searches;
     if found.outcome.holds() {
@@ -215,14 +241,19 @@ struct Searches<'p> {
 
 impl<'p> Searches<'p> {
     fn new(part: &'p Part<'p>, reductions: Reductions) -> Self {
-        let (counting, reductions) =
-            (Counting { cap: 1, ..Counting::default() }, Reductions { slices: false, ..reductions });
+        let counting = Counting { cap: 1, forgets_steps: reductions != Reductions::NONE, ..Counting::default() };
+        let reductions = Reductions { slices: false, ..reductions };
         Searches { part, counting, reductions, figures: Figures::default() }
     }
 
     /// Searches with the current cap, and starts over as long as a search cannot be judged. `alarm` says that an earlier
     /// search has found a violation.
-    fn next(&mut self, solver: &mut Solver<'_>, alarm: bool) -> (Asynchronous<'p>, Exploration) {
+    fn next(
+        &mut self,
+        solver: &mut Solver<'_>,
+        alarm: bool,
+        on_pumped: &mut dyn FnMut(RelationId),
+    ) -> (Asynchronous<'p>, Exploration) {
         loop {
             let (part, counting, reductions) = (self.part, &self.counting, self.reductions);
             let mut system = part.system(solver.budget, counting, reductions);
@@ -236,6 +267,7 @@ impl<'p> Searches<'p> {
             if !self.starts_over(&system, &found) {
                 return (system, found);
             }
+            self.counting.pumped.iter().for_each(|(_, message)| on_pumped(message.fact.relation));
         }
     }
 
@@ -265,24 +297,6 @@ impl<'p> Searches<'p> {
             _ => return false,
         }
         true
-    }
-
-    /// Returns the statistics of all searches, of which `found` is the last one.
-    fn figures_of(&self, system: &Asynchronous<'_>, found: &Exploration) -> Figures {
-        let statistics = found.statistics;
-        Figures {
-            states: statistics.states,
-            frontier: statistics.states - statistics.expanded(),
-            transitions: statistics.transitions(),
-            // For each state but the first, there is one transition that led to a new state.
-            duplicates: (statistics.transitions() + 1).saturating_sub(statistics.states),
-            eager_messages: system.eager_messages(),
-            in_part: statistics.partial,
-            again: statistics.again,
-            mapped: statistics.mapped,
-            cap: if self.counting.pumped.is_empty() { 0 } else { self.counting.cap },
-            ..self.figures
-        }
     }
 }
 

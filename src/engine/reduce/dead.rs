@@ -1,7 +1,7 @@
 //! Dead messages: messages that can no longer have an effect, such as those of an earlier term.
 //!
 //! A message is *quiet* in a local state if the step that delivers it has the same result as the idle step: the same next
-//! local state, messages, snapshot and violations. It is *dead* there if it is quiet in this local state and in all that
+//! local state, messages, snapshot, output facts and violations. It is *dead* there if it is quiet in this local state and in all that
 //! follow it. A search drops dead messages.
 //!
 //! **Guess and check.** Which local states follow is known only after the search. So the search guesses from the steps
@@ -26,11 +26,12 @@ use crate::system::local::LocalSteps;
 use dedalus::program::{NodeId, Program};
 use rustc_hash::{FxHashMap, FxHashSet};
 use semantics::budget::{Bound, Budget};
+use serde::{Deserialize, Serialize};
 
 /// A node, one of its local states, and a fact that is sent to it.
 type Pair = [u32; 3];
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 enum Status {
     /// Some known steps lead to a local state in which the message is not quiet. More steps do not change that.
     Alive,
@@ -41,7 +42,7 @@ enum Status {
 }
 
 /// The steps that searches have seen, and the messages that they have dropped.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct DeadMessages {
     /// For each node, whether it drops messages.
     drops: Vec<bool>,
@@ -55,9 +56,12 @@ pub struct DeadMessages {
     is_dropped: FxHashSet<Pair>,
     /// The results of [`Self::prune`], by node, local state and buffer.
     pruned: FxHashMap<[u32; 3], u32>,
+    compares_outputs: bool,
     epoch: u32,
     tests: u32,
-    budget: Budget,
+    #[serde(skip)]
+    pub(crate) budget: Budget,
+    #[serde(skip)]
     mutation: Option<Mutation>,
     /// The number of steps that were evaluated to find quiet messages.
     pub work: usize,
@@ -78,6 +82,7 @@ impl DeadMessages {
             dropped: Vec::new(),
             is_dropped: FxHashSet::default(),
             pruned: FxHashMap::default(),
+            compares_outputs: !program.outputs.is_empty() && mutation != Some(Mutation::DeadOutputs),
             epoch: 0,
             tests: 0,
             budget: budget.clone(),
@@ -154,6 +159,11 @@ impl DeadMessages {
         !self.dropped.is_empty()
     }
 
+    /// The number of distinct messages that were dropped, each with its addressee.
+    pub fn dropped(&self) -> usize {
+        self.dropped.iter().map(|&[node, _, fact]| (node, fact)).collect::<FxHashSet<_>>().len()
+    }
+
     /// Searches the known steps depth first for a local state in which the message is not quiet.
     fn is_dead(&mut self, steps: &mut LocalSteps, [node, local, fact]: Pair) -> Result<bool, Bound> {
         self.tests += 1;
@@ -208,7 +218,11 @@ impl DeadMessages {
                 (idle.next, idle.sent) == (moved.next, moved.sent)
             }
             // Steps that violate properties may violate different ones.
-            (Ok(idle), Ok(moved)) => idle == moved && !moved.alarm,
+            (Ok(idle), Ok(moved)) => {
+                let shows_same =
+                    |steps: &mut LocalSteps| steps.outputs(node, local, &[]) == steps.outputs(node, local, &[fact]);
+                idle == moved && !moved.alarm && (!self.compares_outputs || shows_same(steps))
+            }
             _ => false,
         };
         let status = if is_quiet { Status::Quiet(0) } else { Status::Alive };

@@ -1,6 +1,7 @@
 //! The answer of `check` and `explore` as a document.
 
 pub mod points;
+mod size;
 pub mod vacuous;
 pub mod valuations;
 
@@ -137,6 +138,7 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> 
     let figures = &case.answer.known.figures;
     let mut parts = pictures(case, in_full);
     parts.push(view::rows("answer", rows(case)));
+    parts.extend(size::part(case));
     parts.extend(models(case));
     parts.extend(classification::details(case.sources, case.analysis, Shown::Verbose));
     parts.extend(vacuous::counts(case));
@@ -145,7 +147,8 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> 
         parts.push(points::part(case, points));
     }
     parts.extend(minimized(case));
-    parts.push(view::rows("search", view::search(statistics, figures)).shown(Shown::Verbose));
+    let search = view::search(statistics, figures).into_iter().chain(size::obstacles(case)).collect();
+    parts.push(view::rows("search", search).shown(Shown::Verbose));
     let graph = vec![Block::Graph(case.program, &case.analysis.dependencies)];
     parts.push(Part::new("graph", graph).heading("Which relation reads which").shown(Shown::OnPage));
     let points = case.analysis.points_of_order.iter().map(|point| point.span).collect();
@@ -208,7 +211,7 @@ fn refutation_or_limit(case: &Case<'_>) -> Vec<Text> {
         sentences
             .push(format!("{} of the {} states {are} not explored yet, {open}.", found.frontier, found.states).into());
     }
-    let advice = advice::advice(program, case.analysis, bound, found);
+    let advice = advice::advice(program, case.analysis, bound, answer);
     sentences.push(format!("Try {}.", advice.join(", or ")).into());
     sentences
 }

@@ -3,7 +3,9 @@
 use crate::instance::recheck::Rechecked;
 use dedalus::program::NodeId;
 use engine::reduce::Reductions;
-use search::explore::Progress;
+use engine::system::asynchronous::Asynchronous;
+use engine::tables::Savings;
+use search::explore::{Exploration, Progress};
 
 /// The statistics of one or several searches.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
@@ -26,7 +28,8 @@ pub struct Figures {
     /// The node and the number of messages in flight to it, if their deliveries were too many to list and this ended
     /// the search.
     pub crowd: Option<(NodeId, usize)>,
-    /// The cap on copies of pumped messages in the last search. It is 0 if all messages were counted exactly.
+    /// The cap on copies of pumped messages in the last search. It is 0 if all messages were counted exactly. It is
+    /// also 1 if the search only told none from some copies.
     pub cap: u32,
     /// The number of eager messages in the last search, or in all slices.
     pub eager_messages: usize,
@@ -46,6 +49,8 @@ pub struct Figures {
     pub joint_states: usize,
     /// The number of transitions in these searches. `transitions` does not include them.
     pub joint_transitions: usize,
+    /// What the last search has left out, if it was a search on tables of local steps.
+    pub tables: Option<Savings>,
     /// The number of calls of a solver.
     pub solver_calls: u64,
     /// The tests of choices that reductions left out. `None` if they were not tested.
@@ -53,6 +58,24 @@ pub struct Figures {
 }
 
 impl Figures {
+    /// Returns the statistics of all searches, of which `found` is the last one. It has this cap.
+    pub(super) fn with_search(self, system: &Asynchronous<'_>, found: &Exploration, cap: u32) -> Figures {
+        let statistics = found.statistics;
+        Figures {
+            states: statistics.states,
+            frontier: statistics.states - statistics.expanded(),
+            transitions: statistics.transitions(),
+            // For each state but the first, there is one transition that led to a new state.
+            duplicates: (statistics.transitions() + 1).saturating_sub(statistics.states),
+            eager_messages: system.eager_messages(),
+            in_part: statistics.partial,
+            again: statistics.again,
+            mapped: statistics.mapped,
+            cap,
+            ..self
+        }
+    }
+
     /// Adds the statistics of another instance.
     pub fn add(&mut self, other: &Figures) {
         self.states += other.states;

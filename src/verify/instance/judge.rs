@@ -11,6 +11,7 @@ use bitvec::vec::BitVec;
 use dedalus::program::{LocatedFact, NodeId, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use engine::system::asynchronous::Asynchronous;
+use engine::system::asynchronous::variety::Variety;
 use search::explore::{Exploration, Stopped};
 use search::system::{Choice, Output, Stop, System};
 use search::ultimate::fairness::{Component, Region};
@@ -38,8 +39,12 @@ impl Judge<'_> {
         let mut known = Knowledge { cut, figures: self.figures, ..Knowledge::open(self.part.program()) };
         let (exact, complete) = (self.exact_part(), known.cut.is_none());
         known.properties = self.nevers(exact.as_ref(), complete);
-        // The fair parts of a large graph take time, and a violation must not wait for them.
-        let is_urgent = !complete && known.has_violation() && self.figures.transitions >= LARGE;
+        known.variety = (known.is_too_large() && !known.has_violation()).then(|| self.variety()).flatten();
+        // The fair parts of a large graph take time, and a violation must not wait for them. If a search with properties is
+        // dismissed without one, a method has decided a goal.
+        let is_overtaken = known.cut == Some(Cut::Dismissed) && !known.properties.is_empty();
+        let is_urgent =
+            if known.has_violation() { !complete && self.figures.transitions >= LARGE } else { is_overtaken };
         if is_urgent || matches!(known.cut, Some(Cut::RuntimeError { .. } | Cut::Bound(Bound::Interrupt))) {
             return known;
         }
@@ -62,6 +67,14 @@ impl Judge<'_> {
         }
         let wanted = self.part.wants_divergence;
         known.with_divergence(if wanted { self.divergence(&under, exact.as_ref()).ok().flatten() } else { None })
+    }
+
+    /// Returns what varies most in the states, unless the graph is only an excerpt of a distributed search.
+    fn variety(&mut self) -> Option<Box<Variety>> {
+        let states = Some(&self.found.graph.states).filter(|states| states.len() == self.found.statistics.states)?;
+        let mut variety = self.system.variety(states.len(), &|state| states.get(state as u32));
+        variety.nodes.iter_mut().for_each(|(node, _)| *node = self.part.node(*node));
+        Some(Box::new(variety))
     }
 
     /// Cuts the answer if `timely` leaves no fair run after some state. Then nothing is known about all fair runs.
@@ -282,7 +295,7 @@ impl Judge<'_> {
                 continue;
             }
             let found = under.contradicted.get(&index);
-            let run = found.and_then(|&state| self.lasso_through(exact, state).ok().flatten());
+            let run = found.and_then(|&state| self.violating_lasso(exact, state, index).ok().flatten());
             *invariant = match run {
                 Some(schedule) => Status::Fails(schedule),
                 None if complete && found.is_none() && !over.contradicted.contains_key(&index) => Status::EXPLORED,
@@ -291,14 +304,14 @@ impl Judge<'_> {
         }
     }
 
-    /// Returns a fair run that visits `state` infinitely often. The state must be in a fair component.
-    fn lasso_through(&mut self, exact: Option<&BitVec>, state: u32) -> Result<Option<Schedule>, Stop> {
+    /// Returns a fair run that violates a `finally` property, and visits `state` infinitely often.
+    fn violating_lasso(&mut self, exact: Option<&BitVec>, state: u32, property: u32) -> Result<Option<Schedule>, Stop> {
         let mut region = Region::new(&self.found.graph, &mut self.system, exact, self.budget);
         let states = region.strongly_connected_with(state);
         let whole = region.component(states)?;
         let parts = region.fair_parts(whole)?;
         let Some(part) = parts.iter().find(|part| part.states.binary_search(&state).is_ok()) else { return Ok(None) };
-        let cycle = lasso::cycle(&mut region, part, state, Claim::Holds);
+        let cycle = lasso::violating(&mut region, part, state, property)?;
         let Some((stem, _)) = lasso::stem(region.graph, region.system, exact, |other| other == state) else {
             return Ok(None);
         };

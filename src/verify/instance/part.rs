@@ -121,6 +121,11 @@ impl<'p> Part<'p> {
         self.whole
     }
 
+    /// Whether this part is the whole program.
+    pub fn is_whole(&self) -> bool {
+        self.slice.is_none()
+    }
+
     /// Creates the transition system of this part.
     pub fn system(&self, budget: &Budget, counting: &Counting, reductions: Reductions) -> Asynchronous<'_> {
         Asynchronous::grounded(&self.program, self.ground.clone(), budget, counting, reductions)
@@ -131,7 +136,8 @@ impl<'p> Part<'p> {
         LocatedFact { node: self.node(fact.node), ..fact }
     }
 
-    fn node(&self, node: NodeId) -> NodeId {
+    /// Converts a node of this part to a node of the whole program.
+    pub fn node(&self, node: NodeId) -> NodeId {
         self.slice.map_or(node, |piece| piece.nodes[node.0 as usize])
     }
 
