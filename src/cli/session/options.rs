@@ -449,8 +449,7 @@ impl Limits {
             head_start: 0,
             max_models: self.max_models.unwrap_or(unlimited.max_models),
             reductions: self.reductions,
-            every_model: false,
-            recheck: false,
+            ..unlimited
         }
     }
 }
