@@ -101,7 +101,7 @@ impl<'p> TableSearch<'p> {
         let system = Asynchronous::grounded(program, None, budget, &counting, Reductions::NONE);
         let mut places = Places::new(system, budget, reductions.mutation);
         if reductions.eager {
-            places.dead = DeadMessages::new(program, budget, reductions.mutation);
+            places.dead = DeadMessages::new(program, budget, reductions.mutation).map(DeadMessages::on_channels);
         }
         if reductions.symmetry {
             places.renaming = Renaming::new(&places.system, &symmetry::classes(program, reductions.mutation));
@@ -223,7 +223,8 @@ impl<'p> TableSearch<'p> {
     }
 
     /// Returns a run that violates the property with this index, if the search has found one. With `None`, returns a run
-    /// that ends with a runtime error. The run has not been replayed.
+    /// that ends with a runtime error. The run has not been replayed. On ordered channels, it lacks the steps that
+    /// deliver dead messages, and may be no run of the program even with them.
     ///
     /// # Errors
     /// Returns an error if a limit is reached, or if the run needs too many copies of a message.

@@ -288,6 +288,19 @@ impl Traffic {
         self.unpack(&packed)
     }
 
+    /// Returns a buffer without these facts. Ordered channels must have no eager messages.
+    pub(crate) fn without(&mut self, buffer: u32, facts: &[u32]) -> u32 {
+        if let Traffic::Any(_) = self {
+            return self.retain(buffer, |fact| !facts.contains(&fact));
+        }
+        let mut entries = self.entries(buffer);
+        entries.retain_mut(|(_, _, set)| {
+            set.retain(|fact| !facts.contains(fact));
+            !set.is_empty()
+        });
+        self.with_entries(entries)
+    }
+
     /// Returns a buffer with the messages of `later` sent after its own.
     pub(crate) fn append(&mut self, buffer: u32, later: u32) -> u32 {
         self.with_entries([self.entries(buffer), self.entries(later)].concat())

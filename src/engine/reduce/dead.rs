@@ -15,8 +15,11 @@
 //!
 //! **Why it adds no finite run**, confirmed or not: the dropped messages stay in flight in the run of the program.
 //!
-//! A message that is quiet by itself may matter together with another one. So only `serial` nodes drop messages. A message
-//! on an ordered channel holds up others, and is never dropped.
+//! A message that is quiet by itself may matter together with another one. So only `serial` nodes drop messages.
+//!
+//! **Ordered channels.** There, a dead message holds up others, so the program must deliver it. The first argument still
+//! applies. But a run of the search is one of the program only if the steps that deliver the dropped messages can be added
+//! to it. So a search must ask for this ([`DeadMessages::on_channels`]), and test its runs.
 
 use super::Mutation;
 use crate::eval::store::FactId;
@@ -46,8 +49,8 @@ enum Status {
 pub struct DeadMessages {
     /// For each node, whether it drops messages.
     drops: Vec<bool>,
-    /// For each relation, whether its messages have no order.
-    unordered: Vec<bool>,
+    /// For each relation, whether its messages may be dropped.
+    droppable: Vec<bool>,
     /// For each node and local state, the other local states that follow it after one step.
     next: Vec<Vec<Vec<u32>>>,
     steps: FxHashSet<[u32; 3]>,
@@ -76,7 +79,7 @@ impl DeadMessages {
         drops.contains(&true).then(|| DeadMessages {
             next: vec![Vec::new(); drops.len()],
             drops,
-            unordered: relations.map(|relation| program.connection(relation).is_none()).collect(),
+            droppable: relations.map(|relation| program.connection(relation).is_none()).collect(),
             steps: FxHashSet::default(),
             statuses: FxHashMap::default(),
             dropped: Vec::new(),
@@ -89,6 +92,12 @@ impl DeadMessages {
             mutation,
             work: 0,
         })
+    }
+
+    /// Drops dead messages on ordered channels too.
+    #[must_use]
+    pub fn on_channels(self) -> Self {
+        DeadMessages { droppable: vec![true; self.droppable.len()], ..self }
     }
 
     /// Notes that a step of a node, with its faults, leads from one local state to another. Returns whether that is new.
@@ -126,12 +135,12 @@ impl DeadMessages {
         let mut dead = Vec::new();
         for fact in traffic.facts(buffer) {
             let pair = [node, local, fact];
-            if self.unordered[steps.fact(FactId(fact)).relation.0 as usize] && self.is_dead(steps, pair)? {
+            if self.droppable[steps.fact(FactId(fact)).relation.0 as usize] && self.is_dead(steps, pair)? {
                 dead.push(fact);
                 self.dropped.extend(self.is_dropped.insert(pair).then_some(pair));
             }
         }
-        let pruned = if dead.is_empty() { buffer } else { traffic.retain(buffer, |fact| !dead.contains(&fact)) };
+        let pruned = if dead.is_empty() { buffer } else { traffic.without(buffer, &dead) };
         self.pruned.insert(key, pruned);
         Ok(pruned)
     }

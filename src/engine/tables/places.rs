@@ -282,11 +282,12 @@ impl<'p> Places<'p> {
 
     /// Returns a buffer without the messages that are dead in a local state.
     pub fn prune(&mut self, node: u32, local: u32, buffer: u32) -> Result<u32, Stop> {
-        if self.system.is_ordered() && self.system.traffic().most(buffer) > MAX_ORDERED_COPIES {
-            return Err(Bound::Copies.into());
-        }
-        let Some(dead) = &mut self.dead else { return Ok(buffer) };
-        Ok(dead.prune(self.system.tables_mut(), [node, local, buffer])?)
+        let buffer = match &mut self.dead {
+            Some(dead) => dead.prune(self.system.tables_mut(), [node, local, buffer])?,
+            None => buffer,
+        };
+        let piles_up = self.system.is_ordered() && self.system.traffic().most(buffer) > MAX_ORDERED_COPIES;
+        if piles_up { Err(Bound::Copies.into()) } else { Ok(buffer) }
     }
 
     /// Notes a step for [`DeadMessages`], with all its images. A run of the program may take any of them.

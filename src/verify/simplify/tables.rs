@@ -13,14 +13,17 @@ use super::{Simplification, Solver, Subject, relaxation};
 use crate::attempts::{Attempt, Pace, with_attempts};
 use crate::instance::figures::Figures;
 use crate::instance::part::Part;
-use crate::instance::shorten_violations;
+use crate::instance::{Options, shorten_violations};
 use crate::knowledge::{Cut, Knowledge, Status};
 use dedalus::program::{Feature, Program};
+use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
+use engine::reduce::Reductions;
 use engine::tables::{End, TableSearch, supports};
 use search::system::Stop;
 use semantics::budget::{Bound, Budget};
-use semantics::simulate::Impossible;
-use semantics::violation::failing_step;
+use semantics::replay::ImpossibleStep;
+use semantics::simulate::{Impossible, Simulation};
+use semantics::violation::{failing_step, violating_part};
 
 /// The simplification.
 pub const SIMPLIFICATION: Simplification = Simplification { name: "tables", supports, solve };
@@ -31,7 +34,7 @@ pub(super) const UNREDUCED: [Feature; 7] = {
     [Serial, Fifo, Drift, Restarts, Duplications, Inputs, History]
 };
 
-/// On an ordered channel, no message is dead and no state is covered. So the search without the order is often smaller.
+/// An ordered channel covers no other one. So the search without the order is often smaller.
 const UNORDERED: Pace = Pace { first: 1 << 14, growth: 4, allowance: |work| work / 2 };
 
 /// A transition between ground states costs a fraction of one on tables, so the share is small.
@@ -72,26 +75,17 @@ fn attempt(program: &Program, may_refute: bool, solver: &mut Solver<'_>) -> Atte
 fn search(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
     let options = solver.options;
     let mut search = TableSearch::new(program, &solver.budget.search_share(), options.reductions);
-    let cut = match solver.searcher.search_tables(&mut search, &(program, options), solver.supervisor) {
-        End::Complete => None,
-        End::Dismissed => Some(Cut::Dismissed),
-        End::Bound(Bound::Copies) => return None,
-        End::Bound(bound) => Some(Cut::Bound(bound)),
-        End::Failure => Some(failure(program, &mut search, &solver.budget.with_grace_period())?),
-    };
-    let mut known = Knowledge { cut, figures: figures(&search), ..Knowledge::default() };
-    let is_complete = known.cut.is_none();
-    for index in 0..program.properties.len() {
-        known.properties.push(match search.run_to(Some(index), &solver.budget.with_grace_period()) {
-            Ok(Some(schedule)) => Status::Fails(schedule),
-            Ok(None) if is_complete => Status::EXPLORED,
-            Ok(None) => Status::Open,
-            Err(stop) => {
-                known.cut = Cut::worse(known.cut.take(), Some(Cut::Bound(bound_of(stop))));
-                Status::Open
-            }
-        });
+    let end = solver.searcher.search_tables(&mut search, &(program, options), solver.supervisor);
+    if end == End::Bound(Bound::Copies) {
+        return None;
     }
+    let Some(mut known) = judge(program, &mut search, end, &solver.budget.with_grace_period()) else {
+        let may_be_dead = program.has(Feature::Fifo) && options.reductions.eager;
+        assert!(may_be_dead, "internal error: a run of the search on tables does not replay");
+        drop(search);
+        let options = Options { reductions: Reductions { eager: false, ..options.reductions }, ..options };
+        return self::search(program, &mut Solver { options, ..solver.reborrow() });
+    };
     known.variety = (known.is_too_large() && !known.has_violation()).then(|| Box::new(search.variety()));
     drop(search);
     if known.has_violation() {
@@ -100,23 +94,66 @@ fn search(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
     Some(known)
 }
 
+/// Returns what a search has found, or `None` if one of its runs is no run of the program.
+fn judge(program: &Program, search: &mut TableSearch<'_>, end: End, budget: &Budget) -> Option<Knowledge> {
+    let mut known = Knowledge { figures: figures(search), ..Knowledge::open(program) };
+    known.cut = match end {
+        End::Complete | End::Failure => None,
+        End::Dismissed => Some(Cut::Dismissed),
+        End::Bound(bound) => Some(Cut::Bound(bound)),
+    };
+    for goal in (0..program.properties.len()).map(Some).chain([None]) {
+        let found = search.run_to(goal, budget).map_err(bound_of).and_then(|run| match run {
+            Some(run) if program.has(Feature::Fifo) => with_dead_messages(program, run, budget).map(Some),
+            run => Ok(run),
+        });
+        match (found, goal) {
+            (Err(bound), _) => known.cut = Cut::worse(known.cut.take(), Some(Cut::Bound(bound))),
+            (Ok(None), Some(index)) if end == End::Complete => known.properties[index] = Status::EXPLORED,
+            (Ok(None), _) => {}
+            (Ok(Some(run)), Some(index)) if !program.has(Feature::Fifo) => known.properties[index] = Status::Fails(run),
+            (Ok(Some(run)), Some(index)) => match violating_part(program, &run, &program.properties[index], budget) {
+                Err(ImpossibleStep { why, .. }) => {
+                    known.cut = Cut::worse(known.cut.take(), Some(Cut::Bound(why.bound()?)))
+                }
+                Ok(part) => known.properties[index] = Status::Fails(part?),
+            },
+            (Ok(Some(mut schedule)), None) => {
+                let step = failing_step(program, &schedule).filter(|step| step.why.bound().is_none())?;
+                let (Impossible::Eval(error) | Impossible::Observe(error)) = step.why else { return None };
+                schedule.stem.truncate(step.index + 1);
+                known.cut = Some(Cut::RuntimeError { error: error.into(), schedule });
+            }
+        }
+    }
+    Some(known)
+}
+
+/// Adds a step for each message that holds up one which the run delivers.
+fn with_dead_messages(program: &Program, run: Schedule, budget: &Budget) -> Result<Schedule, Bound> {
+    let (mut simulation, mut stem) = (Simulation::new(program, budget), Vec::new());
+    let mut open: Vec<ScheduledStep> = run.stem.into_iter().rev().collect();
+    while let Some(step) = open.pop() {
+        budget.check()?;
+        match simulation.deliver(&step) {
+            Err(Impossible::OutOfOrder { earlier, from, .. }) => {
+                let dead = ScheduledStep::of(step.node, [Delivered { fact: earlier, from: Some(from), copies: 1 }]);
+                open.extend([step, dead]);
+            }
+            Ok(_) => stem.push(step),
+            // The replay reports this.
+            Err(_) => {
+                stem.push(step);
+                break;
+            }
+        }
+    }
+    Ok(Schedule { stem, cycle: Vec::new() })
+}
+
 fn bound_of(stop: Stop) -> Bound {
     let Stop::Bound(bound) = stop else { panic!("internal error: a step of the tables fails when it is taken again") };
     bound
-}
-
-/// Returns the runtime error that the search has found, with its run.
-fn failure(program: &Program, search: &mut TableSearch<'_>, budget: &Budget) -> Option<Cut> {
-    let schedule = match search.run_to(None, budget) {
-        Ok(schedule) => schedule?,
-        Err(stop) => return Some(Cut::Bound(bound_of(stop))),
-    };
-    let Some(Impossible::Eval(error) | Impossible::Observe(error)) =
-        failing_step(program, &schedule).map(|step| step.why)
-    else {
-        panic!("internal error: a run to a runtime error does not replay");
-    };
-    Some(Cut::RuntimeError { error: error.into(), schedule })
 }
 
 fn figures(search: &TableSearch<'_>) -> Figures {
