@@ -446,6 +446,7 @@ impl Limits {
     pub fn instance(&self) -> instance::Options {
         let unlimited = instance::Options::default();
         instance::Options {
+            head_start: 0,
             max_models: self.max_models.unwrap_or(unlimited.max_models),
             reductions: self.reductions,
             every_model: false,
