@@ -11,6 +11,7 @@ mod generate;
 mod judge;
 mod print;
 mod program;
+mod sampled;
 
 use crate::cli::invocation::{strings, with_input};
 use generate::Feature;

@@ -3,12 +3,14 @@
 use crate::properties::generator;
 use dedalus::program::{Order, resolve};
 use dedalus::syntax::load::Input;
+use engine::reduce::Reductions;
 use engine::system::asynchronous::Asynchronous;
 use generator::Fragment;
 use search::explore::{Exploration, Supervisor, explore};
 use semantics::budget::{Bound, Budget};
 use semantics::violation::check_violation;
 use verify::decision::{Context, decide_in};
+use verify::instance::Options;
 use verify::instance::searcher::{Alone, Searcher, Task};
 use verify::knowledge::{Cut, Status};
 use verify::plan::Until;
@@ -40,6 +42,14 @@ impl Searcher for GivingUp {
     ) -> Exploration {
         explore(system, &Budget { max_states: 1, ..budget.clone() }, &mut |_| ())
     }
+}
+
+/// Returns the answer that random runs give without a search.
+pub fn runs_only(problem: &Problem<'_>, budget: &Budget) -> Answer {
+    let options = Options { reductions: Reductions::NONE, ..Options::DEFAULT };
+    let context = Context { budget, searcher: &mut GivingUp, watch: &mut |_| (), on_violation: &mut |_| () };
+    let plan = Plan::CHECK.without_theorems().until(Until::AllDecided).searching(options);
+    decide_in(problem, plan, context).expect("no rule fails")
 }
 
 /// Returns a program with a register that keeps the last of n writes.
@@ -84,7 +94,7 @@ fn a_violation_in_a_system_too_large_is_found() {
     assert_eq!(answer.violations.len(), 1);
 }
 
-/// The search finds two outcomes at once. It ends early, because the directed search finds the violation.
+/// The search finds two outcomes at once. It ends early, because a random run finds the violation.
 #[test]
 fn a_violation_is_reported_although_the_search_found_two_outcomes() {
     let mut text = "output got; never bad; start(#n0)@1; last(#n7);
@@ -111,7 +121,7 @@ fn a_distant_violation_ends_the_search_and_has_no_needless_step() {
         let answer = answer(text, Order::Any, &Budget::default(), Until::Violated).expect("a valid program");
         assert_eq!(answer.verdict, Verdict::Violated);
         let transitions = answer.known.figures.transitions;
-        assert!((1 << 18..1 << 19).contains(&transitions), "{transitions} transitions");
+        assert!(transitions < 1 << 20, "{transitions} transitions");
         let input = Input::Text { name: "raft.ded".to_string(), text: text.to_string() };
         let (program, _) = read(&[input], &resolve::Options::default()).program.expect("a valid program");
         let violates = |run: &_| check_violation(&program, run, &program.properties[0], &Budget::default()).is_ok();

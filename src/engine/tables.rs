@@ -193,6 +193,7 @@ impl<'p> TableSearch<'p> {
             transitions: self.earlier + self.cover.transitions + self.tables.places.work,
             share: None,
             alarm: !self.cover.violations.is_empty(),
+            is_slow: true,
         }
     }
 

@@ -151,6 +151,8 @@ pub struct Progress {
     /// Whether a property may be violated. A search sets this if a `never` relation holds in a step from a state with
     /// exact message counts. Only a replay shows that the violation is real.
     pub alarm: bool,
+    /// Whether a transition of this search takes several times as long as one of the breadth-first search.
+    pub is_slow: bool,
 }
 
 impl Progress {
@@ -162,7 +164,7 @@ impl Progress {
             expanded: states + self.expanded,
             transitions: transitions + self.transitions,
             share: None,
-            alarm: self.alarm,
+            ..self
         }
     }
 }

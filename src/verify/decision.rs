@@ -22,6 +22,9 @@ use std::ops::ControlFlow;
 /// moment, and finds shortest runs.
 const FIRST_TURN: usize = 1 << 13;
 
+/// A transition of a slow search takes about as long as this many others.
+const SLOW: usize = 6;
+
 /// After a violation that ends the plan, a search goes on up to this many states. It may settle the other goals.
 const SHORT: usize = 1 << 9;
 
@@ -99,6 +102,8 @@ struct Decision<'d> {
     examples: Vec<ReplayedViolation>,
     /// The number of transitions at which the methods have their next turn.
     next_turn: usize,
+    /// See [`Request::effort`].
+    effort: usize,
     /// An alarm is ignored in searches with fewer transitions, because an earlier one was false.
     patience: usize,
 }
@@ -115,6 +120,7 @@ impl<'d> Decision<'d> {
             violations: Vec::new(),
             examples: Vec::new(),
             next_turn: FIRST_TURN,
+            effort: 0,
             patience: 0,
         }
     }
@@ -146,8 +152,8 @@ impl<'d> Decision<'d> {
     /// Lets each method that is due do its share of work.
     fn take_turn(&mut self, turn: Turn) {
         for index in 0..self.methods.len() {
-            let request =
-                Request { problem: self.problem, plan: self.plan, known: &self.known, turn, budget: self.budget };
+            let Decision { problem, plan, ref known, effort, budget, .. } = *self;
+            let request = Request { problem, plan, known, turn, effort, budget };
             if !self.must_stop() && self.methods[index].is_due(&request) {
                 let found = self.methods[index].advance(&request);
                 self.learn(found);
@@ -170,8 +176,10 @@ impl<'d> Decision<'d> {
             let progress = if before.searches > 0 { own.after(before.states, before.transitions) } else { own };
             // Turns are due at fixed sizes, so a search that resumes from a checkpoint has those of an unbroken one.
             while progress.transitions >= self.next_turn {
+                let interval = (1 << self.next_turn.ilog2()) / 4;
+                self.effort += interval * if progress.is_slow { SLOW } else { 1 };
                 self.take_turn(Turn::Beside(self.next_turn));
-                self.next_turn += (1 << self.next_turn.ilog2()) / 4;
+                self.next_turn += interval;
             }
             watch(Progress { alarm: self.known.has_violation(), ..progress });
             dismissed_at = self.dismisses(goals, own).then_some(own.transitions);

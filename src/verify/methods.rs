@@ -43,6 +43,8 @@ pub struct Request<'r> {
     pub known: &'r Knowledge,
     /// The turn.
     pub turn: Turn,
+    /// About how long the searches have taken since the first turn beside them, in transitions of a fast search.
+    pub effort: usize,
     /// The limits.
     pub budget: &'r Budget,
 }

@@ -1,4 +1,4 @@
-//! Witnesses: runs that are given as a schedule. This crate samples runs, shortens them, explains them and writes them
+//! Witnesses: runs that are given as a schedule. This crate simulates runs, shortens them, explains them and writes them
 //! to files. It executes runs with [`semantics`] alone.
 
 pub mod file;

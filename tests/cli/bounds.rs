@@ -128,13 +128,15 @@ fn schedules_and_duplicates_are_counted() {
 /// analysis expects infinitely many states. A search that ends refutes the warning.
 #[test]
 fn a_search_that_ends_refutes_infinitely_many_states() {
-    let stopped = "nodes a; clock(#a, 1)@1; over(#a)@3; over(#X)@next :- over(#X);
+    let stopped = "nodes a; clock(#a, 1)@1; over(#a)@30; over(#X)@next :- over(#X);
         clock(#X, N + 1)@next :- clock(#X, N), notin over(#X); clock(#X, N)@next :- clock(#X, N), over(#X); output clock;";
     for command in [&["check", "--no-theorems"][..], &["explore"]] {
         let output = with_input(&[command, &["-", "--no-reduction"]].concat(), stopped);
         assert_eq!((output.code, output.stderr.as_str()), (Some(0), ""), "{command:?}: {output:#?}");
-        let cut =
-            with_input(&[command, &["-", "--no-reduction", "--max-states", "2", "--format", "json"]].concat(), stopped);
+        let cut = with_input(
+            &[command, &["-", "--no-reduction", "--max-states", "20", "--format", "json"]].concat(),
+            stopped,
+        );
         assert_eq!(cut.code, Some(3), "{command:?}: {cut:#?}");
         assert!(cut.stderr.contains("W0704"), "{command:?}: {}", cut.stderr);
         assert_eq!(cut.json()["diagnostics"][0]["code"], "W0704");

@@ -224,7 +224,8 @@ impl Search {
         budget.check_growth(store.growth()).map_err(|bound| Stopped::At { stop: bound.into(), state })?;
         let Statistics { states, exact_alarm: alarm, .. } = self.statistics;
         let (expanded, transitions) = (self.statistics.expanded(), self.statistics.transitions());
-        match supervisor(Progress { states, expanded, transitions, share: self.estimate.share(expanded), alarm }) {
+        let share = self.estimate.share(expanded);
+        match supervisor(Progress { states, expanded, transitions, share, alarm, is_slow: false }) {
             ControlFlow::Continue(()) => Ok(()),
             ControlFlow::Break(()) => Err(Stopped::Dismissed),
         }

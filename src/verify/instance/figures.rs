@@ -83,6 +83,6 @@ impl Figures {
     /// Returns these searches as the progress from which further searches start.
     pub fn progress(&self, alarm: bool) -> Progress {
         let (states, transitions) = (self.states + self.joint_states, self.transitions + self.joint_transitions);
-        Progress { states, expanded: states, transitions, share: None, alarm }
+        Progress { states, expanded: states, transitions, alarm, ..Progress::default() }
     }
 }

@@ -12,7 +12,7 @@ use crate::plan::Until;
 use crate::problem::Goals;
 use crate::simplify::choice::compared;
 use crate::simplify::relevant::relevant;
-use dedalus::program::{LocatedFact, Program};
+use dedalus::program::{LocatedFact, Program, PropertyKind};
 use engine::system::asynchronous::sample::{Outcome, Sampler, supports};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,11 +25,9 @@ pub const METHOD: Technique = Technique {
     create: |program| Box::new(Sampling { program, sampler: None }),
 };
 
-/// The runs get one unit of work for this many transitions of the search.
-const SHARE: usize = 12;
-
-/// The first transitions count several times, because most violations are found at once if they are found at all.
-const BURST: usize = 3;
+/// The runs get one unit of work for this much effort of the search. Up to [`LARGE`], they get twice as much, because
+/// most violations that runs find at all are found at once.
+const SHARE: usize = 8;
 
 /// The work after a search that has left goals open, in addition to the share.
 pub const LAST_WORK: usize = 1 << 18;
@@ -43,16 +41,13 @@ struct Sampling<'d> {
 
 /// Returns the work that the runs should have done by the end of a turn.
 fn allowance(request: &Request<'_>) -> usize {
-    let share = |transitions: usize| (transitions + (BURST - 1) * transitions.min(LARGE)) / SHARE;
-    if let Ok(work) = std::env::var("W") {
-        return if request.turn == Turn::First { work.parse().unwrap_or(0) } else { 0 };
-    }
+    let share = (request.effort + request.effort.min(LARGE)) / SHARE;
     match request.turn {
         Turn::First => 0,
         // Runs cannot end a search for all models, so they matter only after a limit. A few beside it serve an interrupt.
         Turn::Beside(transitions) if request.plan.search.every_model => usize::from(transitions >= LARGE) * LARGE / 16,
-        Turn::Beside(transitions) => share(transitions),
-        Turn::Last(transitions) => share(transitions) + LAST_WORK,
+        Turn::Beside(_) => share,
+        Turn::Last(_) => share + LAST_WORK,
     }
 }
 
@@ -82,9 +77,8 @@ impl Method for Sampling<'_> {
         let mut properties = vec![Status::Open; goals.properties.len()];
         while sampler.compares || sampler.seeks.contains(&true) {
             let found = sampler.sample(allowance(request));
-            let is_violation = |(index, _): &(usize, _)| {
-                program.properties[goals.properties[*index]].kind != dedalus::program::PropertyKind::Reachable
-            };
+            let is_violation =
+                |(index, _): &(usize, _)| program.properties[goals.properties[*index]].kind != PropertyKind::Reachable;
             let ends = found.is_empty() || request.plan.until <= Until::Violated && found.iter().any(is_violation);
             found.into_iter().for_each(|(index, schedule)| properties[index] = Status::Fails(schedule));
             if ends {

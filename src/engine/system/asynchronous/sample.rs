@@ -38,6 +38,9 @@ pub fn supports(feature: Feature) -> bool {
 /// The maximum number of messages that arrive first or last in a run of their own.
 const MAX_FOCUSED: usize = 1 << 7;
 
+/// The maximum number of steps for each node in the first run, if it needs no fair end.
+const FIRST_STEPS: u32 = 1 << 5;
+
 /// The maximum number of outcomes.
 const MAX_OUTCOMES: usize = 1 << 10;
 
@@ -45,7 +48,7 @@ const MAX_OUTCOMES: usize = 1 << 10;
 const MAX_FACTS: usize = 1 << 16;
 
 /// The tables are emptied after this much work on evaluating rules, which limits their memory.
-const MAX_EVALUATION: usize = 1 << 27;
+const MAX_EVALUATION: usize = 1 << 26;
 
 /// How some fair runs end.
 #[derive(Debug, Clone)]
@@ -103,7 +106,7 @@ impl<'p> Sampler<'p> {
     pub fn new(program: &'p Program, budget: &Budget) -> Self {
         Sampler {
             run: Run::new(program, &Budget { max_facts: budget.max_facts.min(MAX_FACTS), ..budget.clone() }),
-            random: Random(std::env::var("SEED").map_or(0, |s| s.parse().unwrap_or(0))),
+            random: Random(0),
             seeks: vec![false; program.properties.len()],
             compares: false,
             error: None,
@@ -159,18 +162,6 @@ impl<'p> Sampler<'p> {
         while found.is_empty() && self.work() < work && self.can_go_on() {
             found = self.take_run();
         }
-        if std::env::var("P").is_ok() && (!found.is_empty() || std::env::var("V").is_ok()) {
-            eprintln!(
-                "SAMPLE found {} runs {} steps {} work {} own {} evals {} observed {}",
-                found.len(),
-                self.runs,
-                self.steps(),
-                self.work(),
-                self.run.work,
-                self.run.system.steps.evaluated,
-                self.run.system.observing
-            );
-        }
         found
     }
 
@@ -196,6 +187,9 @@ impl<'p> Sampler<'p> {
         let climate = self.climate(is_fair);
         let apart = self.random.one_in(2) && !is_first && program.order == Order::Any;
         let walked = self.walk(climate);
+        if is_first && !is_fair {
+            self.run.max_clock = self.run.max_clock.min(FIRST_STEPS * self.run.nodes());
+        }
         let closed = walked.and_then(|()| (is_fair || is_first).then(|| self.run.close(apart)).transpose());
         if is_first {
             self.focuses = Some(focuses(&self.run.log));
@@ -216,7 +210,7 @@ impl<'p> Sampler<'p> {
 
     /// Starts a run, perhaps like an earlier one, and takes its random steps.
     fn walk(&mut self, mut climate: Climate) -> Result<(), Stop> {
-        let (left, resumes) = (self.steps_left(), climate.focus.is_none() && !self.random.one_in(3));
+        let (left, resumes) = (self.steps_left(), climate.focus.is_none() && !self.random.one_in(6));
         let start = if resumes { self.starts.pick(&mut self.random) } else { &[] };
         self.run.replay(start, None)?;
         self.run.max_clock = left.min(run::MAX_STEPS as usize) as u32;
@@ -227,11 +221,11 @@ impl<'p> Sampler<'p> {
         walked
     }
 
-    /// Draws the climate of the next run. The first run has only rounds, and every second one after it has a focus.
+    /// Draws the climate of the next run. The first run has only rounds, and some after it have a focus.
     fn climate(&mut self, is_fair: bool) -> Climate {
         let (random, nodes) = (&mut self.random, self.run.nodes());
         let Some(focuses) = &mut self.focuses else { return Climate::default() };
-        let focus = if self.runs % 2 == 1 { focuses.pop() } else { None };
+        let focus = if self.runs % if self.compares { 2 } else { 8 } == 1 { focuses.pop() } else { None };
         let mut climate = if focus.is_some() { Climate::default() } else { Climate::draw(random) };
         climate.length =
             nodes << if is_fair && focus.is_none() { random.below(8) as u32 } else { random.pick(&[3, 4, 5, 5, 6, 7]) };

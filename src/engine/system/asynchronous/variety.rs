@@ -13,7 +13,7 @@ const MAX_STATES: usize = 1 << 11;
 const MAX_FACTS: usize = 1 << 19;
 
 /// A column with fewer values has not grown, unless the search has hardly more states than that.
-const MANY_VALUES: usize = 8;
+const MANY_VALUES: usize = 12;
 
 /// The numbers of variants in a sample of states. Each list starts with the greatest number, and has none below 2.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -82,7 +82,7 @@ impl Asynchronous<'_> {
         }
         let grows = |values: &BTreeMap<Value, usize>| {
             let mut extremes = values.first_key_value().into_iter().chain(values.last_key_value());
-            values.len() >= MANY_VALUES.min(states / 2) && extremes.any(|(_, &first)| first > states / 4)
+            values.len() >= MANY_VALUES.min(states / 2).max(2) && extremes.any(|(_, &first)| first > states / 4)
         };
         Variety {
             states,

@@ -8,7 +8,7 @@ use super::run::Event;
 use std::rc::Rc;
 
 /// The maximum number of beginnings. New ones replace others, so that runs keep moving on.
-const MAX_STARTS: usize = 1 << 8;
+const MAX_STARTS: usize = 1 << 9;
 
 /// The maximum number of events of a beginning.
 const MAX_EVENTS: usize = 1 << 9;

@@ -1,0 +1,84 @@
+//! Random runs alone must be real, refute only what the enumeration refutes, and refute most of that.
+
+use super::{MAX_TRANSITIONS, from_environment, generate, has_undefined_rows, holds, is_confluent, judge};
+use crate::sampling::runs_only;
+use dedalus::program::{Order, Program, resolve};
+use dedalus::syntax::load::Input;
+use engine::system::asynchronous::sample::Sampler;
+use rayon::prelude::*;
+use semantics::budget::Budget;
+use semantics::divergence::check_faults;
+use semantics::replay::{HISTORY, LassoError, check_lasso};
+use verify::Problem;
+use verify::read::read;
+
+/// Returns what the options of a command line mean.
+fn options(arguments: &[String]) -> resolve::Options {
+    let value = |name: &str| arguments.iter().find_map(|one| one.strip_prefix(&format!("--{name}=")));
+    let number = |name| value(name).map(|number| number.parse().expect("a number"));
+    let [omissions, crashes, restarts, duplications] =
+        ["omissions", "crashes", "restarts", "duplications"].map(|name| number(name).unwrap_or(0));
+    let nodes = value("faulty").map(|node| vec![node.to_string()]);
+    resolve::Options {
+        order: value("network").map(|order| if order == "fifo" { Order::Fifo } else { Order::Any }),
+        serial: value("delivery").map(|delivery| delivery == "one"),
+        drift: number("drift"),
+        faults: resolve::Faults { omissions, crashes, restarts, duplications, nodes },
+        ..resolve::Options::default()
+    }
+}
+
+/// Checks that each outcome of the sampler is that of its run, before and after the run is shortened.
+fn replay_outcomes(program: &Program, seed: u64) {
+    let (program, budget) = (&Program { properties: Vec::new(), ..program.clone() }, Budget::default());
+    let mut sampler = Sampler::new(program, &budget);
+    sampler.compares = true;
+    sampler.sample(20_000);
+    for (index, outcome) in sampler.outcomes().to_vec().iter().enumerate().take(8) {
+        for schedule in [sampler.schedule(outcome), sampler.short_schedule(index)] {
+            let shown = format!("seed {seed}: {}", schedule.show(program));
+            assert_eq!(check_faults(program, &schedule), Ok(()), "{shown}");
+            assert_eq!(schedule.inputs(program), outcome.inputs, "{shown}");
+            match check_lasso(program, &schedule, &budget) {
+                Ok(run) => assert_eq!(run.ultimate_model(program), outcome.model, "{shown}"),
+                // Outcomes do not depend on the history, which the loop may still extend.
+                Err(error) => assert_eq!(error, LassoError::Changes(HISTORY), "{shown}"),
+            }
+        }
+    }
+}
+
+/// Returns for each goal that some run refutes or shows whether random runs find one.
+fn check(seed: u64) -> Option<Vec<bool>> {
+    let generated = generate::program(seed, None);
+    if generated.has_unknown_constant() || generated.maybe().is_some() {
+        return None;
+    }
+    let input = Input::Text { name: "test.ded".to_string(), text: generated.text() };
+    let (program, analysis) = read(&[input], &options(&generated.options())).program.expect("a valid program");
+    replay_outcomes(&program, seed);
+    let budget = Budget { max_transitions: 3_000, ..Budget::default() };
+    let known = runs_only(&Problem::new(&program, &analysis), &budget).known;
+    let truth = judge::truth(&generated, MAX_TRANSITIONS).filter(|truth| !has_undefined_rows(&generated, truth))?;
+    let mut goals = vec![(known.outcome.fails(), is_confluent(&generated, &truth).map(|confluent| !confluent))];
+    goals.retain(|_| generated.asks_confluence());
+    for (id, property) in generated.properties() {
+        let name = generated.relations[id].name.as_str();
+        let index = program.properties.iter().position(|one| program.show_property(one).contains(name))?;
+        let is_reachable = *property == super::Property::Reachable;
+        let status = &known.properties[index];
+        let is_found = if is_reachable { status.holds() } else { status.fails() };
+        goals.push((is_found, holds(&generated, &truth, id).map(|holds| holds == is_reachable)));
+    }
+    assert!(!goals.contains(&(true, Some(false))), "seed {seed}: {goals:?}\n{}", generated.text());
+    Some(goals.into_iter().filter(|&(_, exists)| exists == Some(true)).map(|(is_found, _)| is_found).collect())
+}
+
+#[test]
+fn random_runs_are_real_and_find_most_counterexamples() {
+    let (first, count) = (from_environment("WATERSHED_SEED", 0), from_environment("WATERSHED_RANDOM", 200));
+    let goals: Vec<bool> = (first..first + count).into_par_iter().filter_map(check).flatten().collect();
+    let found = goals.iter().filter(|&&is_found| is_found).count();
+    println!("random runs find {found} of {} counterexamples", goals.len());
+    assert!(goals.len() as u64 * 4 >= count && found * 10 >= goals.len() * 9, "{found} of {}", goals.len());
+}
