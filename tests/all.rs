@@ -6,6 +6,7 @@
 mod analysis;
 mod answer_sets;
 mod artifacts;
+mod attempts;
 mod book;
 mod browser;
 mod cases;
@@ -37,6 +38,7 @@ mod pages {
 }
 mod pairs;
 mod properties;
+mod protocols;
 mod races;
 mod readme;
 mod recheck;

@@ -108,6 +108,8 @@ pub enum Mutation {
     Unconfirmed,
     /// A message counts as dead although observers or properties notice it.
     DeadUnseen,
+    /// A message counts as dead although outputs show it.
+    DeadOutputs,
     /// Nodes that receive batches drop dead messages too.
     DeadInBatch,
     /// A restart does not count among the steps that can revive a message.
@@ -118,6 +120,8 @@ pub enum Mutation {
     SilentUnseen,
     /// A step counts as silent although history rules may notice when it is taken.
     SilentHistory,
+    /// A snapshot stands for those with fewer facts, even if observers negate them.
+    ShowsMore,
     /// A move is left out although only it has its snapshot.
     MoveUnseen,
     /// A state covers another one whatever their snapshots are.
