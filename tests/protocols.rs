@@ -54,9 +54,9 @@ fn protocol(seed: u64) -> Protocol {
 }
 
 /// Decides a problem by the search alone, so that no random run can find what a reduction loses.
-fn search(problem: &Problem<'_>, reductions: Reductions, max_transitions: usize) -> Result<Answer, String> {
+fn search(problem: &Problem<'_>, options: Options, max_transitions: usize) -> Result<Answer, String> {
     let plan = if problem.goals.outcome { Plan::EXPLORE } else { Plan::CHECK.until(Until::AllDecided) };
-    let plan = Plan { methods: &[], ..plan.searching(Options { reductions, ..Options::DEFAULT }) };
+    let plan = Plan { methods: &[], ..plan.searching(options) };
     let budget = Budget { max_transitions, ..Budget::default() };
     match catch_unwind(AssertUnwindSafe(|| decide(problem, plan, &budget, &mut |_| ()))) {
         Ok(Ok(answer)) => Ok(answer),
@@ -142,7 +142,7 @@ fn check(seed: u64, mutations: &[Option<Mutation>]) -> Report {
     let (program, analysis) = read(&protocol);
     let problem = Problem::new(&program, &analysis);
     let complaint = |text: String| format!("seed {seed}: {text}\n{}", protocol.command());
-    let whole = match search(&problem, Reductions::NONE, MAX_TRANSITIONS) {
+    let whole = match search(&problem, Options { reductions: Reductions::NONE, ..Options::DEFAULT }, MAX_TRANSITIONS) {
         Ok(whole) => whole,
         Err(text) => return Report { failures: vec![(None, complaint(text))], ..Report::default() },
     };
@@ -151,8 +151,10 @@ fn check(seed: u64, mutations: &[Option<Mutation>]) -> Report {
     }
     let mut report = Report { cases: cases(&program, &whole), ..Report::default() };
     for (goals, reductions) in mutations.iter().flat_map(|&mutation| searches(&problem, seed, mutation)) {
-        let asked = format!("{goals:?} with {reductions}");
-        let reduced = search(&Problem { goals, ..problem.clone() }, reductions, 10 * MAX_TRANSITIONS);
+        // With a head start, a small search has the attempts beside it that only large ones have.
+        let options = Options { reductions, head_start: (seed as usize % 2) << 18, ..Options::DEFAULT };
+        let asked = format!("{goals:?} with {reductions} and a head start of {}", options.head_start);
+        let reduced = search(&Problem { goals, ..problem.clone() }, options, 10 * MAX_TRANSITIONS);
         match reduced.and_then(|reduced| compare(&program, &whole, &reduced)) {
             Ok(false) => {}
             Ok(true) => {
@@ -175,12 +177,13 @@ fn reductions_keep_all_answers() {
     if count == 1 {
         println!("{}", protocol(first).command());
     }
-    let reports: Vec<Report> = (first..first + count).into_par_iter().map(|seed| check(seed, &[None])).collect();
+    let print = |report: &Report| report.failures.iter().take(1).for_each(|(_, text)| println!("{text}"));
+    let reports: Vec<Report> =
+        (first..first + count).into_par_iter().map(|seed| check(seed, &[None])).inspect(print).collect();
     let mut counts = std::collections::BTreeMap::new();
     reports.iter().flat_map(|report| &report.cases).for_each(|&case| *counts.entry(case).or_insert(0) += 1);
     counts.iter().for_each(|(case, count)| println!("{count:>7}  {case}"));
-    let failures: Vec<&str> = reports.iter().filter_map(|report| report.failures.first()).map(|one| &*one.1).collect();
-    assert!(failures.is_empty(), "{} programs get wrong answers\n\n{}", failures.len(), failures.join("\n\n"));
+    assert_eq!(reports.iter().filter(|report| !report.failures.is_empty()).count(), 0, "programs get wrong answers");
     // The shares mean little for a few programs, such as the one of a seed that failed.
     if count >= 300 {
         let [large, open] = ["too large", "open"].map(|case| counts.remove(case).unwrap_or(0));
@@ -239,6 +242,8 @@ fn the_search_on_tables_reaches_the_same_snapshots() {
 const MUTATIONS: &[Mutation] = &[
     Mutation::Unconfirmed,
     Mutation::DeadUnseen,
+    Mutation::DeadOutputs,
+    Mutation::Capped,
     Mutation::DeadInBatch,
     Mutation::DeadAfterRestart,
     Mutation::DeadImages,
