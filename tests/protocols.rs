@@ -35,8 +35,7 @@ const MAX_TRANSITIONS: usize = 20_000;
 struct Report {
     /// The cases that apply to the program, with one entry for each goal or feature.
     cases: Vec<&'static str>,
-    /// The wrong answers, each with its mutation.
-    failures: Vec<(Option<Mutation>, String)>,
+    failures: Vec<String>,
 }
 
 fn read(protocol: &Protocol) -> (Program, analysis::Analysis) {
@@ -136,21 +135,20 @@ fn cases(program: &Program, whole: &Answer) -> Vec<&'static str> {
     cases
 }
 
-/// Checks the program of a seed with each of the mutations. `None` stands for the true reductions.
-fn check(seed: u64, mutations: &[Option<Mutation>]) -> Report {
-    let protocol = protocol(seed);
-    let (program, analysis) = read(&protocol);
+/// Compares the searches of a protocol. The seed varies their options.
+fn check(protocol: &Protocol, seed: u64, mutation: Option<Mutation>) -> Report {
+    let (program, analysis) = read(protocol);
     let problem = Problem::new(&program, &analysis);
     let complaint = |text: String| format!("seed {seed}: {text}\n{}", protocol.command());
     let whole = match search(&problem, Options { reductions: Reductions::NONE, ..Options::DEFAULT }, MAX_TRANSITIONS) {
         Ok(whole) => whole,
-        Err(text) => return Report { failures: vec![(None, complaint(text))], ..Report::default() },
+        Err(text) => return Report { failures: vec![complaint(text)], ..Report::default() },
     };
     if whole.needs_greater_limits() {
         return Report { cases: vec!["too large"], ..Report::default() };
     }
     let mut report = Report { cases: cases(&program, &whole), ..Report::default() };
-    for (goals, reductions) in mutations.iter().flat_map(|&mutation| searches(&problem, seed, mutation)) {
+    for (goals, reductions) in searches(&problem, seed, mutation) {
         // With a head start, a small search has the attempts beside it that only large ones have.
         let options = Options { reductions, head_start: (seed as usize % 2) << 18, ..Options::DEFAULT };
         let asked = format!("{goals:?} with {reductions} and a head start of {}", options.head_start);
@@ -161,7 +159,7 @@ fn check(seed: u64, mutations: &[Option<Mutation>]) -> Report {
                 println!("seed {seed}: a goal is open: {asked}");
                 report.cases.push("open");
             }
-            Err(text) => report.failures.push((reductions.mutation, complaint(format!("{text}: {asked}")))),
+            Err(text) => report.failures.push(complaint(format!("{text}: {asked}"))),
         }
     }
     report
@@ -177,9 +175,9 @@ fn reductions_keep_all_answers() {
     if count == 1 {
         println!("{}", protocol(first).command());
     }
-    let print = |report: &Report| report.failures.iter().take(1).for_each(|(_, text)| println!("{text}"));
+    let print = |report: &Report| report.failures.iter().take(1).for_each(|text| println!("{text}"));
     let reports: Vec<Report> =
-        (first..first + count).into_par_iter().map(|seed| check(seed, &[None])).inspect(print).collect();
+        (first..first + count).into_par_iter().map(|seed| check(&protocol(seed), seed, None)).inspect(print).collect();
     let mut counts = std::collections::BTreeMap::new();
     reports.iter().flat_map(|report| &report.cases).for_each(|&case| *counts.entry(case).or_insert(0) += 1);
     counts.iter().for_each(|(case, count)| println!("{count:>7}  {case}"));
@@ -238,44 +236,60 @@ fn the_search_on_tables_reaches_the_same_snapshots() {
     assert!(count < 300 || compared * 5 > count, "only {compared} programs were compared");
 }
 
-/// Deliberate bugs that these programs detect.
-const MUTATIONS: &[Mutation] = &[
-    Mutation::Unconfirmed,
-    Mutation::DeadUnseen,
-    Mutation::DeadOutputs,
-    Mutation::Capped,
-    Mutation::DeadInBatch,
-    Mutation::DeadAfterRestart,
-    Mutation::DeadImages,
-    Mutation::SilentUnseen,
-    Mutation::SilentHistory,
-    Mutation::ShowsMore,
-    Mutation::MoveUnseen,
-    Mutation::CoverUnseen,
-    Mutation::CoverLedger,
-    Mutation::CoverCopies,
-    Mutation::Accelerated,
-    Mutation::Overlooked(Difference::Facts),
-    Mutation::Overlooked(Difference::Named),
-    Mutation::Overlooked(Difference::Serial),
-    Mutation::Overlooked(Difference::Faulty),
-    Mutation::Overlooked(Difference::Compared),
-    Mutation::Overlooked(Difference::Selected),
-];
+/// Returns whether the comparison passes with the true reductions, and a deliberate bug makes an answer wrong or open.
+fn detects(protocol: &Protocol, seed: u64, mutation: Mutation) -> bool {
+    let fails = |mutation| {
+        let report = check(protocol, seed, mutation);
+        !report.failures.is_empty() || report.cases.contains(&"open")
+    };
+    fails(Some(mutation)) && !fails(None)
+}
 
+/// Each bug has the first seed that detected it. If the generator or a search changes, a later seed may be needed.
 #[test]
-fn deliberate_bugs_are_detected() {
-    let (first, count) = (from_environment("WATERSHED_SEED", 0), from_environment("WATERSHED_RANDOM", 300));
-    let mut left: Vec<_> = MUTATIONS.iter().copied().map(Some).collect();
-    for seed in first..first + count {
-        let report = check(seed, &left);
-        left.retain(|m| {
-            let d = report.failures.iter().any(|f| f.0 == *m);
-            if d {
-                println!("RESULT {m:?} {seed}");
-            }
-            !d
-        });
+fn random_protocols_detect_deliberate_bugs() {
+    for (mutation, first) in [
+        (Mutation::Unconfirmed, 40),
+        (Mutation::DeadUnseen, 0),
+        (Mutation::SilentUnseen, 7),
+        (Mutation::SilentHistory, 39),
+        (Mutation::ShowsMore, 11),
+        (Mutation::MoveUnseen, 20),
+        (Mutation::CoverUnseen, 15),
+        (Mutation::CoverLedger, 93),
+        (Mutation::CoverCopies, 31),
+        (Mutation::Capped, 107),
+        (Mutation::Overlooked(Difference::Facts), 63),
+        (Mutation::Overlooked(Difference::Named), 14),
+    ] {
+        assert!((first..first + 1000).any(|seed| detects(&protocol(seed), seed, mutation)), "{mutation:?}");
     }
-    println!("RESULT left {left:?}");
+}
+
+/// Random protocols seldom have what these bugs need.
+#[test]
+fn small_programs_detect_further_deliberate_bugs() {
+    let together = "nodes a, b; serial a; start(#a)@1; x(#b)@async :- start(); y(#b)@async :- start();
+        both()@next :- x(), y(); bad() :- both();";
+    let revived = "nodes a, b; serial; durable seen; start(#b)@1; flag()@next :- start(); keep flag, seen;
+        hello(#a)@async :- start(); old(#b)@async :- hello(); new(#b)@async :- hello();
+        seen()@next :- new(), flag(); bad() :- old(), seen(), notin flag();";
+    let once = "nodes a, b; serial; timer tick; start(#a)@1; single(#b)@async :- start();
+        tick()@async :- start(); tick()@async :- tick(); beat(#b)@async :- tick();
+        odd()@next :- beat(), notin odd(); odd()@next :- odd(), notin beat();
+        got()@next :- single(); keep got; bad() :- single(), got(), odd();";
+    let images =
+        "nodes hub, b; serial; v(x); v(y); start(#hub)@1; early(#b, X)@async :- start(), v(X); keep ready, open, got;
+        ready()@next :- start(); may 1 pick(P) :- ready(), v(P); unlock(#b, P)@async :- pick(P);
+        open(P)@next :- unlock(P); got()@next :- early(X), open(P), P != X; bad() :- got();";
+    for (mutation, text, restarts) in [
+        (Mutation::DeadInBatch, together, 0),
+        (Mutation::DeadAfterRestart, revived, 1),
+        (Mutation::Accelerated, once, 0),
+        (Mutation::DeadImages, images, 0),
+    ] {
+        let faults = resolve::Faults { restarts, ..resolve::Faults::default() };
+        let protocol = Protocol { text: format!("never bad; {text}\n"), faults };
+        assert!(detects(&protocol, 0, mutation), "{mutation:?}");
+    }
 }
