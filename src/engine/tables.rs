@@ -65,8 +65,8 @@ pub enum End {
     Dismissed,
     /// A rule fails with a runtime error.
     Failure,
-    /// A limit was reached. [`Bound::Copies`] means that an ordered channel grows, or that a node can receive too many
-    /// batches. That needs the general search.
+    /// A limit was reached. [`Bound::Copies`] means that the program needs the general search, for example because an
+    /// ordered channel grows, or because a node can receive too many batches.
     Bound(Bound),
 }
 
@@ -115,6 +115,11 @@ impl<'p> TableSearch<'p> {
         let segment = saving.map(Saving::begin);
         if segment.is_some_and(|segment| !segment.resume(|from| self.restore(from))) {
             return End::Bound(Bound::Interrupt);
+        }
+        // With history, the initial state has snapshots. The search tests them, although a run has none before its first step.
+        let initial = self.cover.state(0).to_vec();
+        if self.tables.places.system.observed_violations(&initial) != Ok(Vec::new()) {
+            return End::Bound(Bound::Copies);
         }
         let budget = self.tables.places.budget.clone();
         let save_if =

@@ -20,9 +20,10 @@
 //! end of the second. Then the second is needed only for its snapshot, and is left out if the first or a silent path after
 //! it has this snapshot too.
 //!
-//! **Long silent paths.** A silent step is also taken as a move if it leaves the first [`MAX_PLACES`] places, or if it adds
-//! to several copies of a message, so that the search can accelerate its loop. Such a move keeps its snapshot, and is never
-//! left out. It shortens the rest of a silent path, so the search reaches each end of one.
+//! **Long silent paths.** A silent step is also taken as a move if it leaves the first [`MAX_PLACES`] places, if the steps
+//! before it have too many snapshots, or if it adds to several copies of a message, so that the search can accelerate its
+//! loop. Such a move keeps its snapshot, and is never left out. It shortens the rest of a silent path, so the search reaches
+//! each end of one.
 
 use super::renaming::Renaming;
 use crate::eval::store::FactId;
@@ -45,6 +46,9 @@ use std::ops::Range;
 
 /// The maximum number of places on the silent paths from one place.
 const MAX_PLACES: usize = 1 << 10;
+
+/// The silent paths of all nodes have about this many combinations of snapshots at most.
+const MAX_COMBINATIONS: usize = 1 << 15;
 
 /// The maximum number of equal entries in an ordered channel. Loops that add such entries are not accelerated.
 const MAX_ORDERED_COPIES: u32 = 4;
@@ -135,6 +139,9 @@ pub struct Places<'p> {
     steps: Vec<Step>,
     moves: Vec<Step>,
     walks: u32,
+    /// The snapshots of the silent steps in the latest walk, and their maximum number.
+    shown: Vec<u32>,
+    max_shown: usize,
 }
 
 impl<'p> Places<'p> {
@@ -146,8 +153,10 @@ impl<'p> Places<'p> {
         let (parts, mut lists) = (system.parts(), Slices::default());
         let index = |wanted: Part| parts.iter().position(|&part| part == wanted);
         lists.intern(&[]);
-        // An error must not be missed, and `exact` can read a column that merges.
         let program = system.program();
+        let fits = |&count: &usize| count.checked_pow(program.nodes.len() as u32).is_some_and(|all| all <= MAX_COMBINATIONS);
+        let max_shown = (2..=MAX_PLACES / 4).take_while(fits).last().unwrap_or(2);
+        // An error must not be missed, and `exact` can read a column that merges.
         let is_plain = |rule: &Rule| !rule.can_err && program.relation(rule.head.relation).lattice.is_none();
         Places {
             readings: program.observers.iter().all(is_plain).then(|| readings(program)),
@@ -166,6 +175,8 @@ impl<'p> Places<'p> {
             steps: Vec::new(),
             moves: Vec::new(),
             walks: 0,
+            shown: Vec::new(),
+            max_shown,
         }
     }
 
@@ -180,7 +191,7 @@ impl<'p> Places<'p> {
 
     pub fn growth(&self) -> usize {
         let tables = growth_of(&self.entries) + growth_of(&self.steps) + growth_of(&self.moves);
-        self.system.growth() + self.lists.growth() + map_growth(&self.numbers) + tables
+        self.system.growth() + self.lists.growth() + map_growth(&self.numbers) + self.renaming.as_ref().map_or(0, Renaming::growth) + tables
     }
 
     /// Checks the limits with `more` work. An unreduced search would have at least a state for each place of a node, and
@@ -366,6 +377,7 @@ impl<'p> Places<'p> {
     /// Returns the first places on the silent paths from `start`, breadth first, each with the step that leads to it.
     pub fn walk(&mut self, start: u32) -> Result<Vec<(u32, Option<Step>)>, Stop> {
         self.walks += 1;
+        self.shown.clear();
         self.entries[start as usize].walk = self.walks;
         let (mut places, mut at) = (vec![(start, None)], 0);
         while let Some(&(place, _)) = places.get(at) {
@@ -377,8 +389,13 @@ impl<'p> Places<'p> {
             }
             let range = self.entries[place as usize].steps.clone().unwrap_or_default();
             for step in &self.steps[range.start as usize..range.end as usize] {
+                let is_known = self.shown.contains(&step.snapshot);
+                if !step.is_silent() || !is_known && self.shown.len() == self.max_shown {
+                    continue;
+                }
+                self.shown.extend((!is_known).then_some(step.snapshot));
                 let target = &mut self.entries[step.to as usize];
-                if step.kind == Kind::Silent && target.walk != self.walks && places.len() < MAX_PLACES {
+                if target.walk != self.walks && places.len() < MAX_PLACES {
                     target.walk = self.walks;
                     places.push((step.to, Some(*step)));
                 }
@@ -403,11 +420,9 @@ impl<'p> Places<'p> {
         other == 0 || snapshot == other || snapshot != 0 && self.readings.as_ref().is_some_and(shows_more)
     }
 
-    /// Returns the number of a set of snapshots that stand for those of all silent steps from these places.
-    fn silent_snapshots(&mut self, places: &[(u32, Option<Step>)]) -> u32 {
-        let steps = places.iter().flat_map(|&(place, _)| self.steps(place));
-        let mut snapshots: Vec<u32> = steps.filter(|step| step.is_silent()).map(|step| step.snapshot).collect();
-        snapshots.dedup();
+    /// Returns the number of a set of snapshots that stand for all those of the latest walk.
+    fn silent_snapshots(&mut self) -> u32 {
+        let mut snapshots = self.shown.clone();
         snapshots.truncate(if self.mutation == Some(Mutation::SilentUnseen) { 1 } else { usize::MAX });
         let all = self.set_of(snapshots);
         if self.readings.is_none() || self.lists.get(all).len() < 2 {
@@ -433,11 +448,11 @@ impl<'p> Places<'p> {
         self.check_limits(0)?;
         let start = self.number(place);
         let places = self.walk(start)?;
-        let snapshots = self.silent_snapshots(&places);
+        let snapshots = self.silent_snapshots();
         let violated = places.iter().flat_map(|&(place, _)| self.violated(place)).copied().collect();
         let (mut moves, mut loud, mut seen) = (Vec::new(), Vec::new(), FxHashSet::default());
         for step in places.iter().flat_map(|&(place, _)| self.steps(place)) {
-            let is_move = step.kind != Kind::Silent || !self.was_walked(step.to);
+            let is_move = !(step.is_silent() && self.was_walked(step.to) && self.shown.contains(&step.snapshot));
             if is_move && seen.insert([step.to, step.snapshot, step.sent, u32::from(step.kind == Kind::Loud)]) {
                 if step.kind == Kind::Loud { loud.push(*step) } else { moves.push(*step) }
             }
@@ -464,8 +479,8 @@ impl<'p> Places<'p> {
                 kept.push(step);
                 break;
             }
-            let places = self.walk(step.to)?;
-            let later = self.silent_snapshots(&places);
+            self.walk(step.to)?;
+            let later = self.silent_snapshots();
             let is_shown =
                 |snapshot| snapshot == 0 || self.lists.get(later).iter().any(|&one| self.stands_for(one, snapshot));
             let ignores = self.mutation == Some(Mutation::MoveUnseen);

@@ -13,8 +13,11 @@ use crate::system::asynchronous::parts::{Item, Part};
 use dedalus::program::{Fact, Program, Value};
 use dedalus::value::Shape;
 use rustc_hash::FxHashMap;
-use search::words::number;
+use search::words::{growth_of, map_growth, number};
 use std::ops::Range;
+
+/// The maximum number of values that are renamed.
+const MAX_VALUES: usize = 1 << 8;
 
 /// A result that [`Renaming::compute`] must add first.
 #[derive(Debug, Clone)]
@@ -72,6 +75,14 @@ fn mix(hash: u64, word: u64) -> u64 {
 impl Renaming {
     /// Returns `None` if there is no class.
     pub fn new(system: &Asynchronous<'_>, classes: &[Vec<Value>]) -> Option<Self> {
+        // Some members of a class are symmetric too. Nodes come first, because they have the most variants.
+        let (mut classes, mut left) = (classes.to_vec(), MAX_VALUES);
+        classes.sort_by_key(|class| system.program().node_of(class[0]).is_none());
+        classes.retain_mut(|class| {
+            class.truncate(left);
+            left -= class.len();
+            class.len() > 1
+        });
         let parts = system.parts();
         let mut renaming = Renaming {
             values: classes.concat(),
@@ -85,7 +96,7 @@ impl Renaming {
         };
         let identity: Box<[u32]> = (0..number(renaming.values.len())).collect();
         renaming.add_permutation(system.program(), identity.clone());
-        for (class, values) in (0..).zip(classes) {
+        for (class, values) in (0..).zip(&classes) {
             let start = renaming.indices.len();
             renaming.indices.extend((start as u32..).zip(values).map(|(index, &value)| (value, (index, class))));
             renaming.classes.push(start..start + values.len());
@@ -121,6 +132,11 @@ impl Renaming {
         let image =
             |value| self.indices.get(&value).map_or(value, |&(at, _)| self.values[images[at as usize] as usize]);
         renamed(value, &image)
+    }
+
+    /// The number of bytes that the tables may allocate at their next growth.
+    pub fn growth(&self) -> usize {
+        map_growth(&self.images) + self.colors.iter().map(growth_of).sum::<usize>()
     }
 
     /// The values of all classes.

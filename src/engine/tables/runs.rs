@@ -18,7 +18,7 @@ use search::system::{OMEGA, Stop, System as _};
 use semantics::budget::Bound;
 use std::collections::BTreeMap;
 
-/// The maximum number of steps of a run.
+/// No further loop is added to a run with this many steps.
 const MAX_STEPS: usize = 1 << 16;
 
 /// The maximum number of loops inside each other.
@@ -167,7 +167,7 @@ impl Builder<'_, '_> {
         }
         for (index, (start, before, after)) in stages.into_iter().enumerate().rev() {
             while self.lacks_copies(&before, &after) {
-                if depth >= MAX_DEPTH {
+                if depth >= MAX_DEPTH || self.steps.len() >= MAX_STEPS {
                     return Err(Bound::Copies.into());
                 }
                 self.add_path(start, state, index, depth + 1)?;
@@ -206,9 +206,7 @@ impl Builder<'_, '_> {
 
     /// Adds the step with this index among the choices at a place.
     fn add_step(&mut self, place: u32, choice: u32, fails: bool) -> Result<(), Stop> {
-        if self.steps.len() >= MAX_STEPS {
-            return Err(Bound::Copies.into());
-        }
+        self.tables.places.budget.check()?;
         let (state, choices) = self.tables.places.choices(place)?;
         let (system, names, choice) = (&mut self.tables.places.system, &self.names, choices[choice as usize]);
         for (to, fact) in if fails { Vec::new() } else { system.posted(&state, choice)? } {

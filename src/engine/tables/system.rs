@@ -20,7 +20,11 @@ use search::checkpoint::{Reader, Writer};
 use search::cover::{Digest, Expansion, Monotone};
 use search::system::{OMEGA, Stop, System as _};
 use search::words::map_growth;
+use semantics::budget::Bound;
 use std::io;
+
+/// If the snapshots of one state have more combinations, the program needs the general search.
+const MAX_COMBINATIONS: usize = 1 << 18;
 
 /// A result that [`Tables::compute`] must add first.
 #[derive(Debug)]
@@ -130,6 +134,9 @@ impl<'p> Tables<'p> {
         let options: Vec<Vec<u32>> = (0..nodes).map(shown).collect();
         if options.iter().any(Vec::is_empty) {
             return Ok(0);
+        }
+        if options.iter().fold(1usize, |all, shown| all.saturating_mul(shown.len())) > MAX_COMBINATIONS {
+            return Err(Bound::Copies.into());
         }
         let (mut state, mut digits) = ([&vec![0; 2 * nodes], &view[nodes..]].concat(), vec![0; nodes]);
         let mut count = 0usize;
