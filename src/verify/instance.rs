@@ -161,7 +161,7 @@ pub(crate) fn explore_part(part: &Part<'_>, solver: &mut Solver<'_>) -> Knowledg
     let (pumped, mut coarse) = (RefCell::new(BTreeSet::new()), Coarse::new(part, solver.options.reductions));
     with_attempts(
         solver,
-        coarse::PACE,
+        coarse.pace(),
         |solver, work| coarse.attempt(&pumped.borrow(), solver, work),
         |solver| count_copies(part, solver, &mut |relation| _ = pumped.borrow_mut().insert(relation)),
     )

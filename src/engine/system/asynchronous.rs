@@ -34,6 +34,7 @@ use batches::Needed;
 use dedalus::program::{Fact, LocatedFact, NodeId, Order, Program, RelationId};
 use history::Histories;
 use ledger::Ledger;
+pub use pumping::Counting;
 use reduced::Reduced;
 use rustc_hash::FxHashSet;
 use search::checkpoint::{Reader, Writer};
@@ -42,36 +43,12 @@ use search::system::{
 };
 use search::words::equal;
 use semantics::budget::Budget;
-use serde::{Deserialize, Serialize};
 use snapshots::Contradictions;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::io;
 use symmetric::Symmetric;
 use transitions::Caches;
-
-/// How copies of messages are counted ([`crate::network`]), and what else states leave out.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct Counting {
-    /// The messages that were found to be pumped. They are counted up to `cap`. On ordered channels, each one comes
-    /// with its sender.
-    pub pumped: BTreeSet<(Option<NodeId>, LocatedFact)>,
-    /// The relations of which all messages count as pumped. This is only for the unordered network.
-    pub relations: BTreeSet<RelationId>,
-    /// The greatest count of a pumped message that is not ω.
-    pub cap: Copies,
-    /// Whether states with ω have no choices. Then the system has only real runs, but not all of them.
-    pub ends_at_cap: bool,
-    /// Whether states contain no snapshots if only `finally` properties need them ([`System::observed`]).
-    pub forgets_steps: bool,
-}
-
-impl Counting {
-    /// Returns whether all copies are counted.
-    pub fn is_exact(&self) -> bool {
-        self.pumped.is_empty() && self.relations.is_empty()
-    }
-}
 
 /// The transition system of a program, without the choices that reductions leave out.
 #[derive(Debug)]

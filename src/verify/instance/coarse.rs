@@ -15,11 +15,11 @@
 //! If all nodes are `serial`, both searches drop dead messages ([`engine::system::asynchronous::dropping`]). That may add fair
 //! runs too. So a counterexample is completed with the dropped deliveries, and counts only if it replays.
 
-use super::Part;
 use super::figures::Figures;
 use super::judge::Judge;
 use super::recount::deliver_leftovers;
 use super::searcher::Task;
+use super::{Options, Part};
 use crate::attempts::{Attempt, Pace};
 use crate::knowledge::{Cut, Knowledge, Status};
 use crate::methods::LARGE;
@@ -34,7 +34,7 @@ use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
 
 /// These searches are usually far smaller than one that counts, so they get most of the work.
-pub(super) const PACE: Pace = Pace { first: 1 << 12, growth: 8, allowance: |work| work.saturating_mul(32) };
+const PACE: Pace = Pace { first: 1 << 12, growth: 8, allowance: |work| work.saturating_mul(32) };
 
 /// Until messages turn out to be pumped or dead, a search gets only this fraction of the work of the main search.
 const TRIAL_FRACTION: usize = 16;
@@ -74,6 +74,12 @@ impl<'p> Coarse<'p> {
         let counting = Counting { ends_at_cap, forgets_steps: true, ..Counting::default() };
         let drops = reductions.eager && part.program().node_ids().all(|node| part.program().is_serial(node));
         Coarse { part, counting, drops, system: None, figures: Figures::default(), known: None }
+    }
+
+    /// Returns when attempts take place. Without `serial`, other reductions deal with most resent messages, and a search for
+    /// outcomes that is not large lists more than these do.
+    pub fn pace(&self) -> Pace {
+        if !self.drops && self.part.program().has(Feature::Outcome) { Pace { first: LARGE, ..PACE } } else { PACE }
     }
 
     /// Makes an attempt. The main search has taken `work` transitions, and has found the relations `pumped`.
@@ -146,6 +152,9 @@ impl<'p> Coarse<'p> {
         system.settle();
         found.stopped = (self.counting.cap > 0).then_some(Stopped::Dismissed);
         let figures = self.figures.with_search(&system, &found, u32::from(!self.counting.is_exact()));
+        // Two models are enough to refute confluence, unless they differ only by crashes.
+        let needs_all = options.every_model || part.program().has(Feature::Crashes);
+        let options = Options { max_models: options.max_models.min(if needs_all { usize::MAX } else { 2 }), ..options };
         let mut judge = Judge { part, budget, options, system, found, figures };
         let mut known = judge.knowledge();
         if options.recheck {
