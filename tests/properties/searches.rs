@@ -122,6 +122,7 @@ fn compare_somehow(program: &Program, rng: &mut ChaCha8Rng, tally: &mut Tally) -
     }
     let reductions = [Reductions::NONE, Reductions::ALL, Reductions { slices: false, ..Reductions::ALL }];
     let options = Options {
+        head_start: 0,
         max_models: *[1, 2, 64].choose(rng).expect("not empty"),
         reductions: *reductions.choose(rng).expect("not empty"),
         every_model: rng.random(),
