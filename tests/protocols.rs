@@ -230,8 +230,12 @@ fn the_search_on_tables_reaches_the_same_snapshots() {
         let given = with_images(&program, given.into_iter().collect());
         // With history, the tables also test the snapshot before the first step.
         let is_same = given.len() <= right.len() + usize::from(!program.environment.history.is_empty());
-        assert!(right.is_subset(&given) && (is_same || !is_complete), "seed {seed}
-{}", protocol.command());
+        assert!(
+            right.is_subset(&given) && (is_same || !is_complete),
+            "seed {seed}
+{}",
+            protocol.command()
+        );
         u64::from(is_complete && right.len() > 4)
     };
     let compared: u64 = (first..first + count).into_par_iter().map(compare).sum();

@@ -154,7 +154,8 @@ impl<'p> Places<'p> {
         let index = |wanted: Part| parts.iter().position(|&part| part == wanted);
         lists.intern(&[]);
         let program = system.program();
-        let fits = |&count: &usize| count.checked_pow(program.nodes.len() as u32).is_some_and(|all| all <= MAX_COMBINATIONS);
+        let fits =
+            |&count: &usize| count.checked_pow(program.nodes.len() as u32).is_some_and(|all| all <= MAX_COMBINATIONS);
         let max_shown = (2..=MAX_PLACES / 4).take_while(fits).last().unwrap_or(2);
         // An error must not be missed, and `exact` can read a column that merges.
         let is_plain = |rule: &Rule| !rule.can_err && program.relation(rule.head.relation).lattice.is_none();
@@ -191,7 +192,11 @@ impl<'p> Places<'p> {
 
     pub fn growth(&self) -> usize {
         let tables = growth_of(&self.entries) + growth_of(&self.steps) + growth_of(&self.moves);
-        self.system.growth() + self.lists.growth() + map_growth(&self.numbers) + self.renaming.as_ref().map_or(0, Renaming::growth) + tables
+        self.system.growth()
+            + self.lists.growth()
+            + map_growth(&self.numbers)
+            + self.renaming.as_ref().map_or(0, Renaming::growth)
+            + tables
     }
 
     /// Checks the limits with `more` work. An unreduced search would have at least a state for each place of a node, and
