@@ -14,6 +14,9 @@ use std::hash::BuildHasher;
 /// The maximum number of classes with the same hash that a symbol is compared with.
 const MAX_TRIES: usize = 32;
 
+/// The maximum number of classes for which [`MAX_TRIES`] applies. With more, a symbol is compared with one class.
+const MAX_THOROUGH_CLASSES: usize = 4096;
+
 /// The maximum number of times that comparisons read each symbol of the facts, on average.
 const MAX_READINGS: usize = 64;
 
@@ -52,7 +55,8 @@ pub fn classes(program: &Program, overlooked: Option<Difference>) -> Vec<Vec<Val
     let (nodes, others): (Vec<_>, Vec<_>) = symbols.iter().partition(|(symbol, _)| program.node_of(**symbol).is_some());
     for (&symbol, own) in nodes.into_iter().chain(others) {
         let alike = by_hash.entry(if overlooked == Some(Difference::Facts) { 0 } else { own.hash }).or_default();
-        let found = alike.iter().rev().take(MAX_TRIES).find(|&&class| {
+        let tries = if classes.len() <= MAX_THOROUGH_CLASSES { MAX_TRIES } else { 1 };
+        let found = alike.iter().rev().take(tries).find(|&&class| {
             let pair = (classes[class][0], symbol);
             instance.keeps_network(pair) && instance.keeps_facts(pair, [&symbols[&pair.0], own])
         });
