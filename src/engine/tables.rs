@@ -50,9 +50,6 @@ pub fn supports(feature: Feature) -> bool {
     }
 }
 
-/// With more distinct steps between local states, finding dead messages costs more than it saves.
-const MAX_STEPS: usize = 1 << 18;
-
 /// Dead messages are first confirmed at this many states, and then whenever they have doubled.
 const FIRST_CONFIRMATION: usize = 1 << 6;
 
@@ -177,9 +174,10 @@ impl<'p> TableSearch<'p> {
 
     /// Returns whether all dropped messages are dead.
     fn confirm(&mut self) -> Result<bool, Bound> {
+        let max_steps = self.tables.places.max_steps();
         let Places { dead, system, .. } = &mut self.tables.places;
         match dead {
-            Some(known) if known.known_steps() > MAX_STEPS => Ok(dead.take().is_some_and(|dead| !dead.has_dropped())),
+            Some(known) if known.known_steps() > max_steps => Ok(dead.take().is_some_and(|dead| !dead.has_dropped())),
             Some(dead) => dead.confirm(system.tables_mut().0),
             None => Ok(true),
         }

@@ -1,9 +1,11 @@
 //! The transition system of a program (semantics §2), as a trait.
 //!
-//! [`System`] separates what a program does from how its runs are searched. A search sees states as words and choices
-//! as numbers. It learns just enough about a transition to decide which runs are fair and which facts become
-//! permanently true. Searches know nothing about Datalog. The implementation (in the crate `engine`) knows nothing about
-//! searches.
+//! [`System`] separates what a program does from how its runs are searched. Three further traits add [`Outcomes`], message
+//! counts ([`Counted`]) and saving ([`Stored`]).
+//!
+//! A search sees states as words and choices as numbers. It learns just enough about a transition to decide which runs are
+//! fair and which facts become permanently true. Searches know nothing about Datalog. The implementation (in the crate
+//! `engine`) knows nothing about searches.
 //!
 //! Inside a system, reductions change what a search sees in four ways. [`System::enabled`] lists fewer choices,
 //! [`System::ample`] selects some of them, [`System::step`] drops messages without an effect, and [`System::represent`]
@@ -84,49 +86,16 @@ impl From<EvalError> for Stop {
     }
 }
 
-/// A transition system, with what a search needs to judge fairness and ultimate facts.
+/// A transition system with `never` properties.
 ///
 /// A state is a slice of [`System::width`] words. Equal states have equal words. Nothing may depend on which words
 /// these are, because threads assign them in any order.
 pub trait System: Send + Sync {
-    /// Returns a copy for another thread, or `None` if the system can be used by one thread only.
-    ///
-    /// States and sets of output facts have the same numbers in all forks, and a state has the same choices in the
-    /// same order. A [`Choice`], a [`Message`] and an [`Output`] have a meaning only for the fork that returned them.
-    fn fork<'s>(&self) -> Option<Box<dyn System + 's>>
-    where
-        Self: 's,
-    {
-        None
-    }
-
     /// The number of words in a state.
     fn width(&self) -> usize;
 
     /// The number of nodes. In a fair run, each node takes infinitely many steps.
     fn nodes(&self) -> usize;
-
-    /// Whether a node has stopped forever. Then a fair run needs no step of it.
-    fn has_stopped(&self, state: &[u32], node: u32) -> bool {
-        let _ = (state, node);
-        false
-    }
-
-    /// Whether a fair run can take this transition infinitely often. A system that restricts its fair runs says no to some.
-    ///
-    /// # Errors
-    /// Returns an error if a local step fails.
-    fn may_repeat(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
-        let _ = (state, choice);
-        Ok(true)
-    }
-
-    /// Returns a number for the inputs that led to a state, if ultimate models are listed for each such number apart. It is
-    /// the same in all states of a cycle. A system returns `None` for all its states or for none.
-    fn inputs(&mut self, state: &[u32]) -> Option<u32> {
-        let _ = state;
-        None
-    }
 
     /// Writes the initial state into `state`, which is cleared first.
     fn initial(&mut self, state: &mut Vec<u32>);
@@ -160,12 +129,9 @@ pub trait System: Send + Sync {
     /// Returns an error if the local step fails.
     fn step(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<bool, Stop>;
 
-    /// Lets [`Self::enabled`] fail instead of listing more than about `max` choices of a node, until a call with `None`.
+    /// Lets [`System::enabled`] fail instead of listing more than about `max` choices of a node, until a call with `None`.
     /// This limits the cost of work that the search may never need.
     fn limit_choices(&mut self, _max: Option<usize>) {}
-
-    /// Announces that the choices of these states are taken next, in order. This affects only the speed.
-    fn prepare(&mut self, _states: &[&[u32]]) {}
 
     /// Like [`Self::step`], but returns whether the step leads back to `state`. In that case, `next` may have any
     /// contents. Sets `alarm` if a `never` relation holds.
@@ -190,6 +156,31 @@ pub trait System: Send + Sync {
     /// # Errors
     /// Returns an error if the local step fails.
     fn violated_invariants(&mut self, state: &[u32], choice: Choice) -> Result<Vec<u32>, Stop>;
+}
+
+/// What a search needs to judge fairness and ultimate facts.
+pub trait Outcomes: System {
+    /// Whether a node has stopped forever. Then a fair run needs no step of it.
+    fn has_stopped(&self, state: &[u32], node: u32) -> bool {
+        let _ = (state, node);
+        false
+    }
+
+    /// Whether a fair run can take this transition infinitely often. A system that restricts its fair runs says no to some.
+    ///
+    /// # Errors
+    /// Returns an error if a local step fails.
+    fn may_repeat(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
+        let _ = (state, choice);
+        Ok(true)
+    }
+
+    /// Returns a number for the inputs that led to a state, if ultimate models are listed for each such number apart. It is
+    /// the same in all states of a cycle. A system returns `None` for all its states or for none.
+    fn inputs(&mut self, state: &[u32]) -> Option<u32> {
+        let _ = state;
+        None
+    }
 
     /// Returns the `finally` and `finally never` properties that the snapshot in `state` contradicts, as sorted indices
     /// into the program's list of properties. A fair run violates such a property if it visits such states infinitely
@@ -206,15 +197,6 @@ pub trait System: Send + Sync {
     fn observed(&mut self) -> Option<&mut dyn Observed> {
         None
     }
-
-    /// Writes the messages in flight in `state` into `messages`, sorted. `messages` is cleared first.
-    fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(Message, Copies)>);
-
-    /// Whether no message is in flight in `state`.
-    fn at_rest(&self, state: &[u32]) -> bool;
-
-    /// Whether the count of some message in `state` is [`OMEGA`].
-    fn saturated(&self, state: &[u32]) -> bool;
 
     /// Writes the messages that `choice` delivers and sends, and the output facts that hold in its step, into
     /// `effect`.
@@ -260,11 +242,38 @@ pub trait System: Send + Sync {
         output == other
     }
 
-    /// Frees the memory that only a search needs.
-    fn settle(&mut self);
-
     /// The node at which an output fact holds.
     fn output_node(&self, output: Output) -> u32;
+}
+
+/// The counts of the messages in flight.
+pub trait Counted: System {
+    /// Writes the messages in flight in `state` into `messages`, sorted. `messages` is cleared first.
+    fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(Message, Copies)>);
+
+    /// Whether no message is in flight in `state`.
+    fn at_rest(&self, state: &[u32]) -> bool;
+
+    /// Whether the count of some message in `state` is [`OMEGA`].
+    fn saturated(&self, state: &[u32]) -> bool;
+
+    /// Whether the search should look for a pumping loop, because the step from `state` to `next` raised the count of
+    /// a message. On every infinite run along which counts grow without bound, this is true infinitely often.
+    fn grew(&self, state: &[u32], next: &[u32]) -> bool;
+
+    /// Compares two states on one path. If `later` has the local states of `earlier` and its buffers strictly cover
+    /// those of `earlier`, returns the messages of which `later` has more copies. Then the part of the run between
+    /// the two states can be repeated forever.
+    fn pumped(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>>;
+}
+
+/// The tables of a system, which a search can fill ahead, measure and save.
+pub trait Stored {
+    /// Announces that the choices of these states are taken next, in order. This affects only the speed.
+    fn prepare(&mut self, _states: &[&[u32]]) {}
+
+    /// Frees the memory that only a search needs.
+    fn settle(&mut self);
 
     /// The number of bytes that the system's own tables may allocate at their next growth. A search can then stop
     /// before it runs out of memory.
@@ -279,7 +288,7 @@ pub trait System: Send + Sync {
         Err(io::ErrorKind::Unsupported.into())
     }
 
-    /// Restores the tables that [`System::save`] wrote. This system must be new, and must be created with the same
+    /// Restores the tables that [`Stored::save`] wrote. This system must be new, and must be created with the same
     /// arguments as the system that wrote them.
     ///
     /// # Errors
@@ -289,15 +298,20 @@ pub trait System: Send + Sync {
         let _ = from;
         Err(io::ErrorKind::Unsupported.into())
     }
+}
 
-    /// Whether the search should look for a pumping loop, because the step from `state` to `next` raised the count of
-    /// a message. On every infinite run along which counts grow without bound, this is true infinitely often.
-    fn grew(&self, state: &[u32], next: &[u32]) -> bool;
-
-    /// Compares two states on one path. If `later` has the local states of `earlier` and its buffers strictly cover
-    /// those of `earlier`, returns the messages of which `later` has more copies. Then the part of the run between
-    /// the two states can be repeated forever.
-    fn pumped(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>>;
+/// All that the general search needs.
+pub trait Explorable: Outcomes + Counted + Stored {
+    /// Returns a copy for another thread, or `None` if the system can be used by one thread only.
+    ///
+    /// States and sets of output facts have the same numbers in all forks, and a state has the same choices in the
+    /// same order. A [`Choice`], a [`Message`] and an [`Output`] have a meaning only for the fork that returned them.
+    fn fork<'s>(&self) -> Option<Box<dyn Explorable + 's>>
+    where
+        Self: 's,
+    {
+        None
+    }
 }
 
 /// What `finally` properties see of the steps of a system. A snapshot consists of what the latest step of each node shows.
@@ -311,7 +325,7 @@ pub trait Observed {
     /// Returns an error if the local step fails.
     fn shows(&mut self, state: &[u32], choice: Choice) -> Result<u32, Stop>;
 
-    /// Like [`System::contradicted`], for a snapshot with a result of [`Self::shows`] for each node. `state` says which
+    /// Like [`Outcomes::contradicted`], for a snapshot with a result of [`Self::shows`] for each node. `state` says which
     /// nodes have stopped. The numbers of these nodes are ignored.
     ///
     /// # Errors

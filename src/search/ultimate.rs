@@ -29,7 +29,7 @@ mod snapshots;
 
 use crate::explore::components::components;
 use crate::explore::label::Label;
-use crate::system::{NO_OUTPUTS, Output, OutputSet, Stop, System};
+use crate::system::{Explorable, NO_OUTPUTS, Output, OutputSet, Stop};
 use crate::words::Rows;
 use fairness::{Component, Region};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -103,7 +103,7 @@ impl Models {
     }
 
     /// Returns the facts of a model, sorted. `system` must be the system that was analyzed.
-    pub fn facts(&self, system: &mut dyn System, model: usize) -> Vec<Output> {
+    pub fn facts(&self, system: &mut dyn Explorable, model: usize) -> Vec<Output> {
         let mut facts = Vec::new();
         for (node, &set) in (0..self.nodes as u32).zip(self.rows.get(model as u32)).filter(|pair| *pair.1 != NO_OUTPUTS)
         {
@@ -113,7 +113,7 @@ impl Models {
         facts
     }
 
-    /// The number of the inputs of the runs with this model ([`System::inputs`]).
+    /// The number of the inputs of the runs with this model ([`Outcomes::inputs`](crate::system::Outcomes::inputs)).
     pub fn inputs(&self, model: usize) -> Option<u32> {
         self.rows.get(model as u32).get(self.nodes).copied()
     }
@@ -125,7 +125,7 @@ impl Models {
 
     /// Returns the facts that are in all models, and those that are in some model. Both are sorted. Models of runs in
     /// which a node has stopped say nothing about its facts.
-    fn output_bounds(&self, system: &mut dyn System) -> (Vec<Output>, Vec<Output>) {
+    fn output_bounds(&self, system: &mut dyn Explorable) -> (Vec<Output>, Vec<Output>) {
         let (mut certain, mut possible) = (Vec::new(), Vec::new());
         for node in 0..if self.is_empty() { 0 } else { system.nodes() } {
             let sets = (0..self.len()).map(|model| self.rows.get(model as u32)[node]);
@@ -170,7 +170,7 @@ pub struct Common {
 
 impl Common {
     /// Whether a fact holds in all steps of its node.
-    pub fn keeps(&self, system: &mut dyn System, fact: Output) -> bool {
+    pub fn keeps(&self, system: &mut dyn Explorable, fact: Output) -> bool {
         let node = system.output_node(fact);
         let set = self.model[node as usize];
         set != NO_OUTPUTS && has(system, node, set, fact)
@@ -389,14 +389,14 @@ pub fn common(region: &mut Region<'_>, component: &Component) -> Common {
 }
 
 /// Whether a fact holds in a step with these output facts.
-fn keeps(system: &mut dyn System, node: u32, set: OutputSet, fact: Output) -> bool {
+fn keeps(system: &mut dyn Explorable, node: u32, set: OutputSet, fact: Output) -> bool {
     let mut facts = Vec::new();
     system.members(node, set, &mut facts);
     facts.into_iter().any(|held| system.is_below(fact, held))
 }
 
 /// Whether a set of output facts at `node` contains a fact.
-pub fn has(system: &mut dyn System, node: u32, set: OutputSet, fact: Output) -> bool {
+pub fn has(system: &mut dyn Explorable, node: u32, set: OutputSet, fact: Output) -> bool {
     let mut facts = Vec::new();
     system.members(node, set, &mut facts);
     facts.contains(&fact)

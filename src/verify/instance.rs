@@ -37,7 +37,7 @@ use engine::eval::ground::Ground;
 use engine::reduce::{Mutation, Reductions};
 use engine::system::asynchronous::{Asynchronous, Counting};
 use search::explore::{Exploration, Progress, Stopped, explore_until};
-use search::system::{Stop, System};
+use search::system::{Stop, Stored as _};
 use semantics::budget::{Bound, Budget};
 use std::cell::RefCell;
 use std::collections::BTreeSet;

@@ -5,7 +5,7 @@ use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, When};
 use engine::reduce::Reductions;
 use engine::system::asynchronous::{Asynchronous, Counting};
 use questions::export::asp::{fact_term, value_term};
-use search::system::{Effect, System};
+use search::system::{Effect, Outcomes as _, System};
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, Outcome};

@@ -22,10 +22,12 @@ pub struct Reading {
     pub forbidden: bool,
 }
 
-/// Returns the observer rules on which `never` relations depend, or those on which `finally` properties depend.
+/// Returns the observer rules on which `never` relations depend, or those on which `finally` properties depend. A
+/// runtime error counts like a violation of `never`, because a single snapshot can show it.
 fn deciding(program: &Program, eventual: bool) -> Vec<&Rule> {
     let of_properties = program.properties.iter().filter(|property| property.kind.is_eventual() == eventual);
     let mut open: Vec<RelationId> = of_properties.map(|property| property.relation).collect();
+    open.extend(program.observers.iter().filter(|rule| rule.can_err && !eventual).map(|rule| rule.head.relation));
     let mut known = vec![false; program.relations.len()];
     let mut rules = Vec::new();
     while let Some(relation) = open.pop() {

@@ -10,6 +10,7 @@ pub mod dropping;
 mod history;
 mod incidents;
 mod ledger;
+mod outcomes;
 pub(crate) mod parts;
 mod persistent;
 mod portable;
@@ -38,9 +39,7 @@ pub use pumping::Counting;
 use reduced::Reduced;
 use rustc_hash::FxHashSet;
 use search::checkpoint::{Reader, Writer};
-use search::system::{
-    Choice, Copies, Effect, Message, MessageKey, Observed, Output, OutputBounds, OutputSet, Stop, System,
-};
+use search::system::{Choice, Counted as _, Explorable, Message, MessageKey, Output, Stop, Stored, System};
 use search::words::equal;
 use semantics::budget::Budget;
 use snapshots::Contradictions;
@@ -293,44 +292,10 @@ fn buffer(state: &[u32], node: u32) -> u32 {
 }
 
 impl System for Asynchronous<'_> {
-    fn fork<'s>(&self) -> Option<Box<dyn System + 's>>
-    where
-        Self: 's,
-    {
-        Some(Box::new(Asynchronous {
-            steps: self.dropping.is_none().then(|| self.steps.fork())??,
-            dropping: None,
-            traffic: self.traffic.clone(),
-            messages: Pairs::default(),
-            outputs: Pairs::default(),
-            shown: Vec::new(),
-            pumped: self.pumped.clone(),
-            pumped_relations: self.pumped_relations.clone(),
-            histories: self.histories.clone(),
-            ledger: self.ledger.clone(),
-            contradictions: self.contradictions.clone(),
-            reduced: self.reduced.clone(),
-            symmetric: self.symmetric.clone(),
-            needed: Needed::default(),
-            caches: Caches::default(),
-            candidates: persistent::Candidates::default(),
-            kept: Vec::new(),
-            next: Vec::new(),
-            ..*self
-        }))
-    }
-
     fn width(&self) -> usize {
         self.nodes() * if self.observers { 3 } else { 2 }
             + usize::from(self.histories.is_some())
             + usize::from(self.ledger.is_some())
-    }
-
-    fn has_stopped(&self, state: &[u32], node: u32) -> bool {
-        match (&self.ledger, state.last()) {
-            (Some(ledger), Some(&entry)) => ledger.has_crashed(entry, node),
-            _ => false,
-        }
     }
 
     fn nodes(&self) -> usize {
@@ -346,14 +311,6 @@ impl System for Asynchronous<'_> {
             state.extend(self.program.node_ids().map(|node| self.static_snapshot(node)));
         }
         state.resize(self.width(), 0);
-    }
-
-    fn may_repeat(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
-        Ok(!(self.program.environment.timely && self.is_untimely(state, choice)?))
-    }
-
-    fn inputs(&mut self, state: &[u32]) -> Option<u32> {
-        self.ledger.as_mut()?.inputs(*state.last()?)
     }
 
     fn enabled(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<(), Stop> {
@@ -405,27 +362,6 @@ impl System for Asynchronous<'_> {
         *self.traffic.max_deliveries() = max.map_or(MAX_DELIVERIES, |max| max as u64);
     }
 
-    fn prepare(&mut self, states: &[&[u32]]) {
-        /// The maximum number of steps of a node. It limits the time between two checks of the limits.
-        const MAX_STEPS: usize = 1 << 11;
-        let usual = std::mem::replace(self.traffic.max_deliveries(), MAX_STEPS as u64);
-        for node in 0..self.nodes() as u32 {
-            if !self.steps.wants_preparation(node) {
-                continue;
-            }
-            let mut keys = Vec::with_capacity(MAX_STEPS);
-            for state in states.iter().filter(|state| buffer(state, node) != EMPTY) {
-                // The search finds an error by itself.
-                let listed = self.traffic.deliveries(buffer(state, node), node, self.reduced.eager_facts(node));
-                let Some(listed) = listed.ok().filter(|listed| keys.len() + listed.len() <= MAX_STEPS) else { break };
-                let inboxes = listed.iter().map(|delivery| delivery.inbox).filter(|&inbox| inbox != 0);
-                keys.extend(inboxes.map(|inbox| [node, local(state, node), inbox]));
-            }
-            self.steps.prepare(node, &keys, |inbox| self.traffic.inbox(inbox));
-        }
-        *self.traffic.max_deliveries() = usual;
-    }
-
     fn loops(&mut self, state: &[u32], choice: &Choice, next: &mut Vec<u32>, alarm: &mut bool) -> Result<bool, Stop> {
         let (&Choice { node, inbox, .. }, before) = (choice, local(state, choice.node));
         let moved = self.steps.moved_with([node, before, inbox], || self.traffic.inbox(inbox))?;
@@ -456,102 +392,34 @@ impl System for Asynchronous<'_> {
         }
         Ok(held)
     }
+}
 
-    fn contradicted(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
-        self.eventual_contradictions(state)
-    }
-
-    fn observed(&mut self) -> Option<&mut dyn Observed> {
-        if self.observers || !self.has_eventual_properties() { None } else { Some(self) }
-    }
-
-    fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(Message, Copies)>) {
-        messages.clear();
-        for node in self.program.node_ids() {
-            self.traffic.messages(buffer(state, node.0), node.0, |link, fact, copies| {
-                messages.push((self.messages.intern((link, fact)), copies));
-            });
+impl Stored for Asynchronous<'_> {
+    fn prepare(&mut self, states: &[&[u32]]) {
+        /// The maximum number of steps of a node. It limits the time between two checks of the limits.
+        const MAX_STEPS: usize = 1 << 11;
+        let usual = std::mem::replace(self.traffic.max_deliveries(), MAX_STEPS as u64);
+        for node in 0..self.nodes() as u32 {
+            if !self.steps.wants_preparation(node) {
+                continue;
+            }
+            let mut keys = Vec::with_capacity(MAX_STEPS);
+            for state in states.iter().filter(|state| buffer(state, node) != EMPTY) {
+                // The search finds an error by itself.
+                let listed = self.traffic.deliveries(buffer(state, node), node, self.reduced.eager_facts(node));
+                let Some(listed) = listed.ok().filter(|listed| keys.len() + listed.len() <= MAX_STEPS) else { break };
+                let inboxes = listed.iter().map(|delivery| delivery.inbox).filter(|&inbox| inbox != 0);
+                keys.extend(inboxes.map(|inbox| [node, local(state, node), inbox]));
+            }
+            self.steps.prepare(node, &keys, |inbox| self.traffic.inbox(inbox));
         }
-        messages.sort_unstable();
-    }
-
-    fn at_rest(&self, state: &[u32]) -> bool {
-        self.program.node_ids().all(|node| self.traffic.is_empty(buffer(state, node.0)))
-    }
-
-    fn saturated(&self, state: &[u32]) -> bool {
-        self.program.node_ids().any(|node| self.traffic.saturated(buffer(state, node.0)))
-    }
-
-    fn effect(&mut self, state: &[u32], choice: Choice, effect: &mut Effect) -> Result<(), Stop> {
-        let Choice { node, inbox, .. } = choice;
-        let delivered = self.traffic.inbox(inbox);
-        let moved = self.steps.moved(node, local(state, node), inbox, delivered)?;
-        effect.delivered.clear();
-        let (traffic, reduced, steps) = (&self.traffic, &self.reduced, &self.steps);
-        let messages = &mut self.messages;
-        let is_eager = |fact| reduced.is_eager(node, fact);
-        let note = |link, fact| effect.delivered.push(messages.intern((link, fact)));
-        traffic.delivered(inbox, node, is_eager, note);
-        effect.delivered.sort_unstable();
-        effect.sent.clear();
-        effect.sent.extend(self.steps.sent(moved.sent).chunks_exact(2).map(|pair| {
-            let (to, fact) = (pair[0], pair[1]);
-            let lane = |lanes: &Lanes| lanes.of(node, steps.fact(FactId(fact)).relation, fact);
-            let link = traffic.link(to, |lanes| (!reduced.is_eager(to, fact)).then(|| lane(lanes)));
-            messages.intern((link, fact))
-        }));
-        effect.sent.sort_unstable();
-        effect.outputs = self.outputs(state, choice)?;
-        Ok(())
-    }
-
-    fn outputs(&mut self, state: &[u32], choice: Choice) -> Result<OutputSet, Stop> {
-        let Choice { node, inbox, .. } = choice;
-        let key = [node, local(state, node), inbox];
-        match self.caches.outputs.get(key) {
-            Some(known) => Ok(known),
-            None => Ok(self.caches.outputs.put(key, self.steps.outputs(node, key[1], self.traffic.inbox(inbox))?)),
-        }
-    }
-
-    fn idle_outputs(&mut self, states: &[&[u32]], node: u32) -> Result<Vec<OutputSet>, Stop> {
-        let locals = states.iter().map(|state| local(state, node));
-        if self.steps.ground().is_none() {
-            return locals.map(|local| self.steps.outputs(node, local, &[])).collect();
-        }
-        Ok(self.steps.grounded().idle_outputs(node, &locals.collect::<Vec<_>>()))
-    }
-
-    fn members(&mut self, node: u32, set: OutputSet, outputs: &mut Vec<Output>) {
-        self.steps.members(node, set, &mut self.shown);
-        outputs.extend(self.shown.iter().map(|id| self.outputs.intern((node, id.0))));
-    }
-
-    fn output_bounds(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
-        self.steps.output_bounds(node, sets)
-    }
-
-    fn common_outputs(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
-        self.steps.common_outputs(node, sets)
-    }
-
-    fn is_below(&self, output: Output, other: Output) -> bool {
-        if output == other {
-            return true;
-        }
-        let ((node, fact), (at, greater)) = (self.outputs.get(output), self.outputs.get(other));
-        node == at && self.program.is_below(self.steps.fact(FactId(fact)), self.steps.fact(FactId(greater)))
+        *self.traffic.max_deliveries() = usual;
     }
 
     fn settle(&mut self) {
         self.needed.clear();
         self.caches = Caches::default();
         self.steps.forget();
-    }
-
-    fn output_node(&self, output: Output) -> u32 {
-        self.outputs.get(output).0
     }
 
     fn growth(&self) -> usize {
@@ -573,12 +441,33 @@ impl System for Asynchronous<'_> {
         self.histories.iter().try_for_each(|histories| histories.table.restore(from))?;
         self.ledger.iter().try_for_each(|ledger| ledger.entries().restore(from))
     }
+}
 
-    fn grew(&self, state: &[u32], next: &[u32]) -> bool {
-        self.has_grown(state, next)
-    }
-
-    fn pumped(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>> {
-        self.pumped_between(earlier, later)
+impl Explorable for Asynchronous<'_> {
+    fn fork<'s>(&self) -> Option<Box<dyn Explorable + 's>>
+    where
+        Self: 's,
+    {
+        Some(Box::new(Asynchronous {
+            steps: self.dropping.is_none().then(|| self.steps.fork())??,
+            dropping: None,
+            traffic: self.traffic.clone(),
+            messages: Pairs::default(),
+            outputs: Pairs::default(),
+            shown: Vec::new(),
+            pumped: self.pumped.clone(),
+            pumped_relations: self.pumped_relations.clone(),
+            histories: self.histories.clone(),
+            ledger: self.ledger.clone(),
+            contradictions: self.contradictions.clone(),
+            reduced: self.reduced.clone(),
+            symmetric: self.symmetric.clone(),
+            needed: Needed::default(),
+            caches: Caches::default(),
+            candidates: persistent::Candidates::default(),
+            kept: Vec::new(),
+            next: Vec::new(),
+            ..*self
+        }))
     }
 }

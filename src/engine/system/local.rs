@@ -91,7 +91,7 @@ trait NodeSteps: std::fmt::Debug + Send + Sync {
     /// Returns the intersection and the union of sets of output facts. There must be at least one set.
     fn output_bounds(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds;
 
-    /// See [`search::system::System::common_outputs`].
+    /// See [`search::system::Outcomes::common_outputs`].
     fn common_outputs(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
         self.output_bounds(node, sets)
     }
@@ -415,7 +415,7 @@ impl LocalSteps {
         self.steps.output_bounds(node, sets)
     }
 
-    /// See [`search::system::System::common_outputs`].
+    /// See [`search::system::Outcomes::common_outputs`].
     pub fn common_outputs(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
         self.steps.common_outputs(node, sets)
     }

@@ -37,7 +37,7 @@ use crate::system::asynchronous::parts::Part;
 use dedalus::program::Rule;
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::checkpoint::{Reader, Writer};
-use search::system::{Choice, Stop, System as _};
+use search::system::{Choice, Outcomes as _, Stop, Stored as _, System as _};
 use search::words::{Slices, growth_of, map_growth, number};
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
@@ -52,6 +52,9 @@ const MAX_COMBINATIONS: usize = 1 << 15;
 
 /// The maximum number of equal entries in an ordered channel. Loops that add such entries are not accelerated.
 const MAX_ORDERED_COPIES: u32 = 4;
+
+/// With more distinct steps between local states, finding dead messages costs more than it saves.
+const MAX_STEPS: usize = 1 << 18;
 
 /// The maximum number of batches that a node can receive in one place.
 const MAX_BATCHES: usize = 1 << 12;
@@ -306,8 +309,16 @@ impl<'p> Places<'p> {
         if piles_up { Err(Bound::Copies.into()) } else { Ok(buffer) }
     }
 
+    /// With more distinct steps between local states, no message counts as dead. Many symmetric values give each step very
+    /// many images.
+    pub fn max_steps(&self) -> usize {
+        let values = self.renaming.as_ref().map_or(0, |renaming| renaming.values().len());
+        MAX_STEPS / (values * values / 32).max(1)
+    }
+
     /// Notes a step for [`DeadMessages`], with all its images. A run of the program may take any of them.
     fn note_step(&mut self, node: u32, from: u32, to: u32) -> Result<(), Stop> {
+        let max_steps = self.max_steps();
         let Places { dead: Some(dead), renaming, system, .. } = self else { return Ok(()) };
         let mut open = vec![[node, from, to]];
         while let Some([node, from, to]) = open.pop() {
@@ -315,7 +326,7 @@ impl<'p> Places<'p> {
                 && let Some(renaming) = renaming.as_mut().filter(|_| self.mutation != Some(Mutation::DeadImages))
             {
                 open.extend(renaming.swapped_steps(system, [node, from, to]));
-                if dead.known_steps() > super::MAX_STEPS {
+                if dead.known_steps() > max_steps {
                     break;
                 }
             }

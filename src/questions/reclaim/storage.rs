@@ -8,7 +8,7 @@ use engine::reduce::Reductions;
 use engine::system::asynchronous::{Asynchronous, Counting};
 use search::explore::Stopped;
 use search::explore::explore;
-use search::system::System as _;
+use search::system::{Outcomes as _, System as _};
 use search::ultimate::fairness::Region;
 use semantics::budget::Budget;
 use std::collections::btree_map::Entry;

@@ -18,7 +18,7 @@ mod parallel;
 use super::part::Allowance;
 use super::reference::{AND_AGAIN, CYCLES_AFTER};
 use super::{Exploration, Omitted, Progress, Statistics, Stopped, Supervisor};
-use crate::system::System;
+use crate::system::Explorable;
 pub use checkpoint::Saving;
 use estimate::ProgressEstimate;
 use parallel::Parallel;
@@ -28,7 +28,7 @@ use std::collections::VecDeque;
 use std::ops::{ControlFlow, Range};
 
 /// Explores `system` breadth-first within `budget`, on all its threads. Calls `watch` regularly with the progress.
-pub fn explore(system: &mut dyn System, budget: &Budget, watch: &mut dyn FnMut(Progress)) -> Exploration {
+pub fn explore(system: &mut dyn Explorable, budget: &Budget, watch: &mut dyn FnMut(Progress)) -> Exploration {
     explore_until(system, budget, None, &mut |progress| {
         watch(progress);
         ControlFlow::Continue(())
@@ -38,7 +38,7 @@ pub fn explore(system: &mut dyn System, budget: &Budget, watch: &mut dyn FnMut(P
 /// Like [`explore`], but `supervisor` can end the search between two rounds. With `saving`, the search resumes from its
 /// checkpoint, and is saved.
 pub fn explore_until(
-    system: &mut dyn System,
+    system: &mut dyn Explorable,
     budget: &Budget,
     saving: Option<Saving<'_>>,
     supervisor: &mut Supervisor<'_>,
@@ -236,6 +236,7 @@ impl Search {
 mod tests {
     use super::*;
     use crate::system::{Choice, Copies, Effect, Message, MessageKey, Output, OutputBounds, OutputSet, Stop};
+    use crate::system::{Counted, Outcomes, Stored, System};
 
     /// Node 0 flips a bit forever, and node 1 sets a bit. The reduction claims that the choice of node 0 is always
     /// enough, which is wrong on cycles.
@@ -245,64 +246,90 @@ mod tests {
         fn width(&self) -> usize {
             2
         }
+
         fn nodes(&self) -> usize {
             2
         }
+
         fn initial(&mut self, state: &mut Vec<u32>) {
             state.extend([0, 0]);
         }
+
         fn enabled(&mut self, _: &[u32], choices: &mut Vec<Choice>) -> Result<(), Stop> {
             choices.clear();
             choices.extend([0, 1].map(|node| Choice { node, inbox: 0, rest: 0, incidents: 0 }));
             Ok(())
         }
+
         fn ample(&mut self, _: &[u32], choices: &mut Vec<Choice>) -> Result<Option<&'static str>, Stop> {
             choices.truncate(1);
             Ok(Some("persistent"))
         }
+
         fn step(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<bool, Stop> {
             next.clear();
             next.extend(if choice.node == 0 { [1 - state[0], state[1]] } else { [state[0], 1] });
             Ok(false)
         }
+
         fn violated_invariants(&mut self, _: &[u32], _: Choice) -> Result<Vec<u32>, Stop> {
             Ok(Vec::new())
         }
-        fn in_flight(&mut self, _: &[u32], messages: &mut Vec<(Message, Copies)>) {
-            messages.clear();
-        }
-        fn at_rest(&self, _: &[u32]) -> bool {
-            true
-        }
-        fn saturated(&self, _: &[u32]) -> bool {
-            false
-        }
+    }
+
+    impl Outcomes for Flipping {
         fn effect(&mut self, _: &[u32], _: Choice, _: &mut Effect) -> Result<(), Stop> {
             Ok(())
         }
+
         fn outputs(&mut self, _: &[u32], _: Choice) -> Result<OutputSet, Stop> {
             Ok(0)
         }
+
         fn members(&mut self, _: u32, _: OutputSet, outputs: &mut Vec<Output>) {
             outputs.clear();
         }
+
         fn output_bounds(&mut self, _: u32, sets: &[OutputSet]) -> OutputBounds {
             OutputBounds { intersection: sets[0], union: sets[0] }
         }
-        fn settle(&mut self) {}
+
         fn output_node(&self, _: Output) -> u32 {
             0
         }
-        fn growth(&self) -> usize {
-            0
+    }
+
+    impl Counted for Flipping {
+        fn in_flight(&mut self, _: &[u32], messages: &mut Vec<(Message, Copies)>) {
+            messages.clear();
         }
+
+        fn at_rest(&self, _: &[u32]) -> bool {
+            true
+        }
+
+        fn saturated(&self, _: &[u32]) -> bool {
+            false
+        }
+
         fn grew(&self, _: &[u32], _: &[u32]) -> bool {
             false
         }
+
         fn pumped(&self, _: &[u32], _: &[u32]) -> Option<Vec<MessageKey>> {
             None
         }
     }
+
+    impl Stored for Flipping {
+        fn settle(&mut self) {}
+
+        fn growth(&self) -> usize {
+            0
+        }
+    }
+
+    impl Explorable for Flipping {}
 
     #[test]
     fn states_in_part_on_loops_are_expanded_in_full() {

@@ -4,7 +4,7 @@
 //! distance from the initial state. The transitions of a state are stored in the order of its choices, so each
 //! transition stores only its target. To find out who took the step and what was delivered, [`Graph::choices`] lists
 //! the choices again. A state is *partially expanded* if a reduction left out some of its choices
-//! ([`System::ample`]).
+//! ([`System::ample`](crate::system::System::ample)).
 //!
 //! All data is stored in chunks of [`CHUNK`] states, which never move. A search can therefore use almost all of its
 //! memory. A single array that doubles when it is full would briefly need three times its size.
@@ -13,7 +13,7 @@ use super::components::on_cycles;
 use super::label::Label;
 use super::part::Part;
 use crate::checkpoint::{Reader, Writer, misfit};
-use crate::system::{Choice, Stop, System};
+use crate::system::{Choice, Explorable, Stop};
 use crate::words::{Rows, number};
 use bitvec::vec::BitVec;
 use rustc_hash::FxHashMap;
@@ -171,7 +171,7 @@ impl Graph {
     ///
     /// # Errors
     /// Returns the error of the system, if listing the choices fails.
-    pub fn choices(&self, system: &mut dyn System, state: u32, choices: &mut Vec<Choice>) -> Result<(), Stop> {
+    pub fn choices(&self, system: &mut dyn Explorable, state: u32, choices: &mut Vec<Choice>) -> Result<(), Stop> {
         let words = self.states.get(state);
         system.enabled(words, choices)?;
         if self.is_partial(state) {

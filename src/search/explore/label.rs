@@ -1,6 +1,6 @@
 //! What a search notes about a state while it has the choices at hand. Listing them again would take as long again.
 
-use crate::system::{Choice, System};
+use crate::system::{Choice, Explorable};
 use serde::{Deserialize, Serialize};
 
 /// The notes about an expanded state, as bits.
@@ -18,7 +18,7 @@ impl Label {
     /// Returns the label of `state`. `choices` are the choices that were taken, and `loops` says for each of them
     /// whether it leads back to the state.
     pub fn new(
-        system: &dyn System,
+        system: &dyn Explorable,
         state: &[u32],
         choices: &[Choice],
         loops: impl Iterator<Item = bool>,

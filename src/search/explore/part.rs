@@ -2,7 +2,7 @@
 
 use super::label::Label;
 use super::{Statistics, Stopped};
-use crate::system::{Choice, Stop, System};
+use crate::system::{Choice, Explorable, Stop};
 use crate::words::{Batch, equal};
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
@@ -114,7 +114,7 @@ pub struct Part {
     pub origins: Vec<Position>,
     /// The first reason in this part to end the search.
     pub cut: Option<Cut>,
-    /// The first transition to a new state that raises the count of a message ([`System::grew`]).
+    /// The first transition to a new state that raises the count of a message ([`Counted::grew`](crate::system::Counted::grew)).
     pub grew: Option<Position>,
 }
 
@@ -125,7 +125,7 @@ impl Part {
     /// use up the allowance, the round ends here or earlier. So the remaining states are left out.
     pub fn expand<'s>(
         &mut self,
-        system: &mut dyn System,
+        system: &mut dyn Explorable,
         states: impl Iterator<Item = (u32, &'s [u32])>,
         (allowance, budget): (&Allowance, &Budget),
         taken: &mut usize,
@@ -162,7 +162,7 @@ impl Part {
     /// Takes at most `most` transitions of a state.
     fn visit(
         &mut self,
-        system: &mut dyn System,
+        system: &mut dyn Explorable,
         words: &[u32],
         (reduces, most, budget): (bool, usize, &Budget),
         (choices, next): &mut (Vec<Choice>, Vec<u32>),

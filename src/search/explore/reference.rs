@@ -4,11 +4,11 @@
 //! states in the order of discovery. A *level* contains the states at one distance from the initial state.
 //!
 //! **Pumping.** While copies are counted exactly, a message that is sent again and again would make the system
-//! infinite. When the count of a message grows ([`System::grew`]), the search looks for a self-covering loop on the
+//! infinite. When the count of a message grows ([`Counted::grew`](crate::system::Counted::grew)), the search looks for a self-covering loop on the
 //! path to the new state (Karp and Miller). It stops at the first such loop, and reports the messages that the loop
 //! pumps. The caller can then count these messages up to a cap.
 //!
-//! **Reductions.** If the system names a subset of the choices that is enough ([`System::ample`]), the search takes
+//! **Reductions.** If the system names a subset of the choices that is enough ([`System::ample`](crate::system::System::ample)), the search takes
 //! only these choices. The state is then *partially expanded*. That is sound only for states that no run passes
 //! infinitely often. So the search finds the partially expanded states on cycles, expands them in full, and repeats
 //! this until there are none. Then every state on a cycle of the graph is fully expanded.
@@ -22,7 +22,7 @@ use super::components::components;
 use super::label::Label;
 use super::part::Expansion;
 use super::{Exploration, Graph, Omitted, Statistics, Stopped};
-use crate::system::{Stop, System};
+use crate::system::{Explorable, Stop};
 use rustc_hash::FxHashMap;
 use semantics::budget::{Bound, Budget};
 use semantics::threads::Threads;
@@ -33,7 +33,7 @@ pub(super) const CYCLES_AFTER: usize = 1 << 11;
 pub(super) const AND_AGAIN: usize = 4;
 
 /// Explores `system`. Of `budget`, only the limits on states and transitions apply.
-pub fn explore(system: &mut dyn System, budget: &Budget) -> Exploration {
+pub fn explore(system: &mut dyn Explorable, budget: &Budget) -> Exploration {
     let mut initial = Vec::new();
     system.initial(&mut initial);
     let graph = Graph::new(&initial, Threads::single());
@@ -44,7 +44,7 @@ pub fn explore(system: &mut dyn System, budget: &Budget) -> Exploration {
 }
 
 struct Search<'a> {
-    system: &'a mut dyn System,
+    system: &'a mut dyn Explorable,
     budget: &'a Budget,
     graph: Graph,
     numbers: FxHashMap<Vec<u32>, u32>,

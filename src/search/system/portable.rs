@@ -3,10 +3,10 @@
 //! The words of a state are numbers in the tables of one process. Each word stands for a local state, a buffer or the
 //! like, depending on its *column*: its index in the state. The packed form of a word is what it stands for.
 
-use super::System;
+use super::Explorable;
 
 /// A system whose states can be sent to another copy of it.
-pub trait Portable: System {
+pub trait Portable: Explorable {
     /// Appends the packed form of a word to `packed`. In the same column of any two copies, words have the same packed
     /// form exactly if they have the same meaning.
     fn pack(&mut self, column: usize, word: u32, packed: &mut Vec<u32>);

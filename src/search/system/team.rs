@@ -1,21 +1,21 @@
 //! A system with a fork for each further thread.
 
-use super::System;
+use super::Explorable;
 use semantics::budget::Budget;
 use semantics::threads::Threads;
 
 /// The copies of a system that work on the same states.
 pub struct Team<'s> {
     /// The system of the calling thread.
-    pub system: &'s mut dyn System,
+    pub system: &'s mut dyn Explorable,
     /// The system of each thread except the first. Empty until there is work for several threads.
-    forks: Vec<Option<Box<dyn System + 's>>>,
+    forks: Vec<Option<Box<dyn Explorable + 's>>>,
     budget: &'s Budget,
 }
 
 impl<'s> Team<'s> {
     /// Creates a team for the threads of `budget`.
-    pub fn new(system: &'s mut dyn System, budget: &'s Budget) -> Self {
+    pub fn new(system: &'s mut dyn Explorable, budget: &'s Budget) -> Self {
         Team { system, forks: Vec::new(), budget }
     }
 
@@ -26,7 +26,7 @@ impl<'s> Team<'s> {
         &mut self,
         threads: &Threads,
         shares: &mut [T],
-        work: impl Fn(&mut dyn System, &mut usize, usize, &mut T) + Sync,
+        work: impl Fn(&mut dyn Explorable, &mut usize, usize, &mut T) + Sync,
     ) {
         if self.forks.is_empty() && threads.count() > 1 {
             // Each thread allocates its own fork, so that no cache line contains buffers of two threads.
@@ -37,7 +37,7 @@ impl<'s> Team<'s> {
             });
             self.forks.remove(0);
         }
-        let mut systems: Vec<Option<&mut (dyn System + 's)>> = vec![Some(&mut *self.system)];
+        let mut systems: Vec<Option<&mut (dyn Explorable + 's)>> = vec![Some(&mut *self.system)];
         systems.extend(self.forks.iter_mut().map(Option::as_deref_mut));
         let next = semantics::threads::queue(shares);
         threads.on_each(&mut systems, |_, system| {

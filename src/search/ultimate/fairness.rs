@@ -7,7 +7,7 @@
 //! - If a message is in flight in all states of E, some transition of E delivers it. Otherwise, a copy of it would
 //!   never be delivered. If a message is absent from some state of E, all its copies have been delivered whenever the
 //!   run reaches that state.
-//! - The system lets each transition of E repeat ([`System::may_repeat`]). The others are left out at the start.
+//! - The system lets each transition of E repeat ([`Outcomes::may_repeat`](crate::system::Outcomes::may_repeat)). The others are left out at the start.
 //! - Copies drawn from ω are sent at least as fast as they are delivered ([`super::rates`]).
 //!
 //! **Sufficient conditions.** Conversely, let E be strongly connected, with these properties and without ω. Repeat
@@ -22,7 +22,7 @@ use super::rates;
 use crate::explore::Graph;
 use crate::explore::components::components;
 use crate::explore::label::Label;
-use crate::system::{Choice, Copies, Effect, Message, OMEGA, OutputSet, Stop, System};
+use crate::system::{Choice, Copies, Effect, Explorable, Message, OMEGA, OutputSet, Stop};
 use crate::words::Sets;
 use bitvec::vec::BitVec;
 use rustc_hash::FxHashMap;
@@ -66,7 +66,7 @@ pub struct Region<'a> {
     /// The explored graph.
     pub graph: &'a Graph,
     /// The system that was explored.
-    pub system: &'a mut dyn System,
+    pub system: &'a mut dyn Explorable,
     /// The states that belong to the region, or `None` for all expanded states. In a graph with ω, this selects the
     /// part with exact counts.
     pub within: Option<&'a BitVec>,
@@ -78,7 +78,12 @@ pub struct Region<'a> {
 
 impl<'a> Region<'a> {
     /// Creates the region of `graph` with the states `within`, or with all expanded states if `within` is `None`.
-    pub fn new(graph: &'a Graph, system: &'a mut dyn System, within: Option<&'a BitVec>, budget: &'a Budget) -> Self {
+    pub fn new(
+        graph: &'a Graph,
+        system: &'a mut dyn Explorable,
+        within: Option<&'a BitVec>,
+        budget: &'a Budget,
+    ) -> Self {
         Region { graph, system, within, budget, marks: Marks::default() }
     }
 

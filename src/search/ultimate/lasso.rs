@@ -14,7 +14,7 @@
 use super::fairness::{Component, Edge, Region};
 use super::{has, snapshots};
 use crate::explore::Graph;
-use crate::system::{Choice, Message, Output, Stop, System};
+use crate::system::{Choice, Explorable, Message, Output, Stop};
 use bitvec::vec::BitVec;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -37,7 +37,7 @@ pub enum Claim {
 /// uses only the states `within`, or all states if `within` is `None`. Returns `None` if there is no such path.
 pub fn stem(
     graph: &Graph,
-    system: &mut dyn System,
+    system: &mut dyn Explorable,
     within: Option<&BitVec>,
     goal: impl Fn(u32) -> bool,
 ) -> Option<(Path, u32)> {
@@ -83,7 +83,7 @@ pub fn reach(graph: &Graph, has: impl Fn(u32) -> bool) -> Reached {
 }
 
 /// Returns the path from the initial state to `end` that follows the parents of the states.
-pub fn path_to(graph: &Graph, system: &mut dyn System, parent: impl Fn(u32) -> u32, end: u32) -> Path {
+pub fn path_to(graph: &Graph, system: &mut dyn Explorable, parent: impl Fn(u32) -> u32, end: u32) -> Path {
     let mut path = Vec::new();
     let mut choices = Vec::new();
     let mut state = end;

@@ -4,7 +4,7 @@ use super::Models;
 use super::fairness::Region;
 use crate::explore::Graph;
 use crate::system::team::Team;
-use crate::system::{NO_OUTPUTS, Stop, System};
+use crate::system::{Explorable, NO_OUTPUTS, Stop};
 use crate::words::Batch;
 use std::collections::BTreeMap;
 
@@ -55,7 +55,7 @@ pub fn add_models(
 }
 
 impl Part {
-    fn examine(&mut self, system: &mut dyn System, graph: &Graph, states: &[u32]) -> Result<(), Stop> {
+    fn examine(&mut self, system: &mut dyn Explorable, graph: &Graph, states: &[u32]) -> Result<(), Stop> {
         let (nodes, rows): (_, Vec<&[u32]>) =
             (system.nodes(), states.iter().map(|&state| graph.states.get(state)).collect());
         let width = nodes + usize::from(rows.first().is_some_and(|row| system.inputs(row).is_some()));

@@ -29,7 +29,7 @@ use dedalus::program::{Feature, RelationId};
 use engine::reduce::{Mutation, Reductions};
 use engine::system::asynchronous::{Asynchronous, Counting};
 use search::explore::{Exploration, Stopped};
-use search::system::{Stop, System as _};
+use search::system::{Stop, Stored as _};
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
 

@@ -13,7 +13,7 @@ use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use engine::system::asynchronous::Asynchronous;
 use engine::system::asynchronous::variety::Variety;
 use search::explore::{Exploration, Stopped};
-use search::system::{Choice, Output, Stop, System};
+use search::system::{Choice, Counted as _, Outcomes as _, Output, Stop, System};
 use search::ultimate::fairness::{Component, Region};
 use search::ultimate::lasso;
 use search::ultimate::lasso::{Claim, Path};

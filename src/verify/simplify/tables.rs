@@ -76,7 +76,8 @@ fn search(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
     let options = solver.options;
     let mut search = TableSearch::new(program, &solver.budget.search_share(), options.reductions);
     let end = solver.searcher.search_tables(&mut search, &(program, options), solver.supervisor);
-    if end == End::Bound(Bound::Copies) {
+    // Silent paths reach such limits of a step early. The general search may find a violation before them.
+    if matches!(end, End::Bound(Bound::Copies | Bound::Facts | Bound::Integer | Bound::Value)) {
         return None;
     }
     let Some(mut known) = judge(program, &mut search, end, &solver.budget.with_grace_period()) else {

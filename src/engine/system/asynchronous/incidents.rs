@@ -168,7 +168,7 @@ impl Asynchronous<'_> {
         (input.map(|[_, offer, _]| fact(offer)), faults)
     }
 
-    /// Returns the inputs for which [`search::system::System::inputs`] has returned a number.
+    /// Returns the inputs for which [`search::system::Outcomes::inputs`] has returned a number.
     pub fn inputs_of(&mut self, number: u32) -> Vec<LocatedFact> {
         let words = self.ledger().entries().get(number).to_vec();
         let input =

@@ -37,7 +37,7 @@ impl Asynchronous<'_> {
         self.pumped.contains(&message) || self.pumped_relations.contains(&self.steps.fact(FactId(fact)).relation)
     }
 
-    /// See [`search::system::System::grew`].
+    /// See [`search::system::Counted::grew`].
     pub(super) fn has_grown(&self, state: &[u32], next: &[u32]) -> bool {
         self.program.node_ids().filter(|node| ![EMPTY, buffer(state, node.0)].contains(&buffer(next, node.0))).any(
             |node| {
@@ -47,7 +47,7 @@ impl Asynchronous<'_> {
         )
     }
 
-    /// See [`search::system::System::pumped`].
+    /// See [`search::system::Counted::pumped`].
     pub(super) fn pumped_between(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>> {
         let mut more = Vec::new();
         if self.ledger.is_some() && earlier.last() != later.last() {

@@ -11,7 +11,7 @@ use crate::eval::store::FactId;
 use crate::reduce::observed;
 use dedalus::program::{Fact, Feature, Program, PropertyKind, RuleKind};
 use rustc_hash::FxHashMap;
-use search::system::{Choice, Observed, Stop, System as _};
+use search::system::{Choice, Observed, Outcomes as _, Stop, System as _};
 use search::words::equal;
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
@@ -72,7 +72,7 @@ impl Asynchronous<'_> {
         self.program.properties.iter().any(|property| property.kind.is_eventual())
     }
 
-    /// See [`search::system::System::contradicted`].
+    /// See [`search::system::Outcomes::contradicted`].
     pub(super) fn eventual_contradictions(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
         let program = self.program;
         if !self.has_eventual_properties() {

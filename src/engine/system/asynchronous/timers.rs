@@ -3,7 +3,7 @@
 use super::{Asynchronous, Choice, Stop, buffer, local};
 use crate::eval::store::FactId;
 use dedalus::program::RelationId;
-use search::system::System as _;
+use search::system::{Outcomes as _, System as _};
 use std::collections::BTreeSet;
 
 impl Asynchronous<'_> {

@@ -1,6 +1,6 @@
 //! Expands a round on the threads of this process.
 //!
-//! Each thread has its own fork of the system ([`System::fork`]), and takes one [`Part`] of the round after another.
+//! Each thread has its own fork of the system ([`Explorable::fork`]), and takes one [`Part`] of the round after another.
 //! Then all threads number the successors ([`Rows::number`](crate::words::Rows::number)), look for pumping
 //! loops, and store the transitions.
 
@@ -9,7 +9,7 @@ use super::{Saving, Search, Sources, Store};
 use crate::explore::part::{Allowance, Cut, Part};
 use crate::explore::{Graph, Statistics, Stopped};
 use crate::system::team::Team;
-use crate::system::{Stop, System};
+use crate::system::{Explorable, Stop};
 use semantics::budget::{Bound, Budget};
 use semantics::threads::Threads;
 
@@ -29,7 +29,7 @@ pub struct Parallel<'s> {
 }
 
 impl<'s> Parallel<'s> {
-    pub fn new(system: &'s mut dyn System, budget: &'s Budget, saving: Option<Saving<'s>>) -> Self {
+    pub fn new(system: &'s mut dyn Explorable, budget: &'s Budget, saving: Option<Saving<'s>>) -> Self {
         let mut initial = Vec::new();
         system.initial(&mut initial);
         let graph = Graph::new(&initial, &budget.threads);

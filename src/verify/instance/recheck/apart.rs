@@ -13,7 +13,7 @@
 use crate::instance::recheck::delays::Delay;
 use crate::instance::recheck::{Held, Recheck};
 use rustc_hash::FxHashSet;
-use search::system::{Choice, System};
+use search::system::{Choice, Counted as _, System};
 
 /// The maximum number of states to follow from one state.
 pub const STATES: usize = 32;

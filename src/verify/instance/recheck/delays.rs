@@ -19,7 +19,7 @@ use crate::instance::recheck::{Held, Trial};
 use engine::system::asynchronous::Asynchronous;
 use engine::system::asynchronous::probe::Probe;
 use rustc_hash::FxHashMap;
-use search::system::{Output, System};
+use search::system::{Outcomes as _, Output};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of steps of each sequence.

@@ -12,7 +12,7 @@
 use super::run::{Event, Letter, Run};
 use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
-use search::system::{Stop, System as _};
+use search::system::{Outcomes as _, Stop};
 use semantics::budget::Bound;
 
 /// The start of a round.

@@ -1,0 +1,126 @@
+//! What a search for fair runs asks about states and steps: output facts, and the messages in flight.
+
+use super::{Asynchronous, buffer, local};
+use crate::eval::store::FactId;
+use crate::network::traffic::Lanes;
+use search::system::{
+    Choice, Copies, Counted, Effect, Message, MessageKey, Observed, Outcomes, Output, OutputBounds, OutputSet, Stop,
+};
+
+impl Outcomes for Asynchronous<'_> {
+    fn has_stopped(&self, state: &[u32], node: u32) -> bool {
+        match (&self.ledger, state.last()) {
+            (Some(ledger), Some(&entry)) => ledger.has_crashed(entry, node),
+            _ => false,
+        }
+    }
+
+    fn may_repeat(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
+        Ok(!(self.program.environment.timely && self.is_untimely(state, choice)?))
+    }
+
+    fn inputs(&mut self, state: &[u32]) -> Option<u32> {
+        self.ledger.as_mut()?.inputs(*state.last()?)
+    }
+
+    fn contradicted(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
+        self.eventual_contradictions(state)
+    }
+
+    fn observed(&mut self) -> Option<&mut dyn Observed> {
+        if self.observers || !self.has_eventual_properties() { None } else { Some(self) }
+    }
+
+    fn effect(&mut self, state: &[u32], choice: Choice, effect: &mut Effect) -> Result<(), Stop> {
+        let Choice { node, inbox, .. } = choice;
+        let delivered = self.traffic.inbox(inbox);
+        let moved = self.steps.moved(node, local(state, node), inbox, delivered)?;
+        effect.delivered.clear();
+        let (traffic, reduced, steps) = (&self.traffic, &self.reduced, &self.steps);
+        let messages = &mut self.messages;
+        let is_eager = |fact| reduced.is_eager(node, fact);
+        let note = |link, fact| effect.delivered.push(messages.intern((link, fact)));
+        traffic.delivered(inbox, node, is_eager, note);
+        effect.delivered.sort_unstable();
+        effect.sent.clear();
+        effect.sent.extend(self.steps.sent(moved.sent).chunks_exact(2).map(|pair| {
+            let (to, fact) = (pair[0], pair[1]);
+            let lane = |lanes: &Lanes| lanes.of(node, steps.fact(FactId(fact)).relation, fact);
+            let link = traffic.link(to, |lanes| (!reduced.is_eager(to, fact)).then(|| lane(lanes)));
+            messages.intern((link, fact))
+        }));
+        effect.sent.sort_unstable();
+        effect.outputs = self.outputs(state, choice)?;
+        Ok(())
+    }
+
+    fn outputs(&mut self, state: &[u32], choice: Choice) -> Result<OutputSet, Stop> {
+        let Choice { node, inbox, .. } = choice;
+        let key = [node, local(state, node), inbox];
+        match self.caches.outputs.get(key) {
+            Some(known) => Ok(known),
+            None => Ok(self.caches.outputs.put(key, self.steps.outputs(node, key[1], self.traffic.inbox(inbox))?)),
+        }
+    }
+
+    fn idle_outputs(&mut self, states: &[&[u32]], node: u32) -> Result<Vec<OutputSet>, Stop> {
+        let locals = states.iter().map(|state| local(state, node));
+        if self.steps.ground().is_none() {
+            return locals.map(|local| self.steps.outputs(node, local, &[])).collect();
+        }
+        Ok(self.steps.grounded().idle_outputs(node, &locals.collect::<Vec<_>>()))
+    }
+
+    fn members(&mut self, node: u32, set: OutputSet, outputs: &mut Vec<Output>) {
+        self.steps.members(node, set, &mut self.shown);
+        outputs.extend(self.shown.iter().map(|id| self.outputs.intern((node, id.0))));
+    }
+
+    fn output_bounds(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
+        self.steps.output_bounds(node, sets)
+    }
+
+    fn common_outputs(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
+        self.steps.common_outputs(node, sets)
+    }
+
+    fn is_below(&self, output: Output, other: Output) -> bool {
+        if output == other {
+            return true;
+        }
+        let ((node, fact), (at, greater)) = (self.outputs.get(output), self.outputs.get(other));
+        node == at && self.program.is_below(self.steps.fact(FactId(fact)), self.steps.fact(FactId(greater)))
+    }
+
+    fn output_node(&self, output: Output) -> u32 {
+        self.outputs.get(output).0
+    }
+}
+
+impl Counted for Asynchronous<'_> {
+    fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(Message, Copies)>) {
+        messages.clear();
+        for node in self.program.node_ids() {
+            self.traffic.messages(buffer(state, node.0), node.0, |link, fact, copies| {
+                messages.push((self.messages.intern((link, fact)), copies));
+            });
+        }
+        messages.sort_unstable();
+    }
+
+    fn at_rest(&self, state: &[u32]) -> bool {
+        self.program.node_ids().all(|node| self.traffic.is_empty(buffer(state, node.0)))
+    }
+
+    fn saturated(&self, state: &[u32]) -> bool {
+        self.program.node_ids().any(|node| self.traffic.saturated(buffer(state, node.0)))
+    }
+
+    fn grew(&self, state: &[u32], next: &[u32]) -> bool {
+        self.has_grown(state, next)
+    }
+
+    fn pumped(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>> {
+        self.pumped_between(earlier, later)
+    }
+}
