@@ -3,5 +3,6 @@
 pub mod eval;
 pub mod network;
 pub mod reduce;
+pub mod sample;
 pub mod system;
 pub mod tables;

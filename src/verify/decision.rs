@@ -23,7 +23,7 @@ use std::ops::ControlFlow;
 const FIRST_TURN: usize = 1 << 13;
 
 /// A transition of a slow search takes about as long as this many others.
-const SLOW: usize = 6;
+const SLOW: usize = 8;
 
 /// After a violation that ends the plan, a search goes on up to this many states. It may settle the other goals.
 const SHORT: usize = 1 << 9;

@@ -8,7 +8,7 @@ use crate::problem::Goal;
 use analysis::Theorem;
 use dedalus::program::{LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::Schedule;
-use engine::system::asynchronous::variety::Variety;
+pub use engine::system::asynchronous::variety::Variety;
 use logic::semantic::Semantic;
 use search::system::Stop;
 use semantics::budget::Bound;

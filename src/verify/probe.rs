@@ -21,7 +21,7 @@ use dedalus::program::{
 };
 use engine::eval::ground::Ground;
 use engine::reduce::Reductions;
-use engine::system::asynchronous::sample::Sampler;
+use engine::sample::Sampler;
 use rustc_hash::FxHashSet;
 use search::explore::Progress;
 use search::system::Stop;

@@ -12,7 +12,7 @@ fn each_bound_is_named() {
     let duel = corpus("paxos/duel.ded");
     for (option, value, bound) in [
         ("--max-states", "50", "states"),
-        ("--max-transitions", "200", "transitions"),
+        ("--max-transitions", "20", "transitions"),
         ("--max-facts", "3", "facts"),
         ("--timeout", "0", "time"),
         ("--max-memory", "1", "memory"),

@@ -4,7 +4,7 @@ use super::{MAX_TRANSITIONS, from_environment, generate, has_undefined_rows, hol
 use crate::sampling::runs_only;
 use dedalus::program::{Order, Program, resolve};
 use dedalus::syntax::load::Input;
-use engine::system::asynchronous::sample::Sampler;
+use engine::sample::Sampler;
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use semantics::divergence::check_faults;

@@ -9,14 +9,13 @@ mod batches;
 pub mod dropping;
 mod history;
 mod incidents;
-mod ledger;
+pub(crate) mod ledger;
 pub(crate) mod parts;
 mod persistent;
 mod portable;
 pub mod probe;
 mod pumping;
 mod reduced;
-pub mod sample;
 mod snapshots;
 pub mod symmetric;
 mod timers;
@@ -44,7 +43,6 @@ use search::words::equal;
 use semantics::budget::Budget;
 use serde::{Deserialize, Serialize};
 use snapshots::Contradictions;
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::io;
 use symmetric::Symmetric;
@@ -76,8 +74,8 @@ impl Counting {
 /// The transition system of a program, without the choices that reductions leave out.
 #[derive(Debug)]
 pub struct Asynchronous<'p> {
-    program: &'p Program,
-    steps: LocalSteps,
+    pub(crate) program: &'p Program,
+    pub(crate) steps: LocalSteps,
     traffic: Traffic,
     messages: Pairs,
     outputs: Pairs,
@@ -87,12 +85,12 @@ pub struct Asynchronous<'p> {
     ends_at_cap: bool,
     dropping: Option<Box<dropping::Dropping>>,
     /// Whether states contain snapshots.
-    observers: bool,
+    pub(crate) observers: bool,
     histories: Option<Histories>,
-    ledger: Option<Ledger>,
+    pub(crate) ledger: Option<Ledger>,
     contradictions: Contradictions,
     /// The number of observer rules and facts that were evaluated, summed over all snapshots and histories.
-    observing: usize,
+    pub(crate) observing: usize,
     reduced: Reduced,
     symmetric: Option<Symmetric>,
     needed: Needed,
@@ -293,21 +291,9 @@ impl<'p> Asynchronous<'p> {
         self.next = next;
         Ok(None)
     }
-
-    /// Returns the node with the most messages in flight to it, and their number. Returns `None` if no message is in
-    /// flight.
-    pub fn crowd(&self, state: &[u32]) -> Option<(NodeId, usize)> {
-        let count = |node: NodeId| {
-            let mut count = 0;
-            self.traffic.messages(buffer(state, node.0), node.0, |_, _, _| count += 1);
-            count
-        };
-        let counted = self.program.node_ids().map(|node| (node, count(node))).filter(|&(_, count)| count > 0);
-        counted.min_by_key(|&(_, count)| Reverse(count))
-    }
 }
 
-fn local(state: &[u32], node: u32) -> u32 {
+pub(crate) fn local(state: &[u32], node: u32) -> u32 {
     state[2 * node as usize]
 }
 

@@ -26,7 +26,7 @@ use dedalus::source::SourceMap;
 use dedalus::syntax::load::Input;
 use engine::eval::ground::Ground;
 use engine::reduce::symmetry::classes;
-use engine::system::asynchronous::sample::Sampler;
+use engine::sample::Sampler;
 use search::explore::Progress;
 use search::system::Stop;
 use semantics::LassoRun;

@@ -3,9 +3,9 @@
 use analysis::Analysis;
 use analysis::infinite::{Counter, Extent};
 use dedalus::program::{Order, Program};
-use engine::system::asynchronous::variety::Variety;
 use semantics::budget::Bound;
 use verify::instance::figures::Figures;
+use verify::knowledge::Variety;
 use verify::{Answer, Basis};
 
 /// Returns the reason for an open question as a clause, for example after "because".

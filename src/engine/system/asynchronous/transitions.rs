@@ -35,7 +35,7 @@ impl Asynchronous<'_> {
     /// Writes the state after `choice` into `next`, which is cleared first. `moved` is the result of its local step.
     /// See [`System::step`](super::System::step).
     #[inline(always)]
-    pub(super) fn lead(
+    pub(crate) fn lead(
         &mut self,
         state: &[u32],
         choice: Choice,

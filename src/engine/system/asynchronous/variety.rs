@@ -93,6 +93,18 @@ impl Asynchronous<'_> {
         }
     }
 
+    /// Returns the node with the most messages in flight to it, and their number. Returns `None` if no message is in
+    /// flight.
+    pub fn crowd(&self, state: &[u32]) -> Option<(NodeId, usize)> {
+        let count = |node: NodeId| {
+            let mut count = 0;
+            self.traffic.messages(buffer(state, node.0), node.0, |_, _, _| count += 1);
+            count
+        };
+        let counted = self.program.node_ids().map(|node| (node, count(node))).filter(|&(_, count)| count > 0);
+        counted.min_by_key(|&(_, count)| Reverse(count))
+    }
+
     /// Adds the values of a fact to its columns, and returns its relation.
     fn note_values(&self, fact: FactId, sample: usize, columns: &mut Columns) -> RelationId {
         let fact = self.steps.fact(fact);

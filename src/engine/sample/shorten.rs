@@ -2,6 +2,7 @@
 //!
 //! A replay skips what has become impossible. So dropping a step also drops the steps that depend on it.
 
+use super::rounds::Loop;
 use super::run::{Event, Run};
 use dedalus::schedule::Schedule;
 use search::system::Stop;
@@ -42,6 +43,20 @@ impl Run<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Replays a log and ends the run fairly. Returns the number of events before the loop, if the run `shows` what is
+    /// wanted. Rounds with a step for each message are longer, so they are tried last, and only with `apart`.
+    pub fn replay_fairly(
+        &mut self,
+        log: &[Event],
+        apart: bool,
+        shows: &dyn Fn(&mut Self, &Loop) -> bool,
+    ) -> Option<usize> {
+        std::iter::once(false).chain(apart.then_some(true)).find_map(|apart| {
+            let closed = self.replay(log, None).and_then(|()| self.close(apart)).ok()?;
+            shows(self, &closed).then_some(closed.stem)
+        })
     }
 
     /// Returns a short schedule for a log whose loop starts at `stem`. `shows` takes a run that begins with some events.

@@ -3,11 +3,11 @@
 //! [`Asynchronous::lead`] keeps everything but the messages: local states, snapshots, history, inputs, crashes and
 //! drift. The messages are in a plain list with exact counts, so a run lists no deliveries and stores no buffers.
 
-use super::super::ledger::Incidents;
-use super::super::{Asynchronous, Counting, local};
 use crate::eval::store::FactId;
 use crate::network::EMPTY;
 use crate::reduce::Reductions;
+use crate::system::asynchronous::ledger::Incidents;
+use crate::system::asynchronous::{Asynchronous, Counting, local};
 use crate::system::cache::Cache;
 use crate::system::local::Moved;
 use dedalus::program::{Affected, Fact, Fault, LocatedFact, NodeId, Program, RelationId};

@@ -8,8 +8,8 @@
 //! No step is spent on a timer that only sets itself again, or on an idle step that changes nothing. While a run only
 //! repeats its local steps, as heartbeats do, what these steps send becomes slower. So the slow messages get their turn.
 
-use super::super::local;
 use super::run::{Event, Key, Letter, Run};
+use crate::system::asynchronous::local;
 use crate::system::local::Moved;
 use dedalus::program::{FaultLimits, NodeId};
 use search::system::Stop;

@@ -249,8 +249,7 @@ impl<'p> Sampler<'p> {
         for index in shown {
             let schedule = if let Some(stem) = in_loop(index) {
                 self.run.shorten(log.clone(), stem, &mut |run, events| {
-                    let closed = run.replay(events, None).and_then(|()| run.close(apart)).ok()?;
-                    closed.contradicted[index].then_some(closed.stem)
+                    run.replay_fairly(events, apart, &|_, closed| closed.contradicted[index])
                 })
             } else {
                 let mut shows = |run: &mut Run<'_>, events: &[Event]| {
@@ -302,8 +301,9 @@ impl<'p> Sampler<'p> {
     pub fn short_schedule(&mut self, index: usize) -> Schedule {
         let (Outcome { log, stem, apart, .. }, endings) = (&self.outcomes[index], &self.endings);
         self.run.shorten(log.clone(), *stem, &mut |run, events| {
-            let stem = run.replay(events, None).and_then(|()| run.close(*apart)).ok()?.stem;
-            (endings.get(&ending(run, stem).ok()?) == Some(&index)).then_some(stem)
+            run.replay_fairly(events, *apart, &|run, closed| {
+                ending(run, closed.stem).is_ok_and(|ending| endings.get(&ending) == Some(&index))
+            })
         })
     }
 }
