@@ -41,8 +41,9 @@ impl Judge<'_> {
         known.properties = self.nevers(exact.as_ref(), complete);
         known.variety = (known.is_too_large() && !known.has_violation()).then(|| self.variety()).flatten();
         // The fair parts of a large graph take time, and a violation must not wait for them. If a search with properties is
-        // dismissed without one, a method has decided a goal.
-        let is_overtaken = known.cut == Some(Cut::Dismissed) && !known.properties.is_empty();
+        // dismissed before its end without one, a method has decided a goal.
+        let is_overtaken =
+            known.cut == Some(Cut::Dismissed) && !known.properties.is_empty() && self.figures.frontier > 0;
         let is_urgent =
             if known.has_violation() { !complete && self.figures.transitions >= LARGE } else { is_overtaken };
         if is_urgent || matches!(known.cut, Some(Cut::RuntimeError { .. } | Cut::Bound(Bound::Interrupt))) {
