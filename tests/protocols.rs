@@ -6,6 +6,7 @@
 
 mod generate;
 mod questions;
+mod sizes;
 
 use dedalus::program::{Fact, Program, Value, resolve};
 use dedalus::syntax::load::Input;

@@ -115,7 +115,8 @@ impl<'p> TableSearch<'p> {
         }
         // With history, the initial state has snapshots. The search tests them, although a run has none before its first step.
         let initial = self.cover.state(0).to_vec();
-        if self.tables.places.system.observed_violations(&initial) != Ok(Vec::new()) {
+        let [history, _] = self.tables.places.shared;
+        if history.is_some() && self.tables.places.system.observed_violations(&initial) != Ok(Vec::new()) {
             return End::Bound(Bound::Copies);
         }
         let budget = self.tables.places.budget.clone();

@@ -16,7 +16,7 @@ use dedalus::program::{Program, PropertyKind};
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use std::cell::{Cell, OnceCell};
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, Range};
 
 /// The number of transitions at which the methods have their first turn beside a search. A smaller search takes only a
 /// moment, and finds shortest runs.
@@ -24,6 +24,10 @@ const FIRST_TURN: usize = 1 << 13;
 
 /// A transition of a slow search takes about as long as this many others.
 const SLOW: usize = 8;
+
+/// A slow search with this many transitions has taken seconds, so a bug that it has not found is far from the start. Until
+/// that search is very long, random runs get this many times their share.
+const DEEP: (Range<usize>, usize) = (1 << 21..1 << 24, 4);
 
 /// After a violation that ends the plan, a search goes on up to this many states. It may settle the other goals.
 const SHORT: usize = 1 << 9;
@@ -177,7 +181,8 @@ impl<'d> Decision<'d> {
             // Turns are due at fixed sizes, so a search that resumes from a checkpoint has those of an unbroken one.
             while progress.transitions >= self.next_turn {
                 let interval = (1 << self.next_turn.ilog2()) / 4;
-                self.effort += interval * if progress.is_slow { SLOW } else { 1 };
+                let weight = if DEEP.0.contains(&self.next_turn) { DEEP.1 * SLOW } else { SLOW };
+                self.effort += interval * if progress.is_slow { weight } else { 1 };
                 self.take_turn(Turn::Beside(self.next_turn));
                 self.next_turn += interval;
             }

@@ -187,7 +187,8 @@ fn protocols_have_the_expected_classes() {
         ("termination", ""),
     ] {
         let path = format!("{}/../../../benchmarks/protocols/{name}.ded", env!("CARGO_MANIFEST_DIR"));
-        let program = program(&std::fs::read_to_string(path).expect("a protocol"));
+        let file = dedalus::files::File::open(path.as_ref()).expect("a protocol");
+        let program = program(&std::io::read_to_string(file).expect("text"));
         assert_eq!(shown(&program, None), expected, "{name}");
         assert!(is_sound(&program, None), "{name}");
     }
