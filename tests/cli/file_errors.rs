@@ -84,7 +84,7 @@ fn call_sites() -> BTreeSet<String> {
             open.extend(std::fs::read_dir(path).expect("a directory").map(|entry| entry.expect("an entry").path()));
             continue;
         }
-        if path.extension().is_none_or(|extension| extension != "rs") {
+        if path.extension().is_none_or(|extension| extension != "rs") || path.ends_with("tests.rs") {
             continue;
         }
         let text = std::fs::read_to_string(&path).expect("a source");

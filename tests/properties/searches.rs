@@ -91,7 +91,10 @@ fn compare(program: &Program, budget: &Budget, options: Options, seed: u64, tall
             search::explore::distributed::Layout { workers: workers.get(), process: 0, connections: vec![None] };
         let mut crew = verify::instance::workers::Workers::start(budget, layout)?;
         let mut distributed = Recorder { searcher: Some(&mut crew), ..Recorder::default() };
-        let (_, found) = distributed.run(program, budget, options);
+        // A distributed search has no sample of its states, from which advice could say what varies most.
+        let text = |statistics, findings| format!("{statistics:?}, {:?}", Knowledge { variety: None, ..findings });
+        let (found, _) = distributed.run(program, budget, options);
+        let (expected, found) = (text(&reference.statistics, findings.clone()), text(&distributed.statistics, found));
         tally.count_if(distributed.graphs.len() < reference.graphs.len(), "answered from an excerpt");
         tally.count_if(crew.searched_alone, "not distributed");
         crew.cluster.finish(0);

@@ -1,9 +1,18 @@
 //! Runs the rows of `benchmarks/protocols/README.md`: each must get its answer within its number of states.
 
+use dedalus::program::{Program, resolve};
+use dedalus::syntax::load::Input;
+use engine::reduce::Reductions;
+use engine::tables::{End, TableSearch};
 use rayon::prelude::*;
+use search::checkpoint::Checkpoints;
+use search::explore::Saving;
+use semantics::budget::{Bound, Budget};
 use serde_json::Value;
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/protocols")
@@ -36,17 +45,34 @@ fn each_protocol_gets_its_answer_within_its_states() {
 }
 
 #[test]
-fn threads_and_checkpoints_do_not_change_the_search_on_tables() {
+fn threads_do_not_change_the_search_on_tables() {
     for name in ["raft.ded", "termination.ded"] {
-        let alone = check(&format!("{name} --threads 1"));
-        assert_eq!(check(&format!("{name} --threads 3")), alone);
+        assert_eq!(check(&format!("{name} --threads 3")), check(&format!("{name} --threads 1")));
+    }
+}
+
+#[test]
+fn a_resumed_search_on_tables_ends_like_an_unbroken_one() {
+    for name in ["raft.ded", "multi-paxos.ded"] {
+        let read = verify::read::read(&[Input::Path(folder().join(name))], &resolve::Options::default());
+        let program = Program { outputs: Vec::new(), ..read.program.expect("a program").0 };
         let directory = tempfile::tempdir().expect("a directory");
-        let file = directory.path().join("search");
-        let saved = format!("{name} --checkpoint {}", file.display());
-        assert_eq!(check(&format!("{saved} --max-states {}", alone.1 / 2)).0, "inconclusive");
-        assert!(file.exists());
-        // A search that starts over would stop at 100 states, and one that resumes has more already.
-        assert!(check(&format!("{saved} --max-states 100")).1 > 100);
-        assert_eq!(check(&saved), alone);
+        let search = |file: &str, max_states: usize| {
+            let checkpoints = Checkpoints::open(&directory.path().join(file), &[], Duration::MAX).expect("a file");
+            let mut search = TableSearch::new(&program, &Budget { max_states, ..Budget::default() }, Reductions::ALL);
+            let mut first = None;
+            let end = search.run(Some(Saving { checkpoints: &checkpoints, identity: 0 }), &mut |progress| {
+                first.get_or_insert(progress.states);
+                ControlFlow::Continue(())
+            });
+            (first, (end, search.progress().states, search.progress().transitions, search.searches))
+        };
+        let (_, unbroken @ (_, states, ..)) = search("unbroken", usize::MAX);
+        for limit in [states / 10, states / 2] {
+            assert_eq!(search("broken", limit).1.0, End::Bound(Bound::States));
+        }
+        let (first, resumed) = search("broken", usize::MAX);
+        assert!(first > Some(1), "the search has started over");
+        assert_eq!(resumed, unbroken);
     }
 }
