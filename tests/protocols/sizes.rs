@@ -52,6 +52,17 @@ fn threads_do_not_change_the_search_on_tables() {
 }
 
 #[test]
+fn the_command_saves_the_search_on_tables_at_a_limit() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let file = directory.path().join("search");
+    let saved = format!("termination.ded --const surplus=2 --checkpoint {}", file.display());
+    assert_eq!(check(&format!("{saved} --max-memory 16MiB")).0, "inconclusive");
+    assert!(file.exists());
+    assert_eq!(check(&saved), check("termination.ded --const surplus=2"));
+    assert!(!file.exists());
+}
+
+#[test]
 fn a_resumed_search_on_tables_ends_like_an_unbroken_one() {
     for name in ["raft.ded", "multi-paxos.ded"] {
         let read = verify::read::read(&[Input::Path(folder().join(name))], &resolve::Options::default());

@@ -12,8 +12,10 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::syntax::load::{Input, read_text};
 use engine::system::asynchronous::Asynchronous;
+use engine::tables::{End, TableSearch};
 use search::explore::{Exploration, Supervisor};
 use semantics::budget::Budget;
+use std::fmt::Debug;
 use std::path::{Path, PathBuf};
 use verify::instance::searcher::{Alone, Searcher, Task};
 
@@ -203,6 +205,19 @@ impl Searcher for Crew {
             Crew::Alone(alone) => alone.explore(system, task, budget, supervisor),
             #[cfg(feature = "timely")]
             Crew::Workers(workers, _) => workers.explore(system, task, budget, supervisor),
+        }
+    }
+
+    fn search_tables(
+        &mut self,
+        search: &mut TableSearch<'_>,
+        identity: &dyn Debug,
+        supervisor: &mut Supervisor<'_>,
+    ) -> End {
+        match self {
+            Crew::Alone(alone) => alone.search_tables(search, identity, supervisor),
+            #[cfg(feature = "timely")]
+            Crew::Workers(workers, _) => workers.search_tables(search, identity, supervisor),
         }
     }
 
