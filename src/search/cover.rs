@@ -13,9 +13,9 @@
 //! state is the limit of reachable states, so it violates nothing that they do not. By Dickson's lemma, the search ends
 //! if the system has finitely many classes of states.
 //!
-//! **Threads** expand states ahead, as far as the system can do so without changing its tables, and drop the successors
-//! that are covered already. One thread then does the rest in the order of the states. So the result is the same for any
-//! number of threads.
+//! **Threads** expand states ahead, as far as the system can do so without changing its tables, and compare their successors
+//! with the stored states. One thread then does the rest in the order of the states, and compares the successors with the
+//! states that were stored since. So the result is the same for any number of threads.
 
 use crate::system::Stop;
 use crate::words::{growth_of, map_growth, number};
@@ -29,13 +29,14 @@ pub trait Monotone: Sync {
     /// Returns the initial state.
     fn initial(&mut self) -> Vec<u32>;
 
-    /// Writes the successors of a state and the goals that it violates into `expansion`, which must be empty.
+    /// Writes the successors of a state and the goals that it violates into `expansion`. It must be empty, or be what
+    /// [`Self::try_expand`] has left.
     ///
     /// # Errors
     /// Returns an error if a limit is reached.
     fn expand(&mut self, state: &[u32], expansion: &mut Expansion) -> Result<(), Stop>;
 
-    /// Like [`Self::expand`], if that would not change the system. Otherwise, returns `false`.
+    /// Like [`Self::expand`], as far as that does not change the system. Returns whether the expansion is complete.
     fn try_expand(&self, state: &[u32], expansion: &mut Expansion) -> bool;
 
     /// Returns what rules out most pairs of states before [`Self::covers`] compares them.
@@ -74,13 +75,6 @@ pub struct Expansion {
     pub violated: Vec<u32>,
 }
 
-impl Expansion {
-    fn clear(&mut self) {
-        self.successors.clear();
-        self.violated.clear();
-    }
-}
-
 /// How the search has reached a state.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Arrival {
@@ -95,6 +89,7 @@ pub struct Arrival {
 struct Antichain {
     /// The first state that had this class.
     first: u32,
+    /// In the order of their numbers.
     members: Vec<([u64; 2], u32)>,
 }
 
@@ -110,7 +105,18 @@ struct Prepared {
     state: u32,
     is_complete: bool,
     expansion: Expansion,
-    uncovered: Vec<u32>,
+    uncovered: Vec<Candidate>,
+}
+
+/// A successor that none of the first states covers.
+#[derive(Debug)]
+struct Candidate {
+    /// Its index among the successors.
+    index: u32,
+    digest: Digest,
+    /// The number of these states, and those of them that it covers.
+    compared: u32,
+    covers: Vec<u32>,
 }
 
 /// A search. After a pause or a limit, it goes on as if it had never stopped.
@@ -227,9 +233,13 @@ impl Cover {
         budget.threads.share(&mut shares, |_, share| {
             for ahead in share.iter_mut().filter(|ahead| !self.is_done[ahead.state as usize]) {
                 ahead.is_complete = system.try_expand(self.state(ahead.state), &mut ahead.expansion);
-                let successors = (0..).zip(ahead.expansion.successors.chunks_exact(self.width));
-                let uncovered = successors.filter(|(_, next)| !self.is_covered(system, next, system.digest(next)));
-                ahead.uncovered.extend(uncovered.map(|(index, _)| index));
+                for (index, next) in (0..).zip(ahead.expansion.successors.chunks_exact(self.width)) {
+                    let digest = system.digest(next);
+                    if !self.is_covered(system, next, digest, 0) {
+                        let covers = self.covered_by(system, next, digest, 0).collect();
+                        ahead.uncovered.push(Candidate { index, digest, compared: number(self.states()), covers });
+                    }
+                }
             }
         });
         shares
@@ -244,10 +254,11 @@ impl Cover {
             budget.check()?;
         }
         if !*is_complete {
-            expansion.clear();
+            let known = expansion.successors.len() / self.width;
             system.expand(self.state(*state), expansion)?;
-            uncovered.clear();
-            uncovered.extend(0..number(expansion.successors.len() / self.width));
+            let candidate =
+                |(index, next)| Candidate { index, digest: system.digest(next), compared: 0, covers: Vec::new() };
+            uncovered.extend((0..).zip(expansion.successors.chunks_exact(self.width)).skip(known).map(candidate));
         }
         for &goal in &expansion.violated {
             self.violations.entry(goal).or_insert(*state);
@@ -256,27 +267,48 @@ impl Cover {
         if transitions > budget.max_transitions {
             return Err(Bound::Transitions.into());
         }
-        for &successor in &*uncovered {
-            let next = &mut expansion.successors[successor as usize * self.width..][..self.width];
-            let digest = system.digest(next);
-            if !self.is_covered(system, next, digest) {
+        for candidate in uncovered.drain(..) {
+            let next = &mut expansion.successors[candidate.index as usize * self.width..][..self.width];
+            if !self.is_covered(system, next, candidate.digest, candidate.compared) {
                 if self.states() >= budget.max_states {
                     return Err(Bound::States.into());
                 }
-                self.add(system, next, digest, Arrival { parent: *state, successor });
+                self.add(system, next, *state, candidate);
             }
         }
         (self.is_done[*state as usize], self.expanded, self.transitions) = (true, self.expanded + 1, transitions);
         Ok(())
     }
 
-    fn is_covered(&self, system: &dyn Monotone, state: &[u32], digest: Digest) -> bool {
+    /// Iterates over the states of a class that nothing covers, from the latest one back to the number `first`.
+    fn members(&self, class: u64, first: u32) -> impl Iterator<Item = &([u64; 2], u32)> {
+        let members = self.classes.get(&class).map_or(&[][..], |class| &class.members);
+        members.iter().rev().take_while(move |member| member.1 >= first)
+    }
+
+    /// Whether a stored state with at least the number `first` covers a state.
+    fn is_covered(&self, system: &dyn Monotone, state: &[u32], digest: Digest, first: u32) -> bool {
         let covers = |&(bits, other): &(_, u32)| includes(bits, digest.bits) && system.covers(self.state(other), state);
-        self.classes.get(&digest.class).is_some_and(|class| class.members.iter().rev().any(covers))
+        self.members(digest.class, first).any(covers)
+    }
+
+    /// Iterates over the stored states with at least the number `first` that a state covers, and nothing else does.
+    fn covered_by(
+        &self,
+        system: &dyn Monotone,
+        state: &[u32],
+        digest: Digest,
+        first: u32,
+    ) -> impl Iterator<Item = u32> {
+        let is_covered =
+            move |&&(bits, other): &&(_, u32)| includes(digest.bits, bits) && system.covers(state, self.state(other));
+        self.members(digest.class, first).filter(is_covered).map(|member| member.1)
     }
 
     /// Stores a state that nothing covers.
-    fn add(&mut self, system: &mut dyn Monotone, state: &mut [u32], digest: Digest, arrival: Arrival) {
+    fn add(&mut self, system: &mut dyn Monotone, state: &mut [u32], parent: u32, candidate: Candidate) {
+        let Candidate { index, mut digest, mut compared, mut covers } = candidate;
+        let arrival = Arrival { parent, successor: index };
         let new = number(self.states());
         let first = self.classes.get(&digest.class).map_or(new, |class| class.first);
         let parent = |&state: &u32| (state > 0).then(|| self.arrival(state).parent);
@@ -284,19 +316,21 @@ impl Cover {
         let is_loop =
             |&start: &u32| system.covers(state, self.state(start)) && system.accelerate(self.state(start), state);
         let loops: Vec<u32> = ancestors.filter(is_loop).collect();
-        let bits = if loops.is_empty() { digest.bits } else { system.digest(state).bits };
         if !loops.is_empty() {
+            (digest, compared) = (system.digest(state), 0);
             self.loops.insert(new, loops);
             self.urgent.push_back(new);
         }
-        let class = self.classes.entry(digest.class).or_insert(Antichain { first, members: Vec::with_capacity(1) });
-        class.members.retain(|&(other_bits, other)| {
-            let words = &self.words[other as usize * self.width..][..self.width];
-            let is_covered = includes(bits, other_bits) && system.covers(state, words);
-            self.is_done[other as usize] |= is_covered;
-            !is_covered
-        });
-        class.members.push((bits, new));
+        covers.extend(self.covered_by(system, state, digest, compared));
+        let class =
+            self.classes.entry(digest.class).or_insert_with(|| Antichain { first, members: Vec::with_capacity(1) });
+        for other in covers {
+            if let Ok(at) = class.members.binary_search_by_key(&other, |member| member.1) {
+                class.members.remove(at);
+                self.is_done[other as usize] = true;
+            }
+        }
+        class.members.push((digest.bits, new));
         self.words.extend_from_slice(state);
         self.arrivals.push(arrival);
         self.is_done.push(false);
@@ -306,6 +340,8 @@ impl Cover {
 impl Prepared {
     fn reset(&mut self, state: u32) -> &mut Self {
         (self.state, self.is_complete) = (state, false);
+        self.expansion.successors.clear();
+        self.uncovered.clear();
         self
     }
 }

@@ -229,8 +229,8 @@ impl Monotone for Tables<'_> {
     }
 
     fn try_expand(&self, state: &[u32], expansion: &mut Expansion) -> bool {
-        self.judge(state, &mut expansion.violated).is_ok()
-            && self.add_successors(state, &mut expansion.successors, &mut Scratch::default()).is_ok()
+        self.add_successors(state, &mut expansion.successors, &mut Scratch::default()).is_ok()
+            && self.judge(state, &mut expansion.violated).is_ok()
     }
 
     fn digest(&self, state: &[u32]) -> Digest {
