@@ -308,7 +308,7 @@ impl Function {
                         (a, b) => a.or(b),
                     };
                 }
-                joined.ok_or(RuntimeError::OtherType)
+                joined.map_or_else(|| Ok(Value::set(Vec::new())?), Ok)
             }
             (Function::Versions(Some(versions)), &[all]) => {
                 let all: Vec<Value> = all.entries().ok_or(RuntimeError::NotASet)?.map(|(version, _)| version).collect();

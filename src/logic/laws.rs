@@ -8,7 +8,10 @@
 //! order is a part of the real numbers. Constants are numbered in their order. Arrays may be infinite sets, and real
 //! numbers are dense, so there are more values here than in programs. This can only prevent a proof.
 //!
-//! Clauses that compute numbers, and fields with other types, are not supported. Then there is no proof.
+//! `bottom` stands for `{}`, which `|` ignores although it has a place in the order.
+//!
+//! Clauses that compute numbers, and fields with other types, are not supported. Then there is no proof. Neither is there one
+//! if a clause puts a field into a set, because theorems assume that a join creates no values that could nest forever.
 
 use crate::solver::smt::{Answer, WORK, satisfiable};
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -69,6 +72,7 @@ const SET: &str = "(Array Real Bool)";
 /// clauses are not supported.
 fn script(own: &OwnLattice, clauses: &[Rule]) -> Option<(String, usize)> {
     let mut writer = Writer { clauses, constants: constants(clauses)?, text: String::new(), fresh: 0, assertions: 0 };
+    writer.text.push_str("(declare-const bottom Real)\n");
     let [a, b, c] = [writer.any(own)?, writer.any(own)?, writer.any(own)?];
     let (twice, _) = writer.join(&a, &a)?;
     let (ab, is_defined) = writer.join(&a, &b)?;
@@ -230,6 +234,9 @@ impl Writer<'_> {
             Expr::Negate(_) | Expr::Binary(..) => return None,
             Expr::Apply(function, parts) => (function, parts),
         };
+        if *function == Function::Set && expr.variables().next().is_some() {
+            return None;
+        }
         let parts = parts.iter().map(|part| self.value(part, known)).collect::<Option<Vec<_>>>()?;
         match (function, &parts[..]) {
             (Function::Tuple, _) => Some(Symbolic::Tuple(parts)),
@@ -241,11 +248,14 @@ impl Writer<'_> {
                 }
                 Some(Symbolic::Set(set))
             }
-            (Function::Max | Function::Join(Lattice::Max), [Symbolic::Plain(a), Symbolic::Plain(b)]) => {
-                Some(Symbolic::Plain(format!("(ite (>= {a} {b}) {a} {b})")))
-            }
-            (Function::Min | Function::Join(Lattice::Min), [Symbolic::Plain(a), Symbolic::Plain(b)]) => {
-                Some(Symbolic::Plain(format!("(ite (<= {a} {b}) {a} {b})")))
+            (
+                Function::Max | Function::Min | Function::Join(Lattice::Max | Lattice::Min),
+                [Symbolic::Plain(a), Symbolic::Plain(b)],
+            ) => {
+                let order = if matches!(function, Function::Max | Function::Join(Lattice::Max)) { ">=" } else { "<=" };
+                let best = format!("(ite ({order} {a} {b}) {a} {b})");
+                let join = format!("(ite (= {a} bottom) {b} (ite (= {b} bottom) {a} {best}))");
+                Some(Symbolic::Plain(if matches!(function, Function::Join(_)) { join } else { best }))
             }
             (Function::Join(Lattice::Set), [Symbolic::Set(a), Symbolic::Set(b)]) => Some(Symbolic::Set(union(a, b))),
             _ => None,

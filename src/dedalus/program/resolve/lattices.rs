@@ -4,6 +4,8 @@
 //! true while it grows. [`check`] finds all other uses. It also says in which lattice a comparison is meant: for sets
 //! and maps, `>=` asks whether one contains the other.
 
+mod bottom;
+
 use super::declarations::Declared;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::{Function, OwnFunction, Role};
@@ -41,6 +43,8 @@ pub fn check(rule: &mut Rule, relations: &[Relation], diagnostics: &mut Vec<Diag
     let mut checker = Checker { types: vec![Type::default(); names.len()], names: &names, diagnostics };
     checker.atoms(rule, relations);
     checker.rest(rule, relations);
+    let guards = checker.guards(rule, relations);
+    rule.conditions.extend(guards);
 }
 
 /// Checks a clause of a declared join or function. `types` has the types of its parameters, and `result` that of the
@@ -105,6 +109,10 @@ pub fn keeps_promise(clause: &Rule, own: &OwnFunction) -> bool {
     clause.conditions.iter_mut().for_each(|condition| checker.condition(condition));
     let Some(HeadTerm::Expr(value)) = clause.head.terms.first_mut() else { return false };
     checker.merged(value, result, clause.head.span);
+    // A rule never passes `{}` for a parameter that grows in a total order, but it may for the others.
+    let is_stored =
+        |variable| growing.iter().any(|(own, _)| *own == variable) || read.iter().any(|one| one.1 == variable);
+    let needs_guards = checker.ordered_operands(value).into_iter().any(|one| bottom::is_possible(one, &is_stored));
     // In a total order, the join of two values is one of them. So a function that keeps the order keeps joins.
     let keeps_joins = |(variable, lattice): &(VariableId, Lattice)| {
         let uses = |variable: VariableId| value.variables().filter(|other| *other == variable).count();
@@ -121,7 +129,7 @@ pub fn keeps_promise(clause: &Rule, own: &OwnFunction) -> bool {
         }
     };
     let is_morphism = growing.iter().all(keeps_joins);
-    findings.is_empty() && (role == Role::Monotone || is_morphism)
+    findings.is_empty() && !needs_guards && (role == Role::Monotone || is_morphism)
 }
 
 struct Checker<'a> {
@@ -143,6 +151,11 @@ impl Checker<'_> {
         for atom in &mut rule.negative {
             let merges = relations[atom.relation.0 as usize].lattice.is_some();
             let last = atom.terms.len();
+            if let (true, Some((NegatedTerm::Existential(value), key))) = (merges, atom.terms.split_last())
+                && key.iter().any(|term| matches!(term, NegatedTerm::Existential(other) if other == value))
+            {
+                self.report_constant(atom.span, "only `_` can stand there in a negated atom");
+            }
             for (column, term) in atom.terms.iter_mut().enumerate() {
                 let NegatedTerm::Expr(expr) = term else { continue };
                 self.resolve_joins(expr, atom.span);
@@ -289,7 +302,9 @@ impl Checker<'_> {
                 let (Ok(a), Ok(b)) = (self.infer(left), self.infer(right)) else {
                     return self.report(*span, "a comparison");
                 };
-                let Some(lattice) = a.lattice.clone().or(b.lattice.clone()) else { return };
+                // The order that matters is the one in which a value grows.
+                let [first, second] = if b.grows { [&b, &a] } else { [&a, &b] };
+                let Some(lattice) = first.lattice.clone().or(second.lattice.clone()) else { return };
                 for (of, constant) in [(&a, &*right), (&b, &*left)] {
                     if let (Some(lattice), Expr::Constant(value)) = (&of.lattice, constant)
                         && lattice.admit(*value).is_err()
@@ -297,16 +312,13 @@ impl Checker<'_> {
                         self.diagnostics.push(other_type(lattice, *span));
                     }
                 }
-                let up = |left_grows| match (&lattice, left_grows) {
-                    (Lattice::Min, true) | (Lattice::Max | Lattice::Set | Lattice::Map(_), false) => {
-                        [Comparator::Le, Comparator::Lt]
-                    }
-                    _ => [Comparator::Ge, Comparator::Gt],
-                };
+                let is_left_rising = a.grows != (lattice == Lattice::Min);
+                let up =
+                    if is_left_rising { [Comparator::Ge, Comparator::Gt] } else { [Comparator::Le, Comparator::Lt] };
                 if a.grows && b.grows {
                     return self.report(*span, "a comparison of two values that grow");
                 }
-                if (a.grows || b.grows) && !up(a.grows).contains(comparator) {
+                if (a.grows || b.grows) && !up.contains(comparator) {
                     return self.report(*span, "this comparison");
                 }
                 if !lattice.is_total() {

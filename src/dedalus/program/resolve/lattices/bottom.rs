@@ -1,0 +1,61 @@
+//! Keeps `{}` out of the places where it would make a rule nonmonotonic (lattices §4).
+//!
+//! In the types `max` and `min`, `{}` is ⊥, but comparisons and the functions `min` and `max` put it between tuples and other
+//! sets. So `S >= 100` would be true of a record's field that is still ⊥, and become false when the field gets the value 1. A
+//! cell that is ⊥ matches no atom, and likewise a rule does not apply if it would order ⊥ together with a value that grows.
+
+use super::Checker;
+use crate::function::Function;
+use crate::lattice::Lattice;
+use crate::program::{Comparator, Condition, Expr, Relation, Rule, Term, Value, VariableId};
+
+impl Checker<'_> {
+    /// Returns the conditions `E != {}` that a checked rule needs.
+    pub(super) fn guards(&self, rule: &Rule, relations: &[Relation]) -> Vec<Condition> {
+        let mut ordered: Vec<&Expr> = rule.exprs().flat_map(|expr| self.ordered_operands(expr)).collect();
+        for condition in &rule.conditions {
+            if let Condition::Compare { left, right, .. } = condition {
+                ordered.extend([left, right].into_iter().filter(|side| self.grows_in_total_order(side)));
+            }
+        }
+        let is_stored = |variable| {
+            let mut merging = rule.positive.iter().filter(|atom| relations[atom.relation.0 as usize].lattice.is_some());
+            merging.any(|atom| atom.terms.last() == Some(&Term::Variable(variable)))
+        };
+        let guard = |expr: &Expr| Condition::Compare {
+            comparator: Comparator::Ne,
+            left: expr.clone(),
+            right: Expr::Constant(Value::set(Vec::new()).expect("the empty set is small")),
+            checked: false,
+            span: rule.span,
+        };
+        ordered.into_iter().filter(|expr| is_possible(expr, &is_stored)).map(guard).collect()
+    }
+
+    /// Returns the operands in an expression that a function orders while one of them grows.
+    pub(super) fn ordered_operands<'e>(&self, expr: &'e Expr) -> Vec<&'e Expr> {
+        let operands = |part: &'e Expr| match part {
+            Expr::Apply(Function::Min | Function::Max, parts) if self.grows_in_total_order(part) => {
+                parts.iter().collect()
+            }
+            Expr::Apply(Function::Own(_), parts) => parts.iter().filter(|one| self.grows_in_total_order(one)).collect(),
+            _ => Vec::new(),
+        };
+        expr.parts().flat_map(operands).collect()
+    }
+
+    fn grows_in_total_order(&self, expr: &Expr) -> bool {
+        self.infer(expr).is_ok_and(|found| found.grows && found.lattice.as_ref().is_some_and(Lattice::is_total))
+    }
+}
+
+/// Returns whether an expression can be `{}`. A stored value never is.
+pub(super) fn is_possible(expr: &Expr, is_stored: &dyn Fn(VariableId) -> bool) -> bool {
+    match expr {
+        Expr::Constant(value) => value.elements() == Some(&[]),
+        Expr::Variable(variable) => !is_stored(*variable),
+        Expr::Negate(_) | Expr::Binary(..) | Expr::Apply(Function::Size | Function::Sum | Function::Tuple, _) => false,
+        Expr::Apply(Function::Min | Function::Max, parts) => parts.iter().any(|part| is_possible(part, is_stored)),
+        Expr::Apply(..) => true,
+    }
+}
