@@ -135,7 +135,18 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
                 && diagnostic.primary.as_ref().is_some_and(|label| sources.text(label.span).starts_with('?'))
         };
         diagnostics.retain(|diagnostic| !of_unknown(diagnostic));
-        if let Some((program, analysis)) = program.take() {
+        let is_node = |program: &Program, name| {
+            program.value(&stand_ins.constants[name]).and_then(|value| program.node_of(value)).is_some()
+        };
+        let address = program
+            .as_ref()
+            .and_then(|(program, _)| unknowns.constants.iter().find(|(name, _)| is_node(program, name)));
+        if let Some((name, span)) = address {
+            let message = format!("the network cannot be inferred, because a message can be sent to `?{name}`");
+            let finding = Diagnostic::at(codes::MISPLACED_UNKNOWN, *span, message, "may be an address");
+            diagnostics.push(finding.help("declare the network, such as `nodes a, b;`"));
+            program = None;
+        } else if let Some((program, analysis)) = program.take() {
             diagnostics.push(values_needed(&unknowns));
             open = Some(Box::new(Open::new(loaded, options.clone(), (unknowns, stand_ins), program, analysis)));
         }

@@ -131,14 +131,25 @@ impl Line {
         let mut needs = Vec::new();
         let left = self.assumed(program, &assumption.left, &mut needs);
         let right = self.assumed(program, &assumption.right, &mut needs);
-        needs.push(compared(assumption.comparator, &left, &right));
+        // A computed integer is below every symbol, even if it is so large that it has the place of one.
+        let placed = |own: &ast::Expr, text: &str, other: &ast::Expr, other_text: &str| match (&own.kind, &other.kind) {
+            (ExprKind::Negate(_) | ExprKind::Binary(..), ExprKind::Term(_)) => {
+                format!("(ite (< {other_text} {SYMBOLS}) {text} 0)")
+            }
+            _ => text.to_string(),
+        };
+        let sides = [
+            placed(&assumption.left, &left, &assumption.right, &right),
+            placed(&assumption.right, &right, &assumption.left, &left),
+        ];
+        needs.push(compared(assumption.comparator, &sides[0], &sides[1]));
         format!("(and {})", needs.join(" "))
     }
 
     fn assumed(&self, program: &Program, expr: &ast::Expr, needs: &mut Vec<String>) -> String {
         let mut operand = |expr: &ast::Expr| {
             let text = self.assumed(program, expr, needs);
-            needs.push(format!("(< {text} {SYMBOLS})"));
+            needs.extend(matches!(expr.kind, ExprKind::Term(_)).then(|| format!("(< {text} {SYMBOLS})")));
             text
         };
         match &expr.kind {

@@ -12,8 +12,8 @@ use crate::symbolic::oracle::{Halt, Oracle};
 use crate::symbolic::term::{Term as Symbolic, TermId};
 use dedalus::program::rule::{BinaryOperator, Comparator};
 use dedalus::program::{
-    Atom, Condition, Destination, Expr, HeadTerm, Kind, NegatedAtom, NegatedTerm, NodeId, Program, RelationId, Rule,
-    RuleKind, Term, Value, VariableId, When,
+    Atom, Condition, Destination, Expr, Feature, HeadTerm, Kind, NegatedAtom, NegatedTerm, NodeId, Program, RelationId,
+    Rule, RuleKind, Term, Value, VariableId, When,
 };
 use rustc_hash::FxHashSet;
 use semantics::budget::Bound;
@@ -100,9 +100,9 @@ pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<V
 }
 
 /// Returns for each relation whether an output, a property, a declared race or a runtime error depends on it. With
-/// `timely`, any rule can keep the system busy, so all relations are relevant.
+/// `timely`, any rule can keep the system busy, and with `serial`, any message takes up a step. Then all relations are relevant.
 pub fn relevant(program: &Program) -> Vec<bool> {
-    let mut relevant = vec![program.is_timely(); program.relations.len()];
+    let mut relevant = vec![program.is_timely() || program.has(Feature::Serial); program.relations.len()];
     let rules = || program.rules.iter().chain(&program.observers);
     let erring = rules().filter(|rule| rule.can_err).map(|rule| rule.head.relation);
     let compared = program.outputs.iter().chain(&program.choices).copied();

@@ -213,8 +213,8 @@ fn settle_one(analysis: &Analysis, program: &Program, oracle: &mut Oracle<'_>) -
     if program.environment.words.iter().any(|(word, _)| *word != Word::Reachable) {
         return Err(Halt::Stopped(Bound::Solver));
     }
-    // The method that takes steps takes no restarts.
-    if program.faults.restarts > 0 {
+    // The method that takes steps takes no restarts, and doubles no message. Its runs cover those with losses and crashes.
+    if program.faults.restarts > 0 || program.faults.duplications > 0 {
         return possible::decide_conditions(program, oracle);
     }
     let [first, second]: [Way; 2] = if analysis.counters.is_empty() {
