@@ -126,7 +126,11 @@ pub fn classify(program: &Program, dependencies: &Dependencies) -> Classificatio
     Classification { class, reasons }
 }
 
-/// Finds facts with `@k`, and event relations without facts in the program.
+/// Finds facts with `@k`, and relations that have such facts only in other instances.
+#[expect(
+    clippy::disallowed_fields,
+    reason = "the instance only supplies examples: each relation gets a reason either way"
+)]
 fn events(program: &Program, reasons: &mut Vec<Reason>) {
     let mut given: BTreeMap<(RelationId, u64, &[dedalus::program::Value]), (&InitialFact, usize)> = BTreeMap::new();
     let mut has_event = vec![false; program.relations.len()];
@@ -166,18 +170,29 @@ fn events(program: &Program, reasons: &mut Vec<Reason>) {
             remedy: how,
         });
     }
-    for (index, relation) in program.relations.iter().enumerate() {
-        if relation.kind == Kind::Event && !has_event[index] {
-            reasons.push(Reason {
-                keeps_out_of: Class::DedalusS,
-                kind: ReasonKind::EventRelation,
-                relation: RelationId(index as u32),
-                rule: None,
-                span: relation.span,
-                message: format!("`{}` is declared `event`: its facts are given at single steps", relation.name),
-                remedy: "drop the declaration if its facts hold at every step".to_string(),
-            });
+    let derived = program.given_in_any_instance().filter(|(_, when)| *when != When::Always).map(|(id, _)| id);
+    let inputs = (0..).map(RelationId).zip(&program.relations).filter(|(_, relation)| relation.kind == Kind::Event);
+    for id in derived.chain(inputs.map(|(id, _)| id)) {
+        if std::mem::replace(&mut has_event[id.0 as usize], true) {
+            continue;
         }
+        let relation = program.relation(id);
+        let (kind, message, remedy) = if relation.is_edb() {
+            let message = "is declared `event`: its facts are given at single steps";
+            (ReasonKind::EventRelation, message, "drop the declaration if its facts hold at every step")
+        } else {
+            let message = "has a fact that is given at a single step";
+            (ReasonKind::EventFact, message, "give it without `@`, so that it holds at every step")
+        };
+        reasons.push(Reason {
+            keeps_out_of: Class::DedalusS,
+            kind,
+            relation: id,
+            rule: None,
+            span: relation.span,
+            message: format!("`{}` {message}", relation.name),
+            remedy: remedy.to_string(),
+        });
     }
 }
 

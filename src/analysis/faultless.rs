@@ -76,10 +76,12 @@ impl Content {
     }
 }
 
-/// Returns whether no operational rule fails with a runtime error in any reachable step of this instance. The analysis
+/// Returns whether no rule fails with a runtime error in any reachable step of this instance. The analysis
 /// is conservative, so `false` means "unknown".
+#[expect(clippy::disallowed_fields, reason = "the answer is about this instance")]
 pub fn is_faultless(program: &Program) -> bool {
-    if program.rules.iter().all(|rule| !rule.can_err) {
+    let rules = || program.rules.iter().chain(&program.observers);
+    if rules().all(|rule| !rule.can_err) {
         return true;
     }
     if program.environment.timers.iter().any(|&timer| program.misplacing_rule(timer).is_some()) {
@@ -96,8 +98,10 @@ pub fn is_faultless(program: &Program) -> bool {
     }
     for _ in 0..MAX_ROUNDS {
         let mut changed = false;
-        for rule in &program.rules {
-            for (column, term) in rule.head.terms.iter().enumerate() {
+        for rule in rules() {
+            // In an observer rule, the location comes before the columns.
+            let locations = rule.head.terms.len() - program.relation(rule.head.relation).arity;
+            for (column, term) in rule.head.terms[locations..].iter().enumerate() {
                 let more = columns.of_term(rule, term);
                 let known = &mut columns.contents[rule.head.relation.0 as usize][column];
                 let joined = known.or(more);
@@ -106,7 +110,7 @@ pub fn is_faultless(program: &Program) -> bool {
             }
         }
         if !changed {
-            return program.rules.iter().filter(|rule| rule.can_err).all(|rule| columns.cannot_err(rule));
+            return rules().filter(|rule| rule.can_err).all(|rule| columns.cannot_err(rule));
         }
     }
     false
@@ -157,7 +161,7 @@ impl Columns<'_> {
     fn of_variable(&self, rule: &Rule, variable: VariableId) -> Content {
         for atom in &rule.positive {
             let contents = &self.contents[atom.relation.0 as usize];
-            let mut columns = atom.terms.iter().zip(contents);
+            let mut columns = atom.terms[atom.terms.len() - contents.len()..].iter().zip(contents);
             if let Some((_, content)) = columns.find(|(term, _)| **term == Term::Variable(variable)) {
                 return *content;
             }
@@ -259,6 +263,8 @@ impl Columns<'_> {
 
     /// Whether the evaluation of the expression cannot fail.
     fn is_safe(&self, rule: &Rule, expr: &Expr) -> bool {
+        let is_collection =
+            |expr: &Expr| matches!(self.lattice(rule, expr), Some(Lattice::Set | Lattice::Map(_) | Lattice::Dom(_)));
         expr.parts().all(|part| match part {
             Expr::Constant(_) | Expr::Variable(_) => true,
             Expr::Negate(inner) => self.of(rule, inner).is_integer(),
@@ -274,9 +280,9 @@ impl Columns<'_> {
                 Function::Versions(_) | Function::Values => {
                     matches!(self.lattice(rule, &parts[0]), Some(Lattice::Dom(_)))
                 }
-                Function::Size => self.lattice(rule, &parts[0]).is_some(),
+                Function::Size => is_collection(&parts[0]),
                 Function::Sum => {
-                    self.lattice(rule, &parts[0]).is_some()
+                    is_collection(&parts[0])
                         && matches!(self.of(rule, &parts[0]), Nothing | Collections { natural: true })
                 }
                 Function::Entries => matches!(self.lattice(rule, &parts[0]), Some(Lattice::Map(_))),

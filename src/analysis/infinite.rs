@@ -439,14 +439,15 @@ fn sources_of_function(ranges: &Ranges, function: &Function, parts: &[Expr]) -> 
         Function::Min | Function::Max | Function::Join(_) | Function::Merge => (false, 0),
         Function::Own(_) => (true, 1),
     };
-    // `min(N + 1, 5)` has an upper bound, and `max(N - 1, 0)` a lower one.
+    // `min(N + 1, 5)` has an upper bound, and `max(N - 1, 0)` a lower one. `min(N + 1, C)` has none if C can be a symbol.
     let moves = |part: &Expr, up: bool| {
         ranges.linear(part).is_some_and(|linear| linear.offset == 0 || up == (linear.offset > 0))
     };
     let limits = match (function, parts) {
         (Function::Min | Function::Max, [a, b]) => {
             let up = *function == Function::Min;
-            ranges.is_fixed(a) && moves(b, up) || ranges.is_fixed(b) && moves(a, up)
+            let is_limit = |limit: &Expr| ranges.is_fixed(limit) && (!up || ranges.is_integer(limit));
+            is_limit(a) && moves(b, up) || is_limit(b) && moves(a, up)
         }
         _ => false,
     };

@@ -9,6 +9,9 @@
 //! - [`order`] finds the literals whose value can depend on the order of deliveries.
 //! - [`polarity`] computes how the facts of each relation change over time.
 //! - [`dot`] draws the dependency graph.
+//!
+//! Except for [`faultless`], the results are about every network, so they must not depend on the network and the facts
+//! that the file happens to have. `clippy.toml` therefore forbids this crate to read them.
 
 pub mod channels;
 pub mod classify;

@@ -394,18 +394,18 @@ impl Polarity {
         self.infinite_step
     }
 
-    /// Returns whether the theorem applies: all output relations settle, and each local step is finite.
+    /// Returns whether the flags are correct: each local step is finite, and the lemma covers the columns that merge.
     ///
-    /// The theorem does not cover synchronous rounds. So the result is false if rules join across nodes or name a
-    /// round.
-    pub fn is_confluent(&self, program: &Program) -> bool {
+    /// The lemma does not cover synchronous rounds. So the result is false if rules join across nodes or name a round.
+    pub fn is_valid(&self, program: &Program) -> bool {
         let timeless = program.rules.iter().all(|rule| {
             rule.positive.iter().all(|atom| atom.time.is_none()) && rule.negative.iter().all(|atom| atom.time.is_none())
         });
-        self.infinite_step.is_none()
-            && !self.unsupported
-            && program.synchronous.is_empty()
-            && timeless
-            && program.outputs.iter().all(|&output| self.standing(output).settles())
+        self.infinite_step.is_none() && !self.unsupported && program.synchronous.is_empty() && timeless
+    }
+
+    /// Returns whether the theorem applies: the flags are correct, and all output relations settle.
+    pub fn is_confluent(&self, program: &Program) -> bool {
+        self.is_valid(program) && program.outputs.iter().all(|&output| self.standing(output).settles())
     }
 }

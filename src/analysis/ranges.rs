@@ -4,7 +4,12 @@
 //! finitely many such values, and rules do not add any. A variable N is bounded by conditions such as `N < 10`,
 //! `N + 1 <= M` with fixed M, or `M = N + 1, M < 10`. No other conditions are considered, so a variable without a known
 //! bound may still have one.
+//!
+//! An upper bound counts only if it is an integer. All integers are below every symbol, so `N < L` allows infinitely many
+//! values if an instance gives L a symbol, and infinitely many tuples lie between two others. A lower bound needs no such
+//! condition: it is used only for a variable that is known to be an integer, and no integer is above another kind of value.
 
+use dedalus::function::Function;
 use dedalus::program::rule::{BinaryOperator, Comparator};
 use dedalus::program::{Condition, Expr, Program, Rule, Term, Value, VariableId};
 
@@ -24,6 +29,8 @@ pub struct Ranges {
     linear: Vec<Linear>,
     upper: Vec<bool>,
     lower: Vec<bool>,
+    /// Whether the variable is an integer whenever the rule derives a fact without a runtime error.
+    integer: Vec<bool>,
 }
 
 impl Ranges {
@@ -31,7 +38,15 @@ impl Ranges {
     pub fn of(program: &Program, rule: &Rule) -> Self {
         let count = rule.variables.len();
         let linear = (0..count as u32).map(|v| Linear { root: VariableId(v), offset: 0 }).collect();
-        let mut ranges = Ranges { linear, upper: vec![false; count], lower: vec![false; count] };
+        let mut ranges =
+            Ranges { linear, upper: vec![false; count], lower: vec![false; count], integer: vec![false; count] };
+        // Arithmetic fails on all other values. A pattern may reject a value before it evaluates its expressions, but then
+        // the rule derives nothing.
+        for operand in rule.exprs().flat_map(Expr::parts).flat_map(operands) {
+            if let Expr::Variable(variable) = operand {
+                ranges.integer[variable.0 as usize] = true;
+            }
+        }
         if let Some(Term::Variable(location)) = rule.location {
             ranges.fix(location);
         }
@@ -49,6 +64,7 @@ impl Ranges {
                 pattern.binds().into_iter().for_each(|variable| ranges.fix(variable));
             }
             if let Condition::Bind { variable, value, .. } = condition {
+                ranges.integer[variable.0 as usize] |= ranges.is_integer(value);
                 if let Some(linear) = ranges.linear(value) {
                     ranges.linear[variable.0 as usize] = linear;
                 } else if ranges.is_fixed(value) {
@@ -57,9 +73,9 @@ impl Ranges {
             }
         }
         for condition in &rule.conditions {
-            if let Condition::Compare { comparator, left, right, .. } = condition {
-                ranges.compare(left, *comparator, right);
-                ranges.compare(right, mirrored(*comparator), left);
+            if let Condition::Compare { comparator, left, right, checked, .. } = condition {
+                ranges.compare(left, *comparator, right, *checked);
+                ranges.compare(right, mirrored(*comparator), left, *checked);
             }
         }
         ranges
@@ -116,26 +132,47 @@ impl Ranges {
         variables(expr).into_iter().all(|variable| self.is_finite(variable))
     }
 
+    /// Returns whether the expression is an integer whenever the rule derives a fact without a runtime error.
+    pub fn is_integer(&self, expr: &Expr) -> bool {
+        match expr {
+            Expr::Constant(value) => value.integer().is_some(),
+            Expr::Variable(variable) => self.integer[variable.0 as usize],
+            Expr::Negate(_) | Expr::Binary(..) | Expr::Apply(Function::Size | Function::Sum, _) => true,
+            Expr::Apply(Function::Min, parts) => parts.iter().any(|part| self.is_integer(part)),
+            Expr::Apply(..) => false,
+        }
+    }
+
     fn fix(&mut self, variable: VariableId) {
         let root = self.linear[variable.0 as usize].root.0 as usize;
         self.upper[root] = true;
         self.lower[root] = true;
     }
 
-    /// Applies the condition `bounded comparator limit`.
-    fn compare(&mut self, bounded: &Expr, comparator: Comparator, limit: &Expr) {
+    /// Applies the condition `bounded comparator limit`. If it is `checked`, it fails unless both sides are integers or
+    /// neither is.
+    fn compare(&mut self, bounded: &Expr, comparator: Comparator, limit: &Expr, checked: bool) {
         let Some(Linear { root, .. }) = self.linear(bounded) else { return };
         if !self.is_fixed(limit) {
             return;
         }
         let (upper, lower) = match comparator {
-            Comparator::Lt | Comparator::Le => (true, false),
+            Comparator::Lt | Comparator::Le => (self.is_integer(limit) || checked && self.is_integer(bounded), false),
             Comparator::Gt | Comparator::Ge => (false, true),
             Comparator::Eq => (true, true),
             Comparator::Ne => (false, false),
         };
         self.upper[root.0 as usize] |= upper;
         self.lower[root.0 as usize] |= lower;
+    }
+}
+
+/// Returns the operands of an arithmetic operation, and nothing for other expressions.
+fn operands(expr: &Expr) -> Vec<&Expr> {
+    match expr {
+        Expr::Negate(operand) => vec![operand],
+        Expr::Binary(_, left, right) => vec![left, right],
+        Expr::Constant(_) | Expr::Variable(_) | Expr::Apply(..) => Vec::new(),
     }
 }
 

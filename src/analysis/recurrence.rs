@@ -37,10 +37,8 @@ impl Recurrence {
         for (index, relation) in program.relations.iter().enumerate() {
             relations[index] = relation.kind == Kind::Static;
         }
-        for initial in &program.facts {
-            if initial.when == When::Always {
-                relations[initial.fact.relation.0 as usize] = true;
-            }
+        for (relation, _) in program.given_in_any_instance().filter(|(_, when)| *when == When::Always) {
+            relations[relation.0 as usize] = true;
         }
         let mut headed_by = vec![Vec::new(); program.relations.len()];
         for (index, rule) in program.rules.iter().enumerate() {

@@ -94,7 +94,7 @@ pub struct Program {
     /// The faults that runs can have. The program text does not say this; commands set it.
     pub faults: FaultLimits,
     /// The facts of the program, sorted and without duplicates. A fact that holds at every node has one entry for each
-    /// node.
+    /// node. Arguments about every network read [`Program::given_in_any_instance`] instead.
     pub facts: Vec<InitialFact>,
     /// The first fact of a derived relation that has a body. Other instances have other such facts, so no result about
     /// the rules and `facts` holds for all instances.

@@ -136,8 +136,8 @@ impl Deductive {
                 only[rule.head.relation.0 as usize] = false;
             }
         }
-        for given in program.facts.iter().filter(|given| given.when != When::Always) {
-            only[given.fact.relation.0 as usize] = false;
+        for (relation, _) in program.given_in_any_instance().filter(|(_, when)| *when != When::Always) {
+            only[relation.0 as usize] = false;
         }
         let cyclic = (0..count as u32)
             .map(|start| {

@@ -163,9 +163,9 @@ fn shapes(program: &Program, persists: &[bool]) -> Vec<Shape> {
         shape.all_deductive &= rule.kind == RuleKind::Deductive;
         shape.all_narrowing &= rule.repeated_atom().is_some();
     }
-    for given in &program.facts {
-        let shape = &mut shapes[given.fact.relation.0 as usize];
-        if let When::Step(step) = given.when {
+    for (relation, when) in program.given_in_any_instance() {
+        let shape = &mut shapes[relation.0 as usize];
+        if let When::Step(step) = when {
             shape.events = true;
             shape.late_events |= step > 1;
         }

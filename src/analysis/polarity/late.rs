@@ -61,7 +61,9 @@ pub fn late(program: &Program, dependencies: &Dependencies, mutation: Option<Mut
     }
     // Facts that are given have no derivation.
     let mut given: Vec<bool> = program.relations.iter().map(|of| of.kind != Kind::Idb || of.builtin).collect();
-    program.facts.iter().for_each(|fact| given[fact.fact.relation.0 as usize] = true);
+    for (relation, _) in program.given_in_any_instance() {
+        given[relation.0 as usize] = true;
+    }
     // A merged value has no single derivation.
     given.iter_mut().zip(&program.relations).for_each(|(given, relation)| *given |= relation.lattice.is_some());
     let search = GuardSearch { program, dependencies, rules, given };

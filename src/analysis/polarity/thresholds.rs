@@ -66,8 +66,8 @@ pub fn value_columns(program: &Program) -> Vec<Option<ValueColumn>> {
     let mut columns: Vec<Option<ValueColumn>> = vec![None; program.relations.len()];
     let mut refused = vec![false; program.relations.len()];
     refused.iter_mut().zip(&program.relations).for_each(|(refused, relation)| *refused = relation.lattice.is_some());
-    for given in &program.facts {
-        refused[given.fact.relation.0 as usize] = true;
+    for (relation, _) in program.given_in_any_instance() {
+        refused[relation.0 as usize] = true;
     }
     for rule in &program.rules {
         let head = rule.head.relation.0 as usize;

@@ -43,6 +43,8 @@ pub struct Premises {
     pub initial: Vec<Rule>,
     /// The other facts of derived relations.
     pub facts: Vec<WrittenFact>,
+    /// The event relations to which the program also gives a static fact. Their instances may have facts of both kinds.
+    pub lasting: Vec<RelationId>,
     /// The helper relations through which lemmas read others: each with the relation whose facts it remembers.
     pub seen: Vec<(RelationId, RelationId)>,
     /// The observer relation `between` of the first ring, if a lemma reads it.
@@ -50,14 +52,24 @@ pub struct Premises {
 }
 
 impl Program {
+    /// Iterates over the facts that do not depend on the choice of an instance, each as its relation and its steps. These are
+    /// the facts of derived relations, and one static fact for each relation in [`Premises::lasting`].
+    ///
+    /// An argument about every network must read this instead of [`Program::facts`], which lists the facts of one network. For
+    /// example, a fact without a location is not in that list if the file declares no nodes.
+    pub fn given_in_any_instance(&self) -> impl Iterator<Item = (RelationId, When)> {
+        let written = self.premises.facts.iter().map(|given| (given.fact.relation, given.when));
+        let computed = self.premises.initial.iter().map(|rule| (rule.head.relation, When::Step(1)));
+        let lasting = self.premises.lasting.iter().map(|&relation| (relation, When::Always));
+        written.chain(computed).chain(lasting)
+    }
+
     /// Returns for each relation whether it has the same facts in all steps, because it is a static input, or because
     /// deductive rules derive it from such relations.
     pub fn static_relations(&self) -> Vec<bool> {
         let mut is_static: Vec<bool> =
             self.relations.iter().map(|one| one.kind != Kind::Event && !one.observer).collect();
-        let events =
-            self.premises.facts.iter().filter(|given| given.when != When::Always).map(|given| given.fact.relation);
-        for relation in events.chain(self.premises.initial.iter().map(|rule| rule.head.relation)) {
+        for (relation, _) in self.given_in_any_instance().filter(|(_, when)| *when != When::Always) {
             is_static[relation.0 as usize] = false;
         }
         loop {

@@ -125,16 +125,16 @@ impl Cell {
     pub fn inputs(&self, program: &Program) -> Vec<RelationId> {
         let mut inputs: BTreeSet<RelationId> = self.kept.iter().chain(&self.free).copied().collect();
         inputs.extend(self.sent(program));
-        let events = program.facts.iter().filter(|given| given.when != When::Always).map(|given| given.fact.relation);
+        let events = program.given_in_any_instance().filter(|(_, when)| *when != When::Always).map(|(id, _)| id);
         inputs.extend(events.filter(|relation| self.role(*relation) == Role::Own));
         inputs.into_iter().collect()
     }
 
     /// Returns the cell's own relations with facts that the program gives at every step.
     pub fn given(&self, program: &Program) -> Vec<RelationId> {
-        let given: BTreeSet<RelationId> = (program.facts.iter())
-            .filter(|given| given.when == When::Always && self.role(given.fact.relation) == Role::Own)
-            .map(|given| given.fact.relation)
+        let given: BTreeSet<RelationId> = (program.given_in_any_instance())
+            .filter(|&(relation, when)| when == When::Always && self.role(relation) == Role::Own)
+            .map(|(relation, _)| relation)
             .collect();
         given.into_iter().collect()
     }

@@ -58,8 +58,8 @@ pub(super) fn consequences(theorem: Theorem, request: &Request<'_>) -> Option<Kn
         // Outside Dedalus⁺, a rule may fail under some schedules only. The theorem does not cover that.
         None if !is_faultless(program) => return None,
         None => match one_run(program, budget) {
-            // A value exceeds the limit on integers, and the search reports that.
-            Some(End::Stopped(Bound::Integer | Bound::Value)) => return None,
+            // A value exceeds a limit or a rule fails, and the search reports that.
+            Some(End::Stopped(Bound::Integer | Bound::Value) | End::RuntimeError(..)) => return None,
             Some(End::Closed(lasso)) => Some(lasso.ultimate_model(program)),
             _ => None,
         },

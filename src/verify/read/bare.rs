@@ -34,6 +34,8 @@ pub struct Bare {
     kinds: String,
     /// The relations of the program, by name.
     relations: BTreeMap<String, Relation>,
+    /// The event relations that may also have static facts.
+    lasting: BTreeSet<String>,
     /// The nodes that rules, declarations, options or remaining facts name, as text. Every instance needs them.
     pub named: BTreeSet<String>,
 }
@@ -81,7 +83,8 @@ impl Bare {
         let options = resolve::Options { nodes: None, ..options.clone() };
         let needs_mark = program.spelling == Spelling::Hash && !trees.iter().any(Ast::marks_locations);
         let relations = program.relations.iter().map(|relation| (relation.name.clone(), relation.clone())).collect();
-        Bare { sources: loaded.sources.clone(), trees, options, needs_mark, kinds, relations, named }
+        let lasting = program.premises.lasting.iter().map(|&id| program.relation(id).name.clone()).collect();
+        Bare { sources: loaded.sources.clone(), trees, options, needs_mark, kinds, relations, lasting, named }
     }
 
     /// Returns the program with an instance that a user wrote, and its syntax trees. The text may only contain a
@@ -142,6 +145,12 @@ impl Bare {
                     format!("remove `@{step}`, or write `event {name};` in the program")
                 };
                 Some(refuse(message).with(relation.span, "its facts are true in every step").help(help))
+            }
+            (Kind::Event, None) if !self.lasting.contains(name) => {
+                let message =
+                    format!("`{name}` is an event relation of the program, but this fact holds in every step");
+                let finding = refuse(message).with(relation.span, "its facts are true in single steps");
+                Some(finding.help("give the fact a step, such as `@1`"))
             }
             (Kind::Static | Kind::Event, _) => None,
         }

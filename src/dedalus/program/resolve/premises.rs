@@ -5,7 +5,7 @@ use super::declarations::known;
 use super::relations::Drafts;
 use super::suggest::Suggestions;
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Kind, Premise, Program, Promise, Property, PropertyKind, Rule};
+use crate::program::{Kind, Premise, Program, Promise, Property, PropertyKind, RelationId, Rule};
 use crate::source::Span;
 use crate::syntax::ast::{self, Name};
 use crate::syntax::expand::Role;
@@ -20,6 +20,8 @@ pub fn read(
     diagnostics: &mut Vec<Diagnostic>,
 ) {
     program.premises.roles = roles.iter().filter_map(|role| drafts.named(&role.name.text)).collect();
+    let is_lasting = |&id: &RelationId| program.relation(id).kind == Kind::Event && drafts.entry(id).static_fact;
+    program.premises.lasting = (0..program.relations.len() as u32).map(RelationId).filter(is_lasting).collect();
     let Some(generated) = generated else { return };
     let take = |program: &mut Program, head: &str| {
         let at = program.observers.iter().position(|rule| Some(rule.head.relation) == drafts.named(head))?;
