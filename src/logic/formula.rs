@@ -67,7 +67,7 @@ impl Vocabulary {
         for (index, relation) in program.relations.iter().enumerate() {
             let plain = relation.name.chars().all(|c| c.is_ascii_alphanumeric() || "_?.@".contains(c));
             let taken = !plain || !seen.insert(&relation.name);
-            names.push(if taken { format!("relation.{index}") } else { relation.name.clone() });
+            names.push(if taken { format!("relation..{index}") } else { relation.name.clone() });
         }
         let mut mentions = Mentions::default();
         for rule in rules {

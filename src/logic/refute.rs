@@ -75,7 +75,10 @@ struct Instances {
 impl Instances {
     fn new(axioms: &[Axiom]) -> Self {
         let mut instances = Instances::default();
+        let mut names = FxHashSet::default();
         for (number, axiom) in axioms.iter().enumerate() {
+            // Axioms with one name would share their Skolem functions.
+            assert!(names.insert(&axiom.name), "internal error: two axioms are named {}", axiom.name);
             let compiled = Compiled::new(axiom, &mut instances.arena);
             for (alternative, patterns) in compiled.triggers.iter().enumerate() {
                 for (at, pattern) in patterns.iter().enumerate() {

@@ -13,8 +13,9 @@
 //! | `confluence` | two runs agree, relation by relation |
 //! | `guess`, `samples`, [`instances`] | lemmas that no simulated run refutes. Runs only discard guesses. |
 //! | `states` | inductive invariants over states, for locks and tokens |
-//! | `story`, `report` | why a proof fails, what it rests on, and its certificate |
-//! | [`audit`] | checks of the axioms against real runs, and of certificates against programs |
+//! | `story`, `report` | why a proof fails, and what it rests on |
+//! | [`certificate`] | the queries of a proof, and the check that they are about a program |
+//! | [`audit`] | the check of a finished proof against real runs |
 //!
 //! **Faults.** The axioms for `never` do not say that messages arrive or that nodes go on. So such a proof covers lost
 //! messages and crashes. It covers duplications unless it uses the one axiom against them, and restarts if the program
@@ -23,6 +24,7 @@
 
 pub mod audit;
 mod axioms;
+pub mod certificate;
 mod claims;
 mod confluence;
 mod guess;
@@ -164,15 +166,20 @@ pub struct Findings {
     pub work: u64,
 }
 
-/// Tries to prove the goals of a task, for all instances in which no rule fails with a runtime error.
-pub fn prove(task: Task<'_>, limits: Limits, budget: &Budget) -> Findings {
-    let Task { program, analysis, .. } = task;
+/// Returns whether the axioms describe the runs of a program, and its assumptions are known to have a model.
+fn is_provable(Task { program, analysis, .. }: Task<'_>) -> bool {
     let has_endless_step = analysis.counters.iter().any(|counter| counter.extent == Extent::OneStep);
-    // Only the instance of the program shows that its assumptions have a model.
+    #[expect(clippy::disallowed_fields, reason = "only the instance shows that the assumptions have a model")]
     let may_be_vacuous =
         program.nodes.is_empty() && !program.premises.assumptions.is_empty() || broken(program).is_some();
     let is_large = program.rules.len() + program.observers.len() + program.premises.facts.len() > MAX_CLAUSES;
-    if !IS_AVAILABLE || is_large || has_endless_step || may_be_vacuous || !program.synchronous.is_empty() {
+    !is_large && !has_endless_step && !may_be_vacuous && program.synchronous.is_empty()
+}
+
+/// Tries to prove the goals of a task, for all instances in which no rule fails with a runtime error.
+pub fn prove(task: Task<'_>, limits: Limits, budget: &Budget) -> Findings {
+    let program = task.program;
+    if !IS_AVAILABLE || !is_provable(task) {
         return Findings::default();
     }
     afresh(|| {

@@ -1,6 +1,7 @@
 //! Calls external solvers. No other module of this crate names one.
 
 pub mod answer;
+pub mod cvc5;
 #[cfg_attr(not(feature = "z3"), path = "solver/no_ground.rs")]
 pub mod ground;
 pub mod least;

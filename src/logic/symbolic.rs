@@ -43,6 +43,11 @@
 //!
 //! **Cost.** Each question that some step may ask splits a case, even if both parts have the same outcome. Three
 //! writers with unknown stamps and values have 23 cases, although their values can be ordered in 9,617 ways.
+#![expect(
+    clippy::disallowed_fields,
+    clippy::disallowed_methods,
+    reason = "this module is about the values of one instance"
+)]
 
 pub mod condition;
 pub mod meet;

@@ -5,4 +5,5 @@ pub mod obligations;
 pub mod proof;
 pub mod question;
 pub mod reached;
+pub mod recheck;
 pub mod view;

@@ -239,6 +239,11 @@ pub fn rows<'a>(name: &'static str, rows: Vec<Row>) -> Part<'a> {
     Part::new(name, if rows.is_empty() { Vec::new() } else { vec![Block::Rows(rows)] })
 }
 
+/// Returns a row for each text. Only the first one has the label.
+pub fn labeled(label: &'static str, texts: impl IntoIterator<Item = Text>) -> impl Iterator<Item = Row> {
+    std::iter::once(label).chain(std::iter::repeat("")).zip(texts).map(|(label, text)| Row::new(label, text))
+}
+
 /// Returns facts with what is known about them.
 pub fn facts(facts: Vec<String>, what: &str) -> Text {
     if facts.is_empty() { format!("no fact is {what}").into() } else { Text::facts(facts).and(format!(": {what}")) }

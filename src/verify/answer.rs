@@ -7,6 +7,7 @@ use crate::knowledge::{Divergence, Knowledge, Reason, Status, StopReason};
 use crate::problem::{Goal, Goals, Inputs, Problem};
 use analysis::Theorem;
 use analysis::faultless::is_faultless;
+use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Feature, LocatedFact, Program, Property, PropertyKind};
 use dedalus::schedule::Schedule;
 use search::system::Stop;
@@ -237,6 +238,13 @@ impl Answer {
     /// runs for `reachable` properties.
     pub fn property_runs(&self) -> &[ReplayedViolation] {
         if matches!(self.verdict, Verdict::Diffluent | Verdict::Violated) { &self.violations } else { &self.examples }
+    }
+
+    /// Returns the report of an internal error if a proof was withdrawn. The answer does not rest on that proof.
+    pub fn withdrawal(&self) -> Option<Diagnostic> {
+        let message = format!("internal error: a proof was withdrawn, because {}", self.known.withdrawn.as_ref()?);
+        let help = "this is a bug in watershed, not in your program; please report it with the input files";
+        Some(Diagnostic::new(codes::PROOF_WITHDRAWN, message).help(help))
     }
 
     /// Returns whether a search ended at a limit that the user can raise, or at an interrupt.

@@ -8,7 +8,7 @@
 use crate::answer::{Answer, ReplayedViolation, RuntimeFailure, replay_violation};
 use crate::instance::searcher::{Alone, Searcher};
 use crate::knowledge::{Knowledge, Status, StopReason};
-use crate::methods::{LARGE, Method, Request, Technique, Turn};
+use crate::methods::{LARGE, Method, Request, Technique, Turn, cross_examined};
 use crate::plan::{Plan, Until};
 use crate::problem::{Goals, Inputs, Problem};
 use crate::simplify::Solver;
@@ -184,6 +184,7 @@ impl<'d> Decision<'d> {
             let request = Request { problem, plan, known, turn, effort, budget };
             if !self.must_stop() && self.methods[index].is_due(&request) {
                 let found = self.methods[index].advance(&request);
+                let found = cross_examined(found, &request);
                 self.learn(found);
             }
         }

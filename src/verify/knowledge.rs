@@ -206,6 +206,8 @@ pub struct Knowledge {
     pub attempt: Option<Box<Semantic>>,
     /// The attempts at proofs from the axioms about runs, in their order.
     pub findings: Vec<logic::runs::Findings>,
+    /// What contradicts the first proof that was withdrawn. That is a bug in Watershed.
+    pub withdrawn: Option<String>,
     /// Why the latest search or replay is not complete. `None` if it is.
     pub cut: Option<StopReason>,
     /// What varies most in the states of the latest search that a limit on its size has cut.
@@ -320,6 +322,7 @@ impl Knowledge {
         self.run = self.run.take().or(other.run);
         self.attempt = other.attempt.or(self.attempt.take());
         self.findings.append(&mut other.findings);
+        self.withdrawn = self.withdrawn.take().or(other.withdrawn);
         self.variety = other.variety.or(self.variety.take());
         self.cut = StopReason::worse(self.cut.take(), other.cut);
     }

@@ -8,11 +8,14 @@ pub mod sampling;
 pub mod short_search;
 pub mod theorem;
 
-use crate::knowledge::{Knowledge, Status};
+use crate::knowledge::{Knowledge, Reason, Status};
 use crate::plan::Plan;
 use crate::problem::{Goals, Problem};
 use dedalus::program::Program;
 use dedalus::program::feature::Supports;
+use logic::runs::Task;
+use logic::runs::audit::cross_examine;
+use logic::theory::RUNS;
 use semantics::budget::Budget;
 use std::cell::OnceCell;
 
@@ -65,6 +68,27 @@ impl Request<'_> {
         let is_only_goal = problem.goals.outcome && problem.goals.properties.is_empty();
         let is_single = known.outcome == Status::EXPLORED && known.chosen.is_empty();
         plan.generalizes && matches!(turn, Turn::Last(_)) && is_only_goal && is_single
+    }
+}
+
+/// Returns what a method has found, without its proofs if runs of small instances contradict them, or if there was no time
+/// to try.
+pub(crate) fn cross_examined(found: Knowledge, request: &Request<'_>) -> Knowledge {
+    let theorem = |status| if let Status::Holds(Reason::Theorem(theorem)) = status { Some(theorem) } else { None };
+    let of_outcome = theorem(found.outcome.summary());
+    let is_proved = |&index: &usize| theorem(found.properties[index].summary()).is_some();
+    let properties: Vec<usize> = (0..found.properties.len()).filter(is_proved).collect();
+    if !request.plan.cross_examines || of_outcome.is_none() && properties.is_empty() {
+        return found;
+    }
+    let Problem { program, analysis, .. } = request.problem;
+    let task = Task { program, analysis, properties: &properties, outcome: of_outcome.is_some(), theory: RUNS };
+    let polarity = found.attempt.as_ref().map_or(&analysis.polarity, |attempt| &attempt.polarity);
+    let uses_axioms = !properties.is_empty() || of_outcome == Some(logic::runs::THEOREM);
+    let budget = request.budget.with_grace_period();
+    match (cross_examine(task, polarity, uses_axioms, &budget), budget.check()) {
+        (Ok(_), Ok(())) => found,
+        (examined, _) => Knowledge { withdrawn: examined.err(), figures: found.figures, ..Knowledge::default() },
     }
 }
 

@@ -25,6 +25,8 @@ pub struct Plan {
     pub until: Until,
     /// Whether to look for a proof for all instances, although a search has shown that this instance is confluent.
     pub generalizes: bool,
+    /// Whether a proof must pass [`logic::runs::audit`] before it counts.
+    pub cross_examines: bool,
     /// The options of the exhaustive search.
     pub search: Options,
 }
@@ -38,6 +40,7 @@ impl Plan {
         methods: &[theorem::METHOD, sampling::METHOD, proof::METHOD, run_axioms::METHOD],
         until: Until::Violated,
         generalizes: true,
+        cross_examines: true,
         search: Options::DEFAULT,
     };
 
@@ -46,6 +49,7 @@ impl Plan {
         methods: RUNS,
         until: Until::AllContested,
         generalizes: false,
+        cross_examines: true,
         search: Options { every_model: true, ..Options::DEFAULT },
     };
 
@@ -59,11 +63,11 @@ impl Plan {
     /// The last resort of `prove`, after it has found no counterexample.
     pub const GUESS: Plan = Plan { methods: &[run_axioms::LAST], ..Plan::PROVE };
 
-    /// Does not call the solver. This is for questions that check many programs.
+    /// Does not call the solver, and trusts theorems without examining them. This is for questions that check many programs.
     #[must_use]
     pub fn without_proofs(self) -> Plan {
         let has_theorem = self.methods.iter().any(|method| method.name == theorem::METHOD.name);
-        Plan { methods: if has_theorem { THEOREM_AND_RUNS } else { RUNS }, ..self }
+        Plan { methods: if has_theorem { THEOREM_AND_RUNS } else { RUNS }, cross_examines: false, ..self }
     }
 
     /// Uses neither theorems nor proofs (`--no-theorems`).

@@ -4,16 +4,17 @@ use crate::commands::Exit;
 use crate::commands::check::show::witness_file;
 use crate::commands::valuations::no_solver;
 use crate::session::answer::Answer;
+use crate::session::cluster::read_option;
 use crate::session::format::PageOptions;
 use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
 use crate::session::{Loaded, Session};
 use dedalus::diagnostic::codes;
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
-use questions::answer::ProofObject;
-use questions::answer::{DiagnosticObject, Statistics};
+use questions::answer::{DiagnosticObject, ProofObject, RecheckObject, Statistics};
 use questions::prove::proof::Proof;
 use questions::prove::question;
+use questions::prove::recheck::{Objection, recheck};
 use questions::prove::view;
 use questions::sarif;
 use questions::view::runs;
@@ -22,10 +23,10 @@ use report::formats::Drawable;
 use semantics::budget::{Bound, Budget};
 use serde::Serialize;
 use std::path::PathBuf;
-use verify::Verdict;
 use verify::instance::figures::SearchStatistics;
 use verify::read::bare::Bare;
 use verify::read::{Read, read_bare};
+use verify::{Problem, Verdict};
 use witness::file::WitnessFile;
 
 /// The arguments of `watershed prove`.
@@ -33,6 +34,7 @@ use witness::file::WitnessFile;
 #[command(after_help = "Examples:\n  \
     watershed prove program.ded\n  \
     watershed prove --restarts 1 --certificate proof.smt2 program.ded\n  \
+    watershed prove --restarts 1 --recheck proof.smt2 program.ded\n  \
     watershed prove --witness runs.json program.ded")]
 pub struct Arguments {
     #[command(flatten)]
@@ -49,6 +51,9 @@ pub struct Arguments {
     /// Save the queries of the proof to this file, in SMT-LIB without quantifiers, for another solver
     #[arg(long, help_heading = None, value_name = "FILE")]
     certificate: Option<PathBuf>,
+    /// Check that this certificate proves the program, instead of searching for a proof. Uses cvc5 too if it is installed
+    #[arg(long, help_heading = None, value_name = "CERTIFICATE", conflicts_with_all = ["witness", "certificate"])]
+    recheck: Option<PathBuf>,
 }
 
 /// Runs `watershed prove`.
@@ -58,12 +63,25 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     let mut described = session.valid(arguments.faults.apply(&arguments.program))?;
     let budget = limits.budget(session);
     let (loaded, bare) = load(&mut described, &budget, session)?;
+    if let Some(path) = &arguments.recheck {
+        let (_, text) = session.valid(read_option(path).map_err(|wrong| vec![*wrong]))?;
+        let problem = Problem::new(&loaded.program, &loaded.analysis).for_any_inputs();
+        let result = recheck(&problem, &loaded.sources, &text, &budget);
+        let exit = match result {
+            Ok(_) => Exit::Yes,
+            Err(Objection::Refused(_)) => Exit::No,
+            Err(Objection::Inconclusive(bound)) => Exit::at(bound),
+        };
+        let object = RecheckObject::new(names, &loaded.program, &loaded.sources, result);
+        return Some(session.answer(&Rechecked { object, exit }));
+    }
     let mut watch = session.progress();
     let (program, options) = (&loaded.program, limits.instance());
     let update = &mut |progress| watch.update(progress);
     let found = question::prove(program, &loaded.analysis, bare.as_ref(), &budget, options, update);
     drop(watch);
     let found = found.map_or_else(|error| super::check::reject_failing_rule(&loaded, &error, session), Some)?;
+    session.report_without_span(found.own.withdrawal().as_slice());
     if let Some((refuting, _)) = found.refuting() {
         described.reading.instance = Some(refuting.text.clone());
     }
@@ -104,6 +122,26 @@ fn load(options: &mut ProgramOptions, budget: &Budget, session: &mut Session) ->
         Err(refusal) => read.diagnostics.push(*refusal),
     }
     Some((session.loaded(read)?, None))
+}
+
+/// The answer of `--recheck`.
+struct Rechecked {
+    object: RecheckObject,
+    exit: Exit,
+}
+
+impl Answer for Rechecked {
+    fn exit(&self) -> Exit {
+        self.exit
+    }
+
+    fn document(&self, statistics: &Statistics, _: bool) -> Document<'_> {
+        self.object.document(statistics)
+    }
+
+    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
+        RecheckObject { diagnostics, statistics, ..self.object.clone() }
+    }
 }
 
 impl Answer for Proof<'_> {

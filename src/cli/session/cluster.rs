@@ -103,7 +103,7 @@ impl ClusterOptions {
 }
 
 /// Reads the file of an option, and returns its name and its text.
-fn read_option(file: &Path) -> Result<(String, String), Box<Diagnostic>> {
+pub fn read_option(file: &Path) -> Result<(String, String), Box<Diagnostic>> {
     read_text(&Input::Path(file.to_path_buf())).map_err(|mut wrong| {
         // The usual help is about the arguments that name a program.
         wrong.help = vec!["name a readable text file".to_string()];

@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 pub const OUTPUTS: [&str; 4] = ["output_file", "witness", "certificate", "checkpoint"];
 
 /// The IDs of the arguments that name input files, for all commands.
-pub const INPUTS: [&str; 9] =
-    ["files", "first", "second", "file", "log", "schedule", "prices", "hostfile", "secret_file"];
+pub const INPUTS: [&str; 10] =
+    ["files", "first", "second", "file", "log", "schedule", "prices", "hostfile", "secret_file", "recheck"];
 
 /// Returns the command line with the output format that the name of the output file implies, such as `-o page.html`.
 /// Returns `None` if the name implies nothing, or if the format is given.

@@ -62,6 +62,7 @@ impl Code {
             STAYS_BUSY,
             RACING_INPUT,
             NO_INITIAL_FACTS,
+            PROOF_WITHDRAWN,
             PROCESSES_LOST,
             CHECKPOINT_NOT_WRITTEN,
         ];

@@ -1,221 +1,221 @@
-//! Checks the prover from outside: the axioms against a real run, and a certificate against a program.
+//! Cross-examines a proof for every network, by comparing what it took for granted with runs of small instances.
+//!
+//! A solver can only confirm that the axioms imply a goal. If a side condition or the translation of a rule is wrong, then
+//! so is the proof, and no second solver will notice. But both are statements about all runs, so a single run can refute
+//! them. The runs come from the reference evaluator, and the instances include odd ones that nobody would write, because
+//! that is where such mistakes hide ([`Generator::varied`]).
+//!
+//! Passing the examination proves nothing, whereas failing it means that Watershed has a bug.
+#![expect(clippy::disallowed_fields, clippy::disallowed_methods, reason = "this module runs single instances")]
 
-use super::axioms::{Run, integer, late};
-use super::claims::{Prover, complete};
-use super::rules::{Atom, Role, Time};
-use super::samples::random_step;
-use super::sorts::overloaded;
-use super::{Limits, Task, covers_fair_runs};
-use crate::refute::{Effort, Refuted, definitions};
-use crate::solver::ground::afresh;
-use crate::terms::{Axiom, Sort, Term, Theory, Trigger};
-use dedalus::program::{Fact, Feature, NodeId, Order, Program, Promise, RelationId, Value};
+mod clauses;
+mod schemas;
+mod trace;
+
+pub use schemas::check_run;
+
+use super::claims::Prover;
+use super::instances::Generator;
+use super::rules::Rules;
+use super::{Limits, Task};
+use crate::terms::Theory;
+use analysis::Polarity;
+use analysis::polarity::Standing;
+use dedalus::program::{Expr, Fact, NodeId, Order, Program, Property, RelationId, Value};
+use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
-use rand::{RngExt as _, SeedableRng as _};
+use semantics::StepRecord;
 use semantics::budget::Budget;
-use semantics::{Simulation, StepRecord};
-use std::collections::{BTreeMap, BTreeSet};
+use semantics::snapshot::contradicts;
+use std::collections::BTreeSet;
+use trace::{MAX_ROUNDS, Trace, facts_of};
 
-/// The number of random steps for each node. A fair run goes on for as many rounds at most.
-const STEPS: usize = 4;
+/// The number of instances that are examined. Those that raise a runtime error do not count.
+const INSTANCES: usize = 20;
 
-/// A run with more facts is not checked.
-const MAX_FACTS: usize = 600;
-
-/// Returns whether the axioms in a certificate are those of a program, as far as the claims that it states need them.
-pub fn is_about(task: Task<'_>, certificate: &str) -> bool {
-    let (theory, budget) = (Theory::read(task.theory), Budget::default());
-    let mut prover = Prover::new(task, &theory, Limits::FIRST, &budget);
-    (0..prover.entries.len()).for_each(|claim| prover.add_stronger(claim, true));
-    let claims: Vec<usize> = (0..prover.entries.len()).collect();
-    let text: String = claims.iter().map(|&claim| definitions(prover.query(claim, &claims).iter(), |_| ())).collect();
-    let name = |line: &str| Some(line.strip_prefix("(define-fun ")?.split(' ').next()?.to_string());
-    let (lines, names): (BTreeSet<&str>, BTreeSet<String>) =
-        (text.lines().collect(), text.lines().filter_map(name).collect());
-    let is_foreign = |line: &str| name(line).is_some_and(|name| names.contains(&name) || name.starts_with("rule"));
-    certificate.lines().all(|line| lines.contains(line) || !is_foreign(line))
+/// What a proof takes for granted about a relation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Condition {
+    Grows,
+    Shrinks,
+    Timed,
+    Occurs,
+    Settles,
+    Ends,
+    Finite,
 }
 
-/// A random run.
-struct Trace {
-    steps: Vec<StepRecord>,
-    /// The snapshot after each step, if there is one.
-    snapshots: Vec<Option<BTreeSet<Fact>>>,
-    /// Whether nothing changes after it, and no message is left.
-    is_fair: bool,
+/// Examines the proof of the goals in `task`. `polarity` has the flags that the proof relies on, and `uses_axioms` says whether
+/// it comes from the axioms about runs. Returns the number of instances on which nothing contradicts it, which is 20 unless the
+/// budget ends or nearly all instances raise runtime errors.
+///
+/// # Errors
+/// Returns a sentence about the first contradiction, which includes the instance.
+pub fn cross_examine(task: Task<'_>, polarity: &Polarity, uses_axioms: bool, budget: &Budget) -> Result<usize, String> {
+    let theory = uses_axioms.then(|| Theory::read(task.theory));
+    let prover = theory.as_ref().map(|theory| Prover::new(task, theory, Limits::FIRST, budget));
+    let mut conditions = analyzed_conditions(task, polarity);
+    conditions.extend(prover.iter().flat_map(structural_conditions));
+    let examination = Examination { task, conditions, rules: prover.as_ref().map(|prover| &prover.rules), budget };
+    let generator = match examination.rules {
+        Some(rules) => Generator::with_rules(task.program, rules),
+        None => Generator::new(task.program),
+    };
+    let mut examined = 0;
+    for (seed, mut instance) in (0..).zip(generator.varied()) {
+        if examined == INSTANCES || budget.check().is_err() {
+            break;
+        }
+        // No proof relies on ordered channels, and only the axioms know `serial`.
+        instance.program.order = Order::Any;
+        if !uses_axioms {
+            instance.program.delivery.serial.fill(false);
+        }
+        let Some(traces) = examination.simulate(&instance.program, seed) else { continue };
+        if let Some(contradiction) = examination.contradiction(&instance.program, &traces) {
+            return Err(format!("{contradiction}, which is false in a run of `{}`", generator.text(&instance)));
+        }
+        examined += 1;
+    }
+    Ok(examined)
 }
 
-fn simulate(program: &Program, random: &mut ChaCha8Rng, budget: &Budget) -> Option<Trace> {
-    let (mut simulation, nodes) = (Simulation::remembering(program, budget), program.node_ids().collect::<Vec<_>>());
-    let mut trace = Trace { steps: Vec::new(), snapshots: Vec::new(), is_fair: false };
-    let early: Vec<NodeId> = (0..STEPS * nodes.len()).map(|_| nodes[random.random_range(..nodes.len())]).collect();
-    let wants_fair = covers_fair_runs(program) && program.environment.inputs.is_empty() && random.random_bool(0.5);
-    let last_event = program
-        .facts
-        .iter()
-        .filter_map(|given| if let dedalus::program::When::Step(step) = given.when { Some(step) } else { None })
-        .max();
-    for (at, &node) in
-        early.iter().chain(nodes.iter().cycle().take(usize::from(wants_fair) * 2 * STEPS * nodes.len())).enumerate()
-    {
-        let step = random_step(&mut simulation, node, if at < early.len() { 0.6 } else { 1.0 }, random);
-        trace.steps.push(simulation.deliver(&step).ok()?);
-        trace.snapshots.push(simulation.whole_snapshot(false).ok()?);
-        let rests = |&node: &NodeId| {
-            let own: Vec<&StepRecord> = trace.steps.iter().rev().filter(|record| record.node == node).take(2).collect();
-            let is_idle = |record: &&StepRecord| {
-                record.delivered.is_empty() && record.sent.is_empty() && Some(record.step) > last_event
-            };
-            own.len() == 2 && own[0].derived == own[1].derived && own.iter().all(is_idle)
+/// Returns what the analysis of the rules claims, and that the outputs settle if the outcome is among the goals.
+fn analyzed_conditions(task: Task<'_>, polarity: &Polarity) -> BTreeSet<(RelationId, Condition)> {
+    let Task { program, analysis, .. } = task;
+    let counting = analysis.counters.iter().map(|counter| program.rules[counter.rule.0 as usize].head.relation);
+    let is_endless = analysis.dependencies.depending_on(counting);
+    let has_flags = super::confluence::trusts_polarity(program, polarity);
+    let compares_all_runs = task.outcome && program.choices.is_empty() && !program.compares_inputs();
+    let mut conditions = BTreeSet::new();
+    for relation in (0..program.relations.len() as u32).map(RelationId) {
+        let flags = polarity.flags(relation);
+        let is_output = compares_all_runs && program.outputs.contains(&relation);
+        let claims = [
+            (Condition::Grows, has_flags && flags.up),
+            (Condition::Shrinks, has_flags && flags.down),
+            (Condition::Timed, has_flags && flags.timed),
+            // Which values a merged column passes through depends on the batches, so its flag is about their parts.
+            (Condition::Occurs, has_flags && flags.occurs && program.relation(relation).lattice.is_none()),
+            (Condition::Settles, has_flags && polarity.standing(relation).settles() || is_output),
+            (Condition::Ends, has_flags && *polarity.standing(relation) == Standing::Ends),
+            (Condition::Finite, has_flags && !is_endless[relation.0 as usize]),
+        ];
+        conditions.extend(claims.into_iter().filter(|claim| claim.1).map(|claim| (relation, claim.0)));
+    }
+    conditions
+}
+
+/// Returns the conditions that decide which schemas of the theory apply to each relation.
+fn structural_conditions(prover: &Prover<'_>) -> Vec<(RelationId, Condition)> {
+    let claims = |at: usize| {
+        let claims = [
+            (Condition::Grows, prover.structure.grows[at]),
+            (Condition::Timed, prover.structure.is_common[at]),
+            (Condition::Ends, prover.rules.predicates[at].ends),
+            (Condition::Finite, prover.structure.is_finite[at]),
+        ];
+        claims.into_iter().filter(|claim| claim.1).map(move |claim| (RelationId(at as u32), claim.0))
+    };
+    (0..prover.task.program.relations.len()).flat_map(claims).collect()
+}
+
+struct Examination<'e> {
+    task: Task<'e>,
+    conditions: BTreeSet<(RelationId, Condition)>,
+    /// The translation of the program, if the proof uses it.
+    rules: Option<&'e Rules>,
+    budget: &'e Budget,
+}
+
+impl Examination<'_> {
+    /// Returns a run in which messages are quick and one in which they are slow, unless a rule fails or a limit is reached.
+    fn simulate(&self, instance: &Program, seed: u64) -> Option<[Trace; 2]> {
+        let random = &mut ChaCha8Rng::seed_from_u64(seed);
+        // With larger integers, a bounded counter may well need more rounds than we wait.
+        let is_small = has_small_integers(instance);
+        let is_watched = |relation| is_small && self.conditions.contains(&(relation, Condition::Finite));
+        let mut run = |haste| Trace::simulate(instance, haste, &is_watched, random, self.budget);
+        Some([run(0.9)?, run(0.2)?])
+    }
+
+    /// Returns a claim that these runs contradict.
+    fn contradiction(&self, instance: &Program, traces: &[Trace; 2]) -> Option<String> {
+        let mut conditions = self.conditions.iter();
+        if let Some((id, condition)) = conditions.find(|(id, condition)| !condition.holds(instance, *id, traces)) {
+            return Some(format!("it assumed that `{}` {}", instance.relation(*id).name, condition.describe()));
+        }
+        let mistranslated = |rules| traces.iter().find_map(|trace| clauses::mistranslated(instance, rules, trace));
+        if let Some(what) = self.rules.and_then(mistranslated) {
+            return Some(format!("it assumed that its axioms describe {what}"));
+        }
+        let mut properties = self.task.properties.iter().map(|&index| &instance.properties[index]);
+        let violated = properties.find(|property| traces.iter().any(|trace| violates(trace, property)))?;
+        Some(format!("it concluded `{}`", instance.show_property(violated)))
+    }
+}
+
+fn violates(trace: &Trace, property: &Property) -> bool {
+    let is_violation = |facts: &BTreeSet<Fact>| contradicts(facts, property);
+    let mut snapshots = trace.snapshots.iter().flatten();
+    if property.kind.is_eventual() {
+        // Earlier snapshots of the loop may still show steps from before it.
+        trace.cycle.is_some() && snapshots.next_back().is_some_and(is_violation)
+    } else {
+        snapshots.chain(trace.steps.iter().map(|record| &record.derived)).any(is_violation)
+    }
+}
+
+/// Whether all integers in the facts and the rules are between -10 and 10.
+fn has_small_integers(instance: &Program) -> bool {
+    fn is_small(value: Value) -> bool {
+        value.integer().is_none_or(|integer| integer.unsigned_abs() < 10)
+            && value.compound().is_none_or(|compound| compound.parts().iter().copied().all(is_small))
+    }
+    let mut written = instance.rules.iter().flat_map(|rule| rule.exprs()).flat_map(Expr::parts);
+    written.all(|part| !matches!(part, Expr::Constant(value) if !is_small(*value)))
+        && instance.facts.iter().flat_map(|given| &given.fact.values).copied().all(is_small)
+}
+
+impl Condition {
+    fn describe(self) -> String {
+        match self {
+            Condition::Grows => "never loses a fact".to_string(),
+            Condition::Shrinks => "never gains a fact".to_string(),
+            Condition::Timed => "has the same facts at the same steps in all runs".to_string(),
+            Condition::Occurs => "has the same facts at some time in all fair runs".to_string(),
+            Condition::Settles => "ends up the same in all fair runs".to_string(),
+            Condition::Ends => "is eventually empty".to_string(),
+            Condition::Finite => format!("is finite, and stops growing within {MAX_ROUNDS} steps"),
+        }
+    }
+
+    /// Returns false if two runs of an instance show that the condition is false for a relation.
+    fn holds(self, instance: &Program, relation: RelationId, traces: &[Trace; 2]) -> bool {
+        let is_below = |one: &StepRecord, other: &StepRecord| {
+            facts_of(one, relation).all(|fact| {
+                other.derived.contains(fact) || facts_of(other, relation).any(|above| instance.is_below(fact, above))
+            })
         };
-        if wants_fair && simulation.buffer().is_empty() && nodes.iter().all(rests) {
-            return Some(Trace { is_fair: true, ..trace });
-        }
-    }
-    Some(trace)
-}
-
-/// States a run as axioms.
-struct Writer<'w> {
-    prover: &'w Prover<'w>,
-    run: &'w Run<'w>,
-    /// The terms for the values of each sort.
-    terms: BTreeMap<Sort, BTreeMap<Value, Term>>,
-}
-
-impl Writer<'_> {
-    fn term(&mut self, value: Value, sort: &Sort) -> Term {
-        let known = self.terms.entry(sort.clone()).or_default();
-        let new = value
-            .integer()
-            .filter(|_| *sort == Sort::Int)
-            .map_or_else(|| overloaded(&format!("value{}", known.len()), Vec::new(), sort.clone()), Term::integer);
-        known.entry(value).or_insert(new).clone()
-    }
-
-    fn node(&mut self, node: NodeId) -> Term {
-        self.term(self.prover.task.program.node_value(node), &self.prover.rules.node_sort())
-    }
-
-    fn atom(&mut self, node: Option<NodeId>, fact: &Fact) -> Atom {
-        let (predicate, prover) = (fact.relation.0 as usize, self.prover);
-        let values: Vec<Value> = node
-            .map(|node| prover.task.program.node_value(node))
-            .into_iter()
-            .chain(fact.values.iter().copied())
-            .collect();
-        let mut arguments: Vec<Term> = values
-            .iter()
-            .rev()
-            .zip(prover.rules.predicates[predicate].sorts.iter().rev())
-            .map(|(&value, sort)| self.term(value, sort))
-            .collect();
-        arguments.reverse();
-        Atom { predicate, arguments }
-    }
-
-    /// Returns the axioms that a relation has exactly the facts of the run, as far as it goes. Adds these facts to `roots`.
-    fn relation(&mut self, id: RelationId, trace: &Trace, roots: &mut Vec<Term>) -> Axiom {
-        let (own, time) = (&self.prover.rules.predicates[id.0 as usize], integer("Time_"));
-        let (general, number) = (self.prover.rules.general(id.0 as usize, "X_"), |at: usize| Term::integer(at as i64));
-        let (mut covered, mut cases) = (Vec::new(), Vec::new());
-        for (at, (record, snapshot)) in trace.steps.iter().zip(&trace.snapshots).enumerate() {
-            let (node, step) = (self.node(record.node), number(record.step as usize));
-            let is_last = trace.is_fair && trace.steps[at + 1..].iter().all(|later| later.node != record.node);
-            let (facts, when, now) = match (own.time, snapshot) {
-                (Time::Global, None) => continue,
-                (Time::Global, Some(facts)) => (facts, time.clone().equals(number(at + 1)), number(at + 1)),
-                (Time::Local, _) if is_last => (&record.derived, step.clone().at_most(time.clone()), step),
-                (Time::Local, _) => (&record.derived, step.clone().equals(time.clone()), step),
-                (Time::Static, _) => (&record.derived, Term::truth(true), step),
-            };
-            let here = (own.time != Time::Global && own.is_located).then(|| general.arguments[0].clone().equals(node));
-            covered.push(Term::all(here.into_iter().chain([when.clone()])));
-            for fact in facts.iter().filter(|fact| fact.relation == id) {
-                let atom = self.atom((own.time != Time::Global).then_some(record.node), fact);
-                cases.push(Term::all([Term::equal_rows(&general.arguments, &atom.arguments), when.clone()]));
-                roots.push(self.run.holds(&atom, &now).asked(0));
-            }
-        }
-        let [covered, listed] = [covered, cases].map(|all| Term::any(all.into_iter().collect::<BTreeSet<_>>()));
-        let holds = self.run.holds(&general, &time);
-        let exactly = Term::all([holds.clone().implies(listed.clone()), listed.implies(holds.clone())]);
-        Axiom::new(format!("run.{}", own.name), vec![Trigger::Mentioned(holds)], covered, exactly)
-    }
-
-    fn axioms(mut self, trace: &Trace) -> Vec<Axiom> {
-        let (program, rules, run, mut roots) = (self.prover.task.program, &self.prover.rules, self.run, Vec::new());
-        rules
-            .constants
-            .iter()
-            .for_each(|one| _ = self.terms.entry(one.term.sort()).or_default().insert(one.value, one.term.clone()));
-        let is_stated = |&id: &RelationId| {
-            let own = &rules.predicates[id.0 as usize];
-            let is_lemma =
-                program.properties.iter().any(|one| one.relation == id && one.promise == Some(Promise::Lemma));
-            // A step does not list the facts of the helper of a `delete` rule.
-            let is_special = is_lemma
-                || program.cancellation(id).is_some()
-                || program.relation(id).builtin
-                || matches!(own.role, Role::BuiltIn(_));
-            !is_special && own.classes.iter().all(|class| !rules.compounds.contains(class))
+        let mut successive = traces.iter().flat_map(Trace::successive_steps);
+        let agree = |summary: fn(&Trace, RelationId) -> Option<BTreeSet<(NodeId, &Fact)>>| {
+            let both = summary(&traces[0], relation).zip(summary(&traces[1], relation));
+            both.is_none_or(|(one, other)| one == other)
         };
-        let relations = (0..program.relations.len() as u32).map(RelationId).filter(is_stated);
-        let mut axioms: Vec<Axiom> = relations.map(|id| self.relation(id, trace, &mut roots)).collect();
-        for (at, record) in (1..).zip(&trace.steps) {
-            let (node, step) = (self.node(record.node), Term::integer(record.step as i64));
-            roots.extend([
-                run.is_step(&node, &step),
-                run.global("clock", [node, step]).equals(Term::integer(at)),
-                run.global("moment", [Term::integer(at)]),
-            ]);
-        }
-        roots.extend(trace.is_fair.then(|| late().equals(Term::integer(trace.steps.len() as i64 + 3))));
-        let any = Term::variable("N_", rules.node_sort());
-        let (is_node, nodes) =
-            (run.global("node", [any.clone()]), program.node_ids().map(|node| self.node(node).equals(any.clone())));
-        axioms.push(Axiom::new("run.nodes", vec![Trigger::Mentioned(is_node.clone())], is_node, Term::any(nodes)));
-        for (sort, terms) in &self.terms {
-            let pairs = terms
-                .values()
-                .enumerate()
-                .flat_map(|(at, one)| terms.values().take(at).map(move |less| (less.clone(), one.clone())));
-            roots.extend(
-                pairs.map(|(less, one)| if *sort == Sort::Int { less.less(one) } else { less.equals(one).negated() }),
-            );
-        }
-        axioms.push(Axiom::fact("run", Term::all(roots)));
-        axioms
-    }
-}
-
-/// Checks the axioms against a random run of the program's instance. The functions that only axioms have, such as the first step
-/// of a fact, may have any values. Returns the certificate of a contradiction as an error, and `None` if there is no such run.
-pub fn check_run(task: Task<'_>, seed: u64, work: u64) -> Option<Result<(), String>> {
-    let budget = Budget { max_facts: MAX_FACTS, ..Budget::default() };
-    let program = Program { order: Order::Any, ..task.program.clone() };
-    let trace = simulate(&program, &mut ChaCha8Rng::seed_from_u64(seed), &budget)?;
-    let size: usize = trace.steps.iter().map(|record| record.derived.len()).sum();
-    (size <= MAX_FACTS && !program.has(Feature::Crashes)).then_some(())?;
-    afresh(|| {
-        let theory = Theory::read(task.theory);
-        let mut prover = Prover::new(task, &theory, Limits { work, ..Limits::FIRST }, &budget);
-        let runs = [Run::new(prover.setting((&prover.rules, &prover.structure), trace.is_fair), "")];
-        let all: BTreeSet<usize> = (0..prover.rules.predicates.len()).collect();
-        all.iter()
-            .filter(|&&at| prover.rules.predicates[at].relation.is_some())
-            .for_each(|&at| _ = runs[0].ever(&prover.rules.general(at, "X_")));
-        let stated = Writer { prover: &prover, run: &runs[0], terms: BTreeMap::new() }.axioms(&trace);
-        let axioms = complete(stated, &runs, &all)
-            .into_iter()
-            .map(|axiom| Axiom { is_lazy: false, cost: axiom.cost / 4, ..axiom })
-            .collect();
-        Some(match prover.refute(vec![(axioms, 1)], Effort { work, depth: 16 }) {
-            Refuted::Refuted(mut refutation) => {
-                refutation.trim(work, &budget);
-                Err(refutation.script())
+        match self {
+            Condition::Grows => successive.all(|(earlier, later)| is_below(earlier, later)),
+            Condition::Shrinks => successive.all(|(earlier, later)| is_below(later, earlier)),
+            Condition::Timed => instance.node_ids().all(|node| {
+                let mut pairs = traces[0].steps_of(node).zip(traces[1].steps_of(node));
+                pairs.all(|(one, other)| facts_of(one, relation).eq(facts_of(other, relation)))
+            }),
+            Condition::Occurs => agree(Trace::occurring),
+            Condition::Settles => agree(Trace::ultimate),
+            Condition::Ends => {
+                let mut repeated = traces.iter().filter_map(Trace::repeated).flatten();
+                repeated.all(|record| facts_of(record, relation).next().is_none())
             }
-            Refuted::Saturated(_) | Refuted::Exhausted(_) => Ok(()),
-        })
-    })
+            Condition::Finite => traces.iter().all(|trace| trace.growing != Some(relation)),
+        }
+    }
 }

@@ -1,4 +1,10 @@
 //! The axioms about one run: the schemas of `theories/runs.smt2` for each predicate, and one axiom for each clause.
+//!
+//! **Names.** The solver identifies functions by their names, so two that share a name would be a false axiom. A name such as
+//! `only-row!12@2.m` consists of a word of the theory, `!` and a column, `@2` for the second run, and `.` and a predicate. Functions
+//! of values continue with `/` and their sorts, symbols start with `^`, and the Skolem functions of an axiom continue its name
+//! with `?`. No part contains a separator that can follow it, because the names of relations and symbols are escaped
+//! ([`super::rules::escaped`]). So a name can be taken apart in only one way.
 
 mod values;
 
@@ -424,8 +430,7 @@ impl<'s> Run<'s> {
             laws.extend(
                 (is_fair && structure.is_finite[predicate] && own.time == Time::Local).then_some("facts-begin-early"),
             );
-            // Observers have facts at positions before the run too, so there may be no first one.
-            laws.truncate(if own.time == Time::Global && !own.is_kept { 1 } else { laws.len() });
+            laws.truncate(if own.has_first_step() { laws.len() } else { 1 });
             let comment = origins(rules.clauses_of(predicate));
             axioms.extend(
                 self.schemas(&laws, &about, &format!(".{}", own.name))

@@ -79,8 +79,8 @@ pub enum Evidence {
     Query(Box<Refutation>),
     /// An argument without a query, and the claims that it rests on.
     Argument(&'static str, Vec<usize>),
-    /// An inductive invariant over states: its parts, and a title and a refuted query for each obligation.
-    Invariant(Vec<String>, Vec<(String, Refutation)>),
+    /// An inductive invariant over states: its numbered parts, their texts, and a title and a refuted query for each obligation.
+    Invariant { parts: Vec<(usize, Guess)>, texts: Vec<String>, queries: Vec<(String, Refutation)> },
 }
 
 #[derive(Debug)]
@@ -93,6 +93,8 @@ pub struct Entry {
     pub instead: Vec<usize>,
     /// The guess that it is.
     pub guess: Option<Guess>,
+    /// If it comes from [`Prover::stronger`]: the arguments, and its index in the result.
+    pub stronger: Option<(usize, bool, usize)>,
     /// The last model of the latest failed query, and whether it violates no instance that was tried.
     pub picture: Option<(Picture, bool)>,
     /// The work that this query was given, and the number of proved claims at that time.
@@ -146,7 +148,7 @@ impl<'p> Prover<'p> {
             let claim = match (rules.lemmas.iter().find(|lemma| lemma.0 == property.relation), property.kind) {
                 (Some((_, body)), _) => Claim::Never(Lemma::new(rules, body.clone())),
                 (None, PropertyKind::Reachable) => continue,
-                (None, PropertyKind::Never) if own.time != Time::Global || own.is_kept => {
+                (None, PropertyKind::Never) if own.has_first_step() => {
                     Claim::Never(Lemma::new(rules, vec![Literal::Positive(rules.general(predicate, "X_"))]))
                 }
                 (None, kind) => Claim::Snapshots(kind, predicate),
@@ -165,6 +167,7 @@ impl<'p> Prover<'p> {
             property: None,
             instead: Vec::new(),
             guess: None,
+            stronger: None,
             picture: None,
             tried: (0, 0),
         });
@@ -231,7 +234,7 @@ impl<'p> Prover<'p> {
     pub fn query(&self, claim: usize, hypotheses: &[usize]) -> Vec<Axiom> {
         let own = &self.entries[claim].claim;
         let setting = self.setting((&self.rules, &self.structure), own.is_fair());
-        let marks: &[_] = if matches!(own, Claim::Ever(_) | Claim::Late(_)) { &["", "2"] } else { &[""] };
+        let marks: &[_] = if matches!(own, Claim::Ever(_) | Claim::Late(_)) { &["", "@2"] } else { &[""] };
         let runs: Vec<Run<'_>> = marks.iter().map(|mark| Run::new(setting, mark)).collect();
         let (mut axioms, near) = (counterexample(own, &runs), self.structure.cone(own.predicates()));
         let mut predicates: BTreeSet<usize> = near.iter().copied().chain(assumed(&self.rules)).collect();

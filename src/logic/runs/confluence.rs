@@ -11,6 +11,7 @@ use super::covers_fair_runs;
 use super::rules::{Literal, Role, Time};
 use super::samples::Doubts;
 use crate::refute::Effort;
+use analysis::Polarity;
 use dedalus::program::{Program, RelationId, RuleKind};
 
 /// The claims that make a program confluent, or the first predicate on which runs may differ.
@@ -20,6 +21,11 @@ pub type Agreement = Result<Vec<usize>, usize>;
 const DEPTH: u32 = 36;
 
 type Kind = fn(usize) -> Claim;
+
+/// Returns whether the flags of temporal polarity are true of all instances of a program.
+pub fn trusts_polarity(program: &Program, polarity: &Polarity) -> bool {
+    program.is_within(analysis::theorem::supports) && program.computed_facts.is_none() && polarity.is_valid(program)
+}
 
 impl Prover<'_> {
     /// Tries to prove the goals about fair runs. Returns the result for confluence, if `outcome` asks for it.
@@ -104,8 +110,7 @@ impl Prover<'_> {
             }
             self.argue(Claim::Late, rule.offer.0 as usize, "inputs end", Vec::new());
         }
-        let is_plain = program.is_within(crate::semantic::supports) && program.computed_facts.is_none();
-        if !is_plain || !polarity.is_confluent(&Program { outputs: Vec::new(), ..program.clone() }) {
+        if !program.is_within(crate::semantic::supports) || !trusts_polarity(program, polarity) {
             return;
         }
         for at in 0..program.relations.len() {
@@ -169,12 +174,35 @@ impl Prover<'_> {
     fn try_stays(&mut self, predicate: usize, effort: Effort) {
         if let Role::Aggregate(_, members) = self.rules.predicates[predicate].role
             && !self.is_doubted(Claim::Stays, predicate)
-            && let Some(stays) = self.try_claim(Claim::Stays, members, effort)
-            && let Some(complete) = self.try_claim(Claim::Complete, predicate, effort)
+            && self.try_claim(Claim::Stays, members, effort).is_some()
+            && self.try_claim(Claim::Complete, predicate, effort).is_some()
+        {
+            self.conclude_stays(predicate);
+        }
+        self.try_claim(Claim::Stays, predicate, effort);
+    }
+
+    fn conclude_stays(&mut self, predicate: usize) {
+        if let Role::Aggregate(_, members) = self.rules.predicates[predicate].role
+            && let Some(stays) = self.known(Claim::Stays, members)
+            && let Some(complete) = self.known(Claim::Complete, predicate)
         {
             self.argue(Claim::Stays, predicate, "its groups never change", vec![stays, complete]);
         }
-        self.try_claim(Claim::Stays, predicate, effort);
+    }
+
+    /// Returns the argument by which a claim about fair runs follows from the proved ones without a query, if there is one.
+    pub fn argue_again(&mut self, claim: usize) -> Option<&'static str> {
+        let (Claim::Ever(at) | Claim::Late(at) | Claim::Stays(at)) = self.entries[claim].claim else { return None };
+        self.start();
+        self.conclude(&self.structure.components[self.structure.component[at]].clone());
+        self.conclude_stays(at);
+        if let Some(Evidence::Argument(argument, _)) = self.entries[claim].evidence { Some(argument) } else { None }
+    }
+
+    /// Returns whether the proved claims make each output the same in all runs.
+    pub fn is_confluent(&self) -> bool {
+        self.task.program.outputs.iter().all(|output| self.settled(output.0 as usize).is_some())
     }
 
     /// Returns the claim by which an output is the same in all runs. A common predicate needs none.
@@ -186,9 +214,7 @@ impl Prover<'_> {
     fn prove_confluence(&mut self) -> Agreement {
         self.start();
         let outputs: Vec<usize> = self.task.program.outputs.iter().map(|output| output.0 as usize).collect();
-        let (cone, is_open) = (self.structure.cone(outputs.clone()), |prover: &Self| {
-            outputs.iter().any(|&at| prover.settled(at).is_none())
-        });
+        let cone = self.structure.cone(outputs.clone());
         let is_member = |prover: &Self, at: usize| {
             let is_of = |role: Role| matches!(role, Role::Aggregate(_, members) if members == at);
             !prover.structure.grows[at] && prover.rules.predicates.iter().any(|other| is_of(other.role))
@@ -206,7 +232,7 @@ impl Prover<'_> {
         ] {
             for component in &components {
                 self.conclude(component);
-                if !is_open(self) || self.rules.predicates[component[0]].role == Role::Arbitrary {
+                if self.is_confluent() || self.rules.predicates[component[0]].role == Role::Arbitrary {
                     continue;
                 }
                 let wanted: Vec<usize> = component.iter().copied().filter(|&at| !is_member(self, at)).collect();

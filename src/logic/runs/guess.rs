@@ -9,18 +9,19 @@ use super::translate::compare;
 use crate::terms::Term;
 use dedalus::program::{self as checked, Comparator, Expr, HeadTerm, Program, RelationId, Spelling, Value};
 use semantics::budget::Budget;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// The maximum number of guesses of each kind.
 const MAX_GUESSES: usize = 96;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Operand {
     Variable(usize),
     Constant(Value),
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Mode {
     Present,
     /// Present in the step of the first atom, or before it.
@@ -30,7 +31,7 @@ pub enum Mode {
 }
 
 /// A body that may have no match.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Guess {
     /// Each atom has a predicate, and a variable for each column.
     pub atoms: Vec<(Mode, usize, Vec<usize>)>,
@@ -38,6 +39,14 @@ pub struct Guess {
 }
 
 impl Guess {
+    /// Returns whether a guess from a certificate has atoms, each of an allowed predicate and with all its columns.
+    pub fn fits(&self, rules: &Rules, is_allowed: &dyn Fn(usize) -> bool) -> bool {
+        let fits = |(_, at, row): &(Mode, usize, Vec<usize>)| {
+            is_allowed(*at) && row.len() == rules.predicates[*at].sorts.len()
+        };
+        !self.atoms.is_empty() && self.atoms.iter().all(fits)
+    }
+
     /// Returns whether some facts match the body. Only its first tests count.
     pub fn matches(&self, facts: &Facts, tests: usize) -> bool {
         let count = self.atoms.iter().flat_map(|atom| &atom.2).max().map_or(0, |last| last + 1);

@@ -1,4 +1,5 @@
 //! Random instances of a program that satisfy its assumptions: its own one with a few changes, or new ones with up to five nodes.
+#![expect(clippy::disallowed_fields, clippy::disallowed_methods, reason = "this module varies one instance")]
 
 mod exclude;
 
@@ -39,6 +40,8 @@ pub struct Instance {
 pub struct Generator {
     /// The program with further symbols: first for nodes, then for values.
     program: Program,
+    /// Whether the program has more than [`MAX_FACTS`] facts. Then `program` has none of them.
+    is_large: bool,
     new: Vec<Value>,
     /// The input relations that some rule reads, with the values for each column. `None` stands for the nodes.
     relations: Vec<(RelationId, Vec<Option<Vec<Value>>>)>,
@@ -120,8 +123,14 @@ impl Generator {
         named.extend(
             program.nodes.iter().filter(|node| !roles.is_empty() && roles.iter().all(|role| !role.1.contains(node))),
         );
+        let is_large = program.facts.len() > MAX_FACTS;
         Generator {
-            program: Program { symbols, ..program.clone() },
+            program: Program {
+                symbols,
+                facts: if is_large { Vec::new() } else { program.facts.clone() },
+                ..program.clone()
+            },
+            is_large,
             new,
             relations,
             roles,
@@ -134,20 +143,14 @@ impl Generator {
     pub fn instance(&self, seed: u64) -> Option<Instance> {
         let (random, own) = (&mut ChaCha8Rng::seed_from_u64(seed), &self.program);
         let (mut nodes, mut inputs): (BTreeSet<Value>, _) = (own.nodes.iter().copied().collect(), own_inputs(own));
-        if own.facts.len() > MAX_FACTS {
+        if self.is_large && (seed == 0 || !seed.is_multiple_of(3)) {
             return None;
         } else if seed == 0 {
             return self.with(&nodes, inputs);
         }
         if seed.is_multiple_of(3) || nodes.is_empty() {
-            let count =
-                random.random_range(1..=MAX_NODES.min(2 + seed as usize / 16)).max(self.roles.len() + self.named.len());
-            let others = own.nodes.iter().chain(&self.new[..MAX_NODES]).filter(|node| !self.named.contains(node));
-            (nodes, inputs) = (self.named.iter().chain(others).copied().take(count).collect(), BTreeSet::new());
-            for relation in &self.relations {
-                (0..random.random_range(0..=2 * nodes.len()))
-                    .for_each(|_| inputs.extend(self.random_input(relation, &nodes, random)));
-            }
+            nodes = self.network(random.random_range(1..=MAX_NODES.min(2 + seed as usize / 16)));
+            inputs = self.random_inputs(&nodes, random);
         } else {
             if let Some(&model) =
                 own.nodes.choose(random).filter(|_| nodes.len() < MAX_NODES && random.random_bool(0.25))
@@ -171,6 +174,61 @@ impl Generator {
             }
         }
         self.repair(&nodes, inputs, random)
+    }
+
+    /// Iterates over a few hundred instances that satisfy the assumptions, perhaps with repetitions. The first ones are the
+    /// program's own, and the smallest network without and with facts. Then random ones alternate with ones in which a fact has a
+    /// value of an unexpected kind, such as a symbol or a set where the program has integers.
+    pub fn varied(&self) -> impl Iterator<Item = Instance> {
+        const TRIES: u64 = 128;
+        let random = &mut ChaCha8Rng::seed_from_u64(0);
+        let smallest = self.network(1);
+        let inputs = self.random_inputs(&smallest, random);
+        let first =
+            [self.instance(0), self.repair(&smallest, BTreeSet::new(), random), self.repair(&smallest, inputs, random)];
+        let compounds = [Value::set(Vec::new()), Value::set(vec![Value::Int(1)]), Value::tuple(vec![Value::Int(1); 2])];
+        let values: Vec<Value> = compounds.into_iter().flatten().chain([self.new[MAX_NODES], Value::Int(-1)]).collect();
+        let mut oddities = Vec::new();
+        for (index, (_, columns)) in self.relations.iter().enumerate() {
+            oddities
+                .extend((0..columns.len()).flat_map(|column| values.iter().map(move |&value| (index, column, value))));
+        }
+        oddities.shuffle(random);
+        let pair = move |seed: u64| {
+            let odd = oddities.pop().and_then(|(index, column, value)| self.odd_instance(seed, index, column, value));
+            odd.into_iter().chain(self.instance(seed))
+        };
+        // The assumptions may allow hardly any instance but the program's own.
+        first.into_iter().flatten().chain((1..TRIES).flat_map(pair)).chain((0..TRIES).map_while(|_| self.instance(0)))
+    }
+
+    /// Returns the program's own instance or a random one, with a value in one fact of the input relation with this index.
+    fn odd_instance(&self, seed: u64, index: usize, column: usize, value: Value) -> Option<Instance> {
+        let random = &mut ChaCha8Rng::seed_from_u64(seed);
+        let Instance { mut inputs, program } = self.instance(0).or_else(|| self.instance(3 * seed))?;
+        let nodes = program.nodes.into_iter().collect();
+        let old = inputs.iter().find(|input| input.2.relation == self.relations[index].0).cloned();
+        let mut input = old.or_else(|| self.random_input(&self.relations[index], &nodes, random))?;
+        inputs.remove(&input);
+        input.2.values[column] = value;
+        inputs.insert(input);
+        self.repair(&nodes, inputs, random)
+    }
+
+    /// Returns a network with this many nodes, or with more if the program needs them.
+    fn network(&self, count: usize) -> BTreeSet<Value> {
+        let others = self.program.nodes.iter().chain(&self.new[..MAX_NODES]).filter(|node| !self.named.contains(node));
+        self.named.iter().chain(others).copied().take(count.max(self.roles.len() + self.named.len())).collect()
+    }
+
+    fn random_inputs(&self, nodes: &BTreeSet<Value>, random: &mut ChaCha8Rng) -> BTreeSet<Input> {
+        let mut inputs = BTreeSet::new();
+        for relation in &self.relations {
+            for _ in 0..random.random_range(0..=2 * nodes.len()) {
+                inputs.extend(self.random_input(relation, nodes, random));
+            }
+        }
+        inputs
     }
 
     fn random_input(
@@ -310,6 +368,9 @@ impl Generator {
             Program { nodes: nodes.iter().copied().collect(), facts: Vec::new(), delivery, ..own.clone() };
         let mut facts = Vec::new();
         for (node, when, fact) in inputs {
+            if let Some((lattice, &last)) = own.relation(fact.relation).lattice.as_ref().zip(fact.values.last()) {
+                (lattice.admit(last) == Ok(Some(last))).then_some(())?;
+            }
             facts.push(InitialFact {
                 node: program.node_of(*node)?,
                 when: *when,

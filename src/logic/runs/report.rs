@@ -1,14 +1,12 @@
-//! Says what each proof rests on, and writes the certificate.
+//! Says what each proof rests on.
 
 use super::claims::{Claim, Evidence, Prover};
 use super::confluence::Agreement;
 use super::rules::{Assumption, Statement};
 use super::{Finding, Findings, story};
-use crate::refute::Refutation;
 use crate::terms::Source;
 use dedalus::program::{Feature, RelationId};
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 
 /// The faults under which a proved property also holds, in any number.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -73,7 +71,7 @@ impl Prover<'_> {
                     sources.extend(refutation.sources());
                 }
                 Some(Evidence::Argument(_, needs)) => open.extend(needs.iter()),
-                Some(Evidence::Invariant(_, queries)) => {
+                Some(Evidence::Invariant { queries, .. }) => {
                     sources.extend(
                         queries.iter().flat_map(|(_, refutation)| refutation.sources()).chain([Source::NoDuplicates]),
                     );
@@ -107,8 +105,8 @@ impl Prover<'_> {
             let entry = &self.entries[claim];
             proof.properties.extend(entry.property.filter(|_| !claims.contains(&claim)));
             proof.lemmas.extend(entry.guess.is_some().then(|| self.describe(claim)));
-            if let Some(Evidence::Invariant(parts, _)) = &entry.evidence {
-                proof.invariants.extend(parts.iter().cloned());
+            if let Some(Evidence::Invariant { texts, .. }) = &entry.evidence {
+                proof.invariants.extend(texts.iter().cloned());
                 has_steps = true;
             }
             if let Claim::Ever(at) | Claim::Late(at) = entry.claim {
@@ -185,28 +183,9 @@ impl Prover<'_> {
         };
         let cone = self.structure.cone(open);
         findings.unread = self.rules.unread.iter().filter(|(at, _)| cone.contains(at)).map(|(_, span)| *span).collect();
-        for &claim in all.iter().filter(|_| self.limits.certifies) {
-            self.certify(claim, &mut findings.certificate);
+        if self.limits.certifies && (!all.is_empty() || findings.of(None).and_then(Finding::proof).is_some()) {
+            findings.certificate = self.certificate(&all);
         }
         Findings { queries: self.queries, work: self.work, ..findings }
-    }
-
-    fn certify(&self, claim: usize, text: &mut String) {
-        let _ = writeln!(text, "\n; ==== Claim {claim}: {}", self.describe(claim).replace(['\n', '\r'], " "));
-        let script = |text: &mut String, refutation: &Refutation| _ = writeln!(text, "{}(reset)", refutation.script());
-        match &self.entries[claim].evidence {
-            Some(Evidence::Query(refutation)) => script(text, refutation),
-            Some(Evidence::Argument(argument, needs)) => {
-                let needs: String = needs.iter().map(|need| format!(", claim {need}")).collect();
-                let _ = writeln!(text, "; No query: {argument}{needs}.");
-            }
-            Some(Evidence::Invariant(_, queries)) => {
-                for (title, refutation) in queries {
-                    let _ = writeln!(text, "; ---- {}", title.replace(['\n', '\r'], " "));
-                    script(text, refutation);
-                }
-            }
-            None => {}
-        }
     }
 }

@@ -83,6 +83,14 @@ pub struct Predicate {
     pub is_part: bool,
 }
 
+impl Predicate {
+    /// Whether a fact that ever holds does so for a first time, as an induction needs. Observers also have facts at the
+    /// positions before the run, of which there is no first.
+    pub fn has_first_step(&self) -> bool {
+        self.time != Time::Global || self.is_kept
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Atom {
     pub predicate: usize,
@@ -188,8 +196,18 @@ pub struct Rules {
     /// The predicates for `node` and `step`.
     pub node: usize,
     pub step: usize,
+    /// The arbitrary predicate that holds in the steps after which a node restarts.
+    pub restarts: Option<usize>,
     /// The rules that have no clauses, because they use values that the axioms do not describe, each with its predicate.
     pub unread: Vec<(usize, Span)>,
+}
+
+/// Returns a text of the program as part of a name for the solver. Different texts give different results, and these contain
+/// only letters, digits, `_` and `%`.
+pub fn escaped(text: &str) -> String {
+    let escape =
+        |c: char| if c.is_ascii_alphanumeric() || c == '_' { c.to_string() } else { format!("%{:x}%", c as u32) };
+    text.chars().map(escape).collect()
 }
 
 /// A predicate, one that it reads, the kind of the clause, and whether it reads it positively.
@@ -220,7 +238,7 @@ impl Rules {
         })
     }
 
-    /// Adds a predicate. Its name gets a number if it is taken.
+    /// Adds a predicate. Its name gets a number if it is taken. Whatever comes from the program must be [`escaped`].
     pub fn add(
         &mut self,
         name: &str,
@@ -229,10 +247,9 @@ impl Rules {
         role: Role,
         columns: (Vec<usize>, Vec<Sort>),
     ) -> usize {
-        let plain: String = name.chars().map(|c| if c.is_ascii_alphanumeric() || c == '.' { c } else { '_' }).collect();
-        let is_taken = self.predicates.iter().any(|other| other.name == plain);
+        let is_taken = self.predicates.iter().any(|other| other.name == name);
         self.predicates.push(Predicate {
-            name: if is_taken { format!("{plain}~{}", self.predicates.len()) } else { plain },
+            name: if is_taken { format!("{name}~{}", self.predicates.len()) } else { name.to_string() },
             relation: None,
             classes: columns.0,
             sorts: columns.1,
@@ -400,7 +417,9 @@ impl Structure {
                 predicates[head].is_projection && predicates[head].time == Time::Local && is_carried[read];
             reads[head].insert(read);
         }
-        let is_finite = closed(&|at| !predicates[at].is_endless, &|finite, edge| finite[edge.1]);
+        // The analysis of counters does not read history rules, which can count too.
+        let is_bounded = |at: usize| !predicates[at].is_endless && predicates[at].time != Time::Global;
+        let is_finite = closed(&is_bounded, &|finite, edge| finite[edge.1]);
         let within_step = components(&[RuleKind::Deductive]).1;
         Structure { reads, components: all, component, within_step, grows, is_carried, is_common, is_finite }
     }

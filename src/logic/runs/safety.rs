@@ -124,37 +124,46 @@ impl Prover<'_> {
         }
     }
 
-    /// Adds a lemma for each rule of a property about snapshots. It says more, because its atoms need not hold at the same time.
-    /// With `is_exact`, does so only if all these atoms stay true. Then the lemmas are tried instead of the property.
-    /// For a lemma with `notin`, adds the one that looks back.
-    pub fn add_stronger(&mut self, goal: usize, is_exact: bool) {
+    /// Adds the lemmas of [`Self::stronger`]. Exact ones are tried instead of a property about snapshots.
+    fn add_stronger(&mut self, goal: usize, is_exact: bool) {
+        if !self.entries[goal].instead.is_empty() {
+            return;
+        }
+        for (index, lemma) in self.stronger(goal, is_exact).into_iter().enumerate() {
+            let claim = self.add(Claim::Never(lemma));
+            self.entries[claim].stronger = Some((goal, is_exact, index));
+            if is_exact && matches!(self.entries[goal].claim, Claim::Snapshots(..)) {
+                self.entries[goal].instead.push(claim);
+            }
+        }
+    }
+
+    /// Returns a lemma for each rule of a property about snapshots. It says more, because its atoms need not hold at the same
+    /// time. With `is_exact`, does so only if all these atoms stay true. For a lemma with `notin`, returns the one that looks back.
+    pub fn stronger(&self, goal: usize, is_exact: bool) -> Vec<Lemma> {
         let is_local = |literal: &Literal| matches!(literal, Literal::Negative(atom) if self.rules.predicates[atom.predicate].time == Time::Local);
         let predicate = match &self.entries[goal].claim {
             Claim::Snapshots(PropertyKind::Never, predicate) => *predicate,
             Claim::Never(lemma) if is_exact && lemma.body.iter().any(is_local) => {
-                self.add(Claim::Never(Lemma { looks_back: true, ..lemma.clone() }));
-                return;
+                return vec![Lemma { looks_back: true, ..lemma.clone() }];
             }
-            _ => return,
+            _ => return Vec::new(),
         };
         let is_plain = |literal: &Literal| match literal {
             Literal::Positive(atom) => {
                 let own = &self.rules.predicates[atom.predicate];
                 let stays = own.time == Time::Static || self.structure.grows[atom.predicate];
-                (own.time != Time::Global || own.is_kept) && own.role != Role::BuiltIn("step") && (stays || !is_exact)
+                own.has_first_step() && own.role != Role::BuiltIn("step") && (stays || !is_exact)
             }
             Literal::Negative(atom) => self.rules.predicates[atom.predicate].time == Time::Static,
             _ => true,
         };
         let (bodies, others): (Vec<_>, Vec<_>) =
             self.rules.clauses_of(predicate).partition(|clause| clause.body.iter().all(is_plain));
-        if !self.entries[goal].instead.is_empty() || is_exact && !others.is_empty() {
-            return;
+        if is_exact && !others.is_empty() {
+            return Vec::new();
         }
-        let lemmas: Vec<Lemma> =
-            bodies.into_iter().map(|clause| Lemma::new(&self.rules, clause.body.clone())).collect();
-        let claims: Vec<usize> = lemmas.into_iter().map(|lemma| self.add(Claim::Never(lemma))).collect();
-        self.entries[goal].instead.extend(claims.iter().filter(|_| is_exact));
+        bodies.into_iter().map(|clause| Lemma::new(&self.rules, clause.body.clone())).collect()
     }
 
     /// Guesses invariants and lemmas, and tries the goals about all runs again. With `outcome`, also guesses lemmas about outputs.

@@ -1,4 +1,5 @@
 //! Random runs of random instances, with the reference evaluator. They only discard guesses, so no proof depends on them.
+#![expect(clippy::disallowed_fields, clippy::disallowed_methods, reason = "this module runs single instances")]
 
 use super::instances::Generator;
 use super::rules::Rules;

@@ -32,22 +32,35 @@ const MAX_PARTS: usize = 64;
 type Part = Option<usize>;
 
 impl Prover<'_> {
-    /// Looks for an invariant that implies a goal, unless it is proved.
-    pub fn find_invariant(&mut self, goal: usize, samples: &Samples) {
-        let predicate = match self.entries[goal].claim {
-            _ if self.is_proved(goal) => return,
-            Claim::Snapshots(PropertyKind::Never, predicate) => predicate,
-            Claim::Never(ref lemma) => match (
-                &lemma.subject,
-                self.entries[goal].property.map(|index| self.task.program.properties[index].relation),
-            ) {
-                (Some(subject), Some(relation)) if subject.predicate == relation.0 as usize => subject.predicate,
-                _ => return,
-            },
-            _ => return,
+    /// Returns the transition system for a goal, if an invariant over states can prove it.
+    fn system(&self, goal: usize) -> Option<System> {
+        let relation = self.task.program.properties[self.entries[goal].property?].relation.0 as usize;
+        let predicate = match &self.entries[goal].claim {
+            Claim::Snapshots(PropertyKind::Never, predicate) => *predicate,
+            Claim::Never(lemma) => Some(lemma.subject.as_ref()?.predicate).filter(|&subject| subject == relation)?,
+            _ => return None,
         };
         let duplicates = self.setting((&self.rules, &self.structure), false).duplicates;
-        let Some(mut system) = System::new(&self.rules, &self.structure, predicate, duplicates) else { return };
+        System::new(&self.rules, &self.structure, predicate, duplicates)
+    }
+
+    /// Returns the axioms of the queries which show that a goal and some numbered parts are an inductive invariant: two for the
+    /// goal and for each part. Returns `None` if the goal cannot have such an invariant.
+    pub fn invariant_queries(&self, goal: usize, parts: &[(usize, Guess)]) -> Option<Vec<Vec<Axiom>>> {
+        let mut system = self.system(goal)?;
+        let is_aspect = |at: usize| system.aspects().any(|(_, aspect)| aspect == at);
+        let candidates: BTreeMap<usize, Guess> = parts.iter().cloned().collect();
+        let is_valid =
+            candidates.len() == parts.len() && parts.iter().all(|(_, part)| part.fits(&system.rules, &is_aspect));
+        (is_valid && parts.len() <= MAX_PARTS).then_some(())?;
+        let all: Vec<Part> = std::iter::once(None).chain(parts.iter().map(|(number, _)| Some(*number))).collect();
+        let obligations = all.iter().flat_map(|&part| [(part, None), (part, Some(&all[..]))]);
+        Some(obligations.map(|(part, given)| self.axioms(&mut system, &|at| &candidates[&at], part, given)).collect())
+    }
+
+    /// Looks for an invariant that implies a goal, unless it is proved.
+    pub fn find_invariant(&mut self, goal: usize, samples: &Samples) {
+        let Some(mut system) = (!self.is_proved(goal)).then(|| self.system(goal)).flatten() else { return };
         let limit = self.work + self.limits.query;
         let candidates = candidates(&system, samples, (&mut self.work, limit), self.budget);
         let (mut parts, mut dropped) = (vec![None], vec![false; candidates.len()]);
@@ -86,38 +99,39 @@ impl Prover<'_> {
             }
         }
         let (mut open, mut texts, mut queries) = (vec![None], Vec::new(), Vec::new());
+        let mut needed = Vec::new();
         while let Some(part) = open.pop() {
             let Some(([start, step], needs)) = proofs.remove(&part) else { continue };
             let text = part.map(|at| format!("never {}", system.show(self.task.program, &candidates[at])));
             let title = text.clone().unwrap_or_else(|| self.describe(goal));
             queries.extend([(format!("in the first state: {title}"), start), (format!("after a step: {title}"), step)]);
             texts.extend(text);
+            needed.extend(part.map(|at| (at, candidates[at].clone())));
             open.extend(needs);
         }
-        self.entries[goal].evidence = Some(Evidence::Invariant(texts, queries));
+        self.entries[goal].evidence = Some(Evidence::Invariant { parts: needed, texts, queries });
     }
 
-    /// Shows that a part holds after a step from a state with the parts `given`. Without them, shows that it holds at the start.
-    fn obligation(
-        &mut self,
+    /// Returns axioms that have no model if a part holds after each step from a state with the parts `given`. Without these,
+    /// the axioms have none if it holds at the start.
+    fn axioms<'g>(
+        &self,
         system: &mut System,
-        candidates: &[Guess],
+        candidate: &dyn Fn(usize) -> &'g Guess,
         part: Part,
         given: Option<&[Part]>,
-    ) -> Result<Refutation, Option<Picture>> {
-        let after =
-            system.body(part.map(|at| &candidates[at]), if given.is_some() { system::AFTER } else { system::START });
-        let before: Vec<Vec<Literal>> = given
-            .into_iter()
-            .flatten()
-            .map(|part| system.body(part.map(|at| &candidates[at]), system::BEFORE))
-            .collect();
+    ) -> Vec<Axiom> {
+        let after = system.body(part.map(candidate), if given.is_some() { system::AFTER } else { system::START });
+        let given = given.unwrap_or_default();
+        let before: Vec<Vec<Literal>> =
+            given.iter().map(|part| system.body(part.map(candidate), system::BEFORE)).collect();
         let structure = Structure::of(&system.rules);
         let run = Run::new(self.setting((&system.rules, &structure), false), "");
         let goal = Term::all([run.read_ever(&after).matched(), run.global("node", [system.actor.clone()])]);
         let mut axioms = vec![Axiom::fact("counterexample", goal).because(Source::Goal, "")];
         for (at, body) in before.iter().enumerate() {
-            let axiom = run.read_ever(body).implying(format!("invariant.{at}"), Term::truth(false));
+            let name = given[at].map_or("invariant.goal".to_string(), |number| format!("invariant.{number}"));
+            let axiom = run.read_ever(body).implying(name, Term::truth(false));
             // These numbers are beyond those of all claims.
             axioms.extend(
                 axiom.map(|axiom| axiom.because(Source::Claim(self.entries.len() + at), "a part of the invariant")),
@@ -125,7 +139,18 @@ impl Prover<'_> {
         }
         let read = before.iter().chain([&after]).flatten().filter_map(|literal| Some(literal.atom()?.predicate));
         let cone = structure.cone(read.chain(assumed(&system.rules)));
-        let axioms = complete(axioms, &[run], &cone);
+        complete(axioms, &[run], &cone)
+    }
+
+    /// Tries to refute [`Self::axioms`]. Returns a counterexample to induction if the solver has one.
+    fn obligation(
+        &mut self,
+        system: &mut System,
+        candidates: &[Guess],
+        part: Part,
+        given: Option<&[Part]>,
+    ) -> Result<Refutation, Option<Picture>> {
+        let axioms = self.axioms(system, &|at| &candidates[at], part, given);
         let outcome = self.refute(vec![(axioms, 1)], Effort { depth: 400, ..self.effort(32) });
         match outcome {
             Refuted::Refuted(mut refutation) => {

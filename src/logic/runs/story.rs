@@ -110,7 +110,7 @@ pub fn of_run(program: &Program, rules: &Rules, picture: &Picture, is_saturated:
         }
         let parent = effects.find_map(|effect| shown[effect]).unwrap_or(count);
         let Some((word, predicate)) =
-            owner(rules, fact).filter(|(word, _)| ["r", "r2", "ever", "ever2"].contains(word))
+            owner(rules, fact).filter(|(word, _)| ["r", "r@2", "ever", "ever@2"].contains(word))
         else {
             continue;
         };

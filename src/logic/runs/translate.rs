@@ -12,13 +12,13 @@
 mod body;
 mod premises;
 
-use super::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Summary, Time};
+use super::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Summary, Time, escaped};
 use super::sorts::{Classes, NODES};
 use crate::terms::{Sort, Term};
 pub use body::compare;
 use body::{Body, Unread};
 use dedalus::lattice::Lattice;
-use dedalus::program::{Feature, InitialFact, Kind, Program, RelationId, Rule, RuleKind, When};
+use dedalus::program::{Feature, Kind, Program, RelationId, Rule, RuleKind, When};
 pub use premises::roles;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -91,12 +91,11 @@ impl Translator<'_> {
                 Kind::Idb => Role::Derived,
                 Kind::Static | Kind::Event => Role::Input,
             };
-            let number = self.add(&relation.name, time, !relation.observer, role, classes);
+            let number = self.add(&escaped(&relation.name), time, !relation.observer, role, classes);
             let predicate = &mut self.rules.predicates[number];
             predicate.relation = (!program.helpers.contains(&id)).then_some(id);
             predicate.is_kept = program.is_history(id);
-            let is_lasting = |given: &InitialFact| given.fact.relation == id && given.when == When::Always;
-            predicate.ends = role == Role::Input && time == Time::Local && !program.facts.iter().any(is_lasting);
+            predicate.ends = role == Role::Input && time == Time::Local && !program.premises.lasting.contains(&id);
         }
         self.rules.node = self.add("node", Time::Static, false, Role::BuiltIn("node"), vec![NODES]);
         self.rules.step = self.add("step", Time::Local, true, Role::BuiltIn("step"), vec![NODES]);
@@ -255,7 +254,7 @@ impl Translator<'_> {
     /// Gives all terms their final sorts.
     fn finish(mut self) -> Rules {
         self.drop_shared_locations();
-        let Translator { mut rules, classes, .. } = self;
+        let Translator { mut rules, classes, restarts, .. } = self;
         // Such a relation may copy a counter, and no clause shows that.
         rules
             .unread
@@ -290,7 +289,7 @@ impl Translator<'_> {
         terms.extend(bodies.into_iter().flatten().flat_map(Literal::terms_mut));
         terms.into_iter().for_each(|term| *term = classes.with_final_sorts(term));
         let node_sort: Sort = classes.sort(NODES);
-        Rules { node_class: NODES, node_sort: Some(node_sort), ..rules }
+        Rules { node_class: NODES, node_sort: Some(node_sort), restarts: restarts.map(|[before, _]| before), ..rules }
     }
 }
 

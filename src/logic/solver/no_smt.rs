@@ -25,3 +25,8 @@ pub fn truths(_script: &str, _assertions: usize, _terms: &[String], _work: u32, 
 pub fn satisfiable(_script: &str, _assertions: usize, _work: u32, _budget: &Budget) -> Answer {
     Answer::Unknown("built without a solver".to_string())
 }
+
+/// Returns [`Answer::Unknown`], because there is no solver.
+pub fn try_satisfiable(script: &str, assertions: usize, work: u32, budget: &Budget) -> Option<Answer> {
+    Some(satisfiable(script, assertions, work, budget))
+}

@@ -49,13 +49,17 @@ pub(super) fn limits(work: u32, budget: &Budget) -> Option<Params> {
 /// # Panics
 /// Panics if Z3 cannot read the whole script. This is an internal error, because scripts are generated.
 pub fn satisfiable(script: &str, assertions: usize, work: u32, budget: &Budget) -> Answer {
-    let Some(params) = limits(work, budget) else { return Answer::Unknown("a bound was hit".to_string()) };
+    try_satisfiable(script, assertions, work, budget).expect("internal error: Z3 cannot read a script")
+}
+
+/// Like [`satisfiable`], for a script that comes from a user. Returns `None` if Z3 cannot read all its assertions.
+pub fn try_satisfiable(script: &str, assertions: usize, work: u32, budget: &Budget) -> Option<Answer> {
+    let Some(params) = limits(work, budget) else { return Some(Answer::Unknown("a bound was hit".to_string())) };
     SOLVER.with(|solver| {
         solver.reset();
         solver.set_params(&params);
         solver.from_string(script);
-        let read = solver.get_assertions().len();
-        assert!(read == assertions, "internal error: Z3 read {read} of {assertions} assertions");
+        (solver.get_assertions().len() == assertions).then_some(())?;
         let answer = match solver.check() {
             SatResult::Unsat => Answer::Unsatisfiable,
             SatResult::Sat => {
@@ -64,7 +68,7 @@ pub fn satisfiable(script: &str, assertions: usize, work: u32, budget: &Budget) 
             SatResult::Unknown => Answer::Unknown(solver.get_reason_unknown().unwrap_or_else(|| "unknown".to_string())),
         };
         solver.reset();
-        answer
+        Some(answer)
     })
 }
 
@@ -123,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "internal error: Z3 read 0 of 1")]
+    #[should_panic(expected = "internal error: Z3 cannot read")]
     fn a_script_with_a_mistake_is_no_answer() {
         satisfiable("(assert (undeclared))", 1, WORK, &Budget::default());
     }

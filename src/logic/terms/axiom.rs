@@ -112,7 +112,7 @@ impl Axiom {
                     *count += 1;
                     (
                         variable.clone(),
-                        Term::apply(format!("{}.{variable}.{count}", self.name), free.to_vec(), variable.sort()),
+                        Term::apply(format!("{}?{variable}.{count}", self.name), free.to_vec(), variable.sort()),
                     )
                 };
                 let images: Vec<(Term, Term)> = bound.iter().map(&mut witness).collect();

@@ -127,12 +127,12 @@ struct Reader<'r> {
     variables: BTreeMap<String, Vec<Term>>,
 }
 
-/// Appends a number to a name if it stands for several things.
+/// Appends `!` and a number to a name if it stands for several things.
 fn numbered(name: &str, sorts: Vec<Sort>) -> Vec<(String, Sort)> {
     let is_single = sorts.len() == 1;
     (0..)
         .zip(sorts)
-        .map(|(at, sort)| (if is_single { name.to_string() } else { format!("{name}{at}") }, sort))
+        .map(|(at, sort)| (if is_single { name.to_string() } else { format!("{name}!{at}") }, sort))
         .collect()
 }
 

@@ -6,7 +6,8 @@
 
 use crate::answer::{
     CheckObject, ClassificationObject, ConformObject, CoordinateObject, EquivObject, ExplanationObject, FaultsObject,
-    FlowObject, ProofObject, ReclaimObject, Refusal, ReplayObject, ReproduceObject, RunObject, TestObject,
+    FlowObject, ProofObject, RecheckObject, ReclaimObject, Refusal, ReplayObject, ReproduceObject, RunObject,
+    TestObject,
 };
 use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema};
@@ -39,6 +40,11 @@ pub fn schema() -> Schema {
             "What `classify` prints with `--format json`.",
         ),
         ("prove", <Answer<ProofObject>>::json_schema(&mut generator), "What `prove` prints with `--format json`."),
+        (
+            "recheck",
+            <Answer<RecheckObject>>::json_schema(&mut generator),
+            "What `prove --recheck` prints with `--format json`.",
+        ),
         ("run", <Answer<RunObject>>::json_schema(&mut generator), "What `run` prints with `--format json`."),
         ("replay", <Answer<ReplayObject>>::json_schema(&mut generator), "What `replay` prints with `--format json`."),
         ("faults", <Answer<FaultsObject>>::json_schema(&mut generator), "What `faults` prints with `--format json`."),

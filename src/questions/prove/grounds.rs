@@ -1,8 +1,8 @@
 //! What the proofs from the axioms about runs rest on, in words, and their certificate.
 
 use crate::prove::proof::Proof;
-use dedalus::program::Premise;
-use dedalus::source::{FileId, Span};
+use dedalus::program::{Premise, Program, Rule};
+use dedalus::source::{FileId, SourceMap, Span};
 use logic::runs::{self, Assumption, Coverage, Finding, Story};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -14,7 +14,14 @@ const HEADER: &str = "\
 ; A certificate of `watershed prove`. A solver must answer `unsat` to each query, and no query has a quantifier.
 ; A query defines axioms, and asserts only instances of them. An axiom is a rule, an assumption, a law of theories/runs.smt2,
 ; another claim, or the counterexample to its own claim. `hypothesis.N` is claim N for all earlier positions of the run.
+; `watershed prove --recheck` compares all this with the program. Lines that start with two semicolons tell it what each claim is.
 ";
+
+/// The start of a line that has a rule of the program.
+pub const RULE: &str = "; rule: ";
+
+/// What follows the name of a goal that has no queries.
+pub const WITHOUT_QUERY: &str = "no query";
 
 impl<'a> Proof<'a> {
     /// Returns what the latest attempt from the axioms about runs has found for a goal.
@@ -38,49 +45,13 @@ impl<'a> Proof<'a> {
 
     /// Returns a goal as the program declares it, or `confluence`.
     pub fn name(&self, goal: Goal) -> String {
-        match goal {
-            Goal::Outcome => "confluence".to_string(),
-            Goal::Property(index) => self.program.show_property(&self.program.properties[index]),
-        }
+        goal_name(self.program, goal)
     }
 
     /// Returns the assumptions that these proofs use, each with its declaration if it has one.
     pub fn assumed(&self) -> Vec<(String, Option<Span>)> {
         let all: BTreeSet<&Assumption> = self.proofs().flat_map(|(_, proof)| &proof.assumptions).collect();
-        all.into_iter().filter_map(|assumption| self.describe(assumption)).collect()
-    }
-
-    fn describe(&self, assumption: &Assumption) -> Option<(String, Option<Span>)> {
-        let (program, name) = (self.program, |id| &self.program.relation(id).name);
-        let written = |span: Span| self.sources.text(span).split_whitespace().collect::<Vec<_>>().join(" ");
-        Some(match assumption {
-            Assumption::Declared(index) => {
-                let (premise, span) = &program.premises.assumptions[*index];
-                let text = match *premise {
-                    Premise::Never(_) => written(*span).trim_start_matches("assume ").trim_end_matches(';').to_string(),
-                    Premise::Shared(relation) => format!("shared {}", name(relation)),
-                    Premise::Once(relation) => format!("once {}", name(relation)),
-                    Premise::Ring(relation) => format!("ring {}", name(relation)),
-                    Premise::Node(node) => format!("nodes {}", program.show_value(node)),
-                };
-                (text, Some(*span))
-            }
-            Assumption::Key(index) => (format!("the key of {}", name(program.keys[*index].relation)), None),
-            Assumption::Roles => {
-                let roles: Vec<&str> = program.premises.roles.iter().map(|&role| name(role).as_str()).collect();
-                let text = "each has any number of nodes from 1, and no node has two; nodes that rules name exist, and have none";
-                (format!("the roles {}: {text}", roles.join(", ")), None)
-            }
-            Assumption::NoNode(value) => (format!("no node is named {}", program.show_value(*value)), None),
-            Assumption::Serial(roles, nodes) => {
-                let names = roles
-                    .iter()
-                    .map(|&role| name(role).clone())
-                    .chain(nodes.iter().map(|&node| program.show_value(node)));
-                (format!("serial {}", names.collect::<Vec<_>>().join(", ")).trim_end().to_string(), None)
-            }
-            Assumption::Steps => return None,
-        })
+        all.into_iter().filter_map(|assumption| describe(self.program, self.sources, assumption)).collect()
     }
 
     /// Returns the certificate for all proved goals, in SMT-LIB.
@@ -89,10 +60,8 @@ impl<'a> Proof<'a> {
         for goal in self.found.own.goals.iter() {
             let state = match self.ruling(goal) {
                 Ruling::Holds(Reason::Theorem(runs::THEOREM)) => "proved below".to_string(),
-                Ruling::Holds(Reason::Theorem(theorem)) => {
-                    format!("proved by {}, which has no queries here", theorem.basis())
-                }
-                Ruling::Holds(Reason::Explored) => "shown by a run".to_string(),
+                Ruling::Holds(Reason::Theorem(theorem)) => format!("{WITHOUT_QUERY}, proved by {}", theorem.basis()),
+                Ruling::Holds(Reason::Explored) => format!("{WITHOUT_QUERY}, shown by a run"),
                 _ => "NOT proved".to_string(),
             };
             let _ = writeln!(text, "; {}: {state}", self.name(goal));
@@ -100,6 +69,9 @@ impl<'a> Proof<'a> {
         self.assumed()
             .iter()
             .for_each(|(assumption, _)| _ = writeln!(text, "; assumes {}", assumption.replace(['\n', '\r'], " ")));
+        for rule in rule_texts(self.program, self.sources) {
+            let _ = writeln!(text, "{RULE}{rule}");
+        }
         let place = |word: &str| {
             let (file, offset) = word.strip_prefix('@')?.split_once(':')?;
             let (file, offset) = (FileId(file.parse().ok()?), offset.parse().ok()?);
@@ -116,6 +88,76 @@ impl<'a> Proof<'a> {
         }
         text
     }
+}
+
+/// Returns a goal as the program declares it, or `confluence`.
+pub fn goal_name(program: &Program, goal: Goal) -> String {
+    match goal {
+        Goal::Outcome => "confluence".to_string(),
+        Goal::Property(index) => program.show_property(&program.properties[index]),
+    }
+}
+
+/// Returns a part of the program on one line.
+fn written(sources: &SourceMap, span: Span) -> String {
+    sources.text(span).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
+    program.rules.iter().chain(&program.observers).chain(&program.premises.initial)
+}
+
+/// Returns the rules of a program and the facts of its derived relations as they are written, each on one line.
+pub fn rule_texts(program: &Program, sources: &SourceMap) -> Vec<String> {
+    let facts = program.premises.facts.iter().map(|given| given.span);
+    let spans: BTreeSet<Span> = all_rules(program).map(|rule| rule.span).chain(facts).collect();
+    spans.into_iter().map(|span| written(sources, span)).collect()
+}
+
+/// Returns what every proof of a program assumes about an instance, apart from the kinds of its EDB relations.
+pub fn caveats(program: &Program) -> Vec<String> {
+    let mut caveats = Vec::new();
+    if program.given_in_any_instance().any(|(relation, _)| !program.relation(relation).is_edb()) {
+        caveats.push("derived relations have the given facts of this program, and no others".to_string());
+    }
+    if all_rules(program).any(|rule| rule.can_err) {
+        caveats.push("no rule fails with a runtime error, and no integer exceeds 64 bits".to_string());
+    }
+    caveats
+}
+
+/// Returns an assumption in words, with its declaration if it has one. Returns `None` for one that is part of the semantics.
+pub fn describe(program: &Program, sources: &SourceMap, assumption: &Assumption) -> Option<(String, Option<Span>)> {
+    let name = |id| &program.relation(id).name;
+    Some(match assumption {
+        Assumption::Declared(index) => {
+            let (premise, span) = &program.premises.assumptions[*index];
+            let text = match *premise {
+                Premise::Never(_) => {
+                    written(sources, *span).trim_start_matches("assume ").trim_end_matches(';').to_string()
+                }
+                Premise::Shared(relation) => format!("shared {}", name(relation)),
+                Premise::Once(relation) => format!("once {}", name(relation)),
+                Premise::Ring(relation) => format!("ring {}", name(relation)),
+                Premise::Node(node) => format!("nodes {}", program.show_value(node)),
+            };
+            (text, Some(*span))
+        }
+        Assumption::Key(index) => (format!("the key of {}", name(program.keys[*index].relation)), None),
+        Assumption::Roles => {
+            let roles: Vec<&str> = program.premises.roles.iter().map(|&role| name(role).as_str()).collect();
+            let text =
+                "each has any number of nodes from 1, and no node has two; nodes that rules name exist, and have none";
+            (format!("the roles {}: {text}", roles.join(", ")), None)
+        }
+        Assumption::NoNode(value) => (format!("no node is named {}", program.show_value(*value)), None),
+        Assumption::Serial(roles, nodes) => {
+            let names =
+                roles.iter().map(|&role| name(role).clone()).chain(nodes.iter().map(|&node| program.show_value(node)));
+            (format!("serial {}", names.collect::<Vec<_>>().join(", ")).trim_end().to_string(), None)
+        }
+        Assumption::Steps => return None,
+    })
 }
 
 /// Returns the names of the faults that a proof covers.

@@ -103,16 +103,7 @@ impl<'a> Proof<'a> {
 
     /// Returns what the proof assumes about an instance, except for the kinds of its EDB relations.
     pub fn assumptions(&self) -> Vec<String> {
-        let mut assumptions = Vec::new();
-        if self.found.theorem().is_none() && self.proofs().next().is_none() {
-            return assumptions;
-        }
-        if self.program.facts.iter().any(|given| !self.program.relation(given.fact.relation).is_edb()) {
-            assumptions.push("derived relations have the given facts of this program, and no others".to_string());
-        }
-        if self.program.rules.iter().any(|rule| rule.can_err) {
-            assumptions.push("no rule fails with a runtime error, and no integer exceeds 64 bits".to_string());
-        }
-        assumptions
+        let has_proof = self.found.theorem().is_some() || self.proofs().next().is_some();
+        if has_proof { super::grounds::caveats(self.program) } else { Vec::new() }
     }
 }

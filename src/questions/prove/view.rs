@@ -7,7 +7,7 @@ use crate::prove::proof::Proof;
 use crate::prove::reached::Sought;
 use crate::prove::{grounds, obligations};
 use crate::view;
-use crate::view::{classification, runs};
+use crate::view::{classification, labeled, runs};
 use dedalus::program::{Program, Promise, PropertyKind};
 use dedalus::source::Span;
 use logic::joining::{Attempt, Obligation, Steps};
@@ -130,8 +130,7 @@ fn rows(proof: &Proof<'_>) -> Vec<Row> {
         );
         rows.push(Row::new("inputs", classification::inputs(program)));
         rows.extend(grounds(proof, is_refuted));
-        let labels = std::iter::once("assumed").chain(std::iter::repeat(""));
-        rows.extend(labels.zip(proof.assumptions()).map(|(label, assumption)| Row::new(label, assumption)));
+        rows.extend(labeled("assumed", proof.assumptions().into_iter().map(Text::from)));
     }
     let state = |goal, fails| match (proof.ruling(goal), found.own.ruling(goal)) {
         (Ruling::NotAsked, _) => "assumed",
@@ -183,10 +182,6 @@ fn rows(proof: &Proof<'_>) -> Vec<Row> {
     }
     rows.extend(found.own.goals.outcome.then(|| classification::row(sources, analysis)));
     rows
-}
-
-fn labeled(label: &'static str, texts: impl IntoIterator<Item = Text>) -> impl Iterator<Item = Row> {
-    std::iter::once(label).chain(std::iter::repeat("")).zip(texts).map(|(label, text)| Row::new(label, text))
 }
 
 /// Returns what the proofs from the axioms about runs rest on, and which faults they cover.

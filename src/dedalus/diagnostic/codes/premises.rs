@@ -20,4 +20,9 @@ table! {
     ASSUMPTION_NOT_USED = "W2204", "an assumption that a search of unknown inputs does not use",
         "`check` answers for all values of the unknown inputs, also for those with which the facts break `assume never`,\n\
          `assume shared`, `assume once` or `assume ring`. To leave out such values, compare them: `assume ?v != ?w;`.";
+    PROOF_WITHDRAWN = "W2205", "internal error: a proof that a run contradicts",
+        "Before Watershed reports a proof for every network, it runs small instances, and checks that everything the proof\n\
+         took for granted is true of these runs. Here something was not, so the proof was withdrawn and the answer comes from\n\
+         other methods. Please report the program. The one case that may not be a bug is a counter that has a bound, but\n\
+         needs more than 200 steps to reach it although all integers in the program are below 10.";
 }

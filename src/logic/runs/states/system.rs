@@ -23,6 +23,8 @@ pub struct System {
     readable: BTreeSet<(Aspect, usize)>,
     /// For each predicate whose facts arrive, the facts that arrive in the step.
     received: BTreeMap<usize, usize>,
+    /// The predicate that has only some columns of another one.
+    projections: BTreeMap<(usize, Vec<usize>), usize>,
     goal: usize,
 }
 
@@ -47,8 +49,8 @@ impl System {
         }
         let (actor, rules) =
             (Term::apply("actor", Vec::new(), old.node_sort()), Rules { clauses: Vec::new(), ..old.clone() });
-        let (versions, readable, received) = Default::default();
-        let mut system = System { rules, actor, versions, readable, received, goal };
+        let (versions, readable, received, projections) = Default::default();
+        let mut system = System { rules, actor, versions, readable, received, projections, goal };
         for own in &mut system.rules.predicates {
             (own.time, own.is_kept, own.arrival, own.cancellations) = (Time::Static, false, None, Vec::new());
         }
@@ -293,8 +295,8 @@ impl System {
     /// Returns the predicate that has only some columns of another one.
     fn projection(&mut self, of: usize, columns: &[usize]) -> usize {
         let (own, row) = (self.rules.predicates[of].clone(), self.row(of));
-        let name = columns.iter().fold(format!("{}.only", own.name), |name, column| format!("{name}.{column}"));
-        self.rules.predicates.iter().position(|other| other.name == name).unwrap_or_else(|| {
+        let name = columns.iter().fold(format!("{}-only", own.name), |name, column| format!("{name}-{column}"));
+        *self.projections.entry((of, columns.to_vec())).or_insert_with(|| {
             let kept = columns.iter().map(|&at| (own.classes[at], own.sorts[at].clone())).unzip();
             let predicate = self.rules.add(&name, Time::Static, false, Role::Derived, kept);
             let head = Atom { predicate, arguments: columns.iter().map(|&at| row[at].clone()).collect() };

@@ -1,7 +1,7 @@
 //! Translates one rule.
 
 use super::Translator;
-use crate::runs::rules::{Atom, Clause, Constant, Literal, Role, Summary, Time};
+use crate::runs::rules::{Atom, Clause, Constant, Literal, Role, Summary, Time, escaped};
 use crate::runs::sorts::{Classes, NODES};
 use crate::terms::{Head, Operator, Sort, Term};
 use dedalus::function::Function;
@@ -126,7 +126,13 @@ impl<'b, 'p> Body<'b, 'p> {
                 let [one, other] = &parts[..] else { return Err(Unread) };
                 let (one, other) = (self.expression(one, class)?, self.expression(other, class)?);
                 let [less, more] = if is_least { [&one, &other] } else { [&other, &one] }.map(Term::clone);
-                Term::operation(Operator::IfThenElse, [one.at_most(other), less, more])
+                let best = choice(one.clone().at_most(other.clone()), less, more);
+                if !matches!(function, Function::Join(_)) {
+                    return Ok(best);
+                }
+                // A join ignores `{}`, although comparisons put it above all integers.
+                let is_bottom = |value: &Term| value.clone().equals(bottom(sort.clone()));
+                choice(is_bottom(&one), other.clone(), choice(is_bottom(&other), one.clone(), best))
             }
             Expr::Apply(..) => return Err(Unread),
         })
@@ -392,9 +398,7 @@ impl<'b, 'p> Body<'b, 'p> {
                 let merges = program.relation(head.relation).lattice.is_some();
                 let is_number = |term: &HeadTerm| matches!(term, HeadTerm::Expr(expr) if expr.is_arithmetic() || matches!(expr, Expr::Constant(value) if value.compound().is_none()));
                 let value = last.clone().filter(|_| merges && !head.terms.last().is_some_and(is_number));
-                body.extend(value.map(|value| {
-                    Literal::Test(Term::apply("bottom", Vec::new(), value.sort()).equals(value).negated())
-                }));
+                body.extend(value.map(|value| Literal::Test(bottom(value.sort()).equals(value).negated())));
                 rows.push(arguments.into_iter().chain(last).collect());
             }
         }
@@ -427,7 +431,7 @@ impl<'b, 'p> Body<'b, 'p> {
         let mut columns: Vec<Term> = positions.into_iter().map(|at| outer[at].clone()).collect();
         let (body, name) = (
             std::mem::take(&mut self.literals),
-            self.translator.program.relation(self.rule.head.relation).name.clone(),
+            escaped(&self.translator.program.relation(self.rule.head.relation).name),
         );
         for &(column, Aggregate { function, variable, keys }, class) in aggregates {
             let summary = match function {
@@ -475,8 +479,7 @@ impl Translator<'_> {
     /// Whether observers can see given facts of a relation, other than a static input, at a node that has taken no step.
     fn is_seen_before_steps(&self, relation: RelationId) -> bool {
         let program = self.program;
-        let given = program.facts.iter().map(|one| (one.fact.relation, one.when));
-        let mut given = given.chain(program.premises.facts.iter().map(|one| (one.fact.relation, one.when)));
+        let mut given = program.given_in_any_instance();
         let is_input = program.relation(relation).kind == checked::Kind::Static;
         self.rules.has_history && !is_input && given.any(|one| one == (relation, checked::When::Always))
     }
@@ -498,20 +501,20 @@ impl Translator<'_> {
                 };
                 return Term::apply(if is_set { "set" } else { "tuple" }, (0..parts.len()).map(part).collect(), sort);
             }
-            _ => {
-                let escaped = |c: char| {
-                    if c.is_ascii_alphanumeric() || c == '_' { c.to_string() } else { format!("%{:x}%", c as u32) }
-                };
-                Term::apply(
-                    format!("^{}", self.program.show_value(value).chars().map(escaped).collect::<String>()),
-                    Vec::new(),
-                    sort,
-                )
-            }
+            _ => Term::apply(format!("^{}", escaped(&self.program.show_value(value))), Vec::new(), sort),
         };
         self.rules.constants.push(Constant { class, value, term: term.clone() });
         term
     }
+}
+
+/// Returns the term for `{}` in a column that merges.
+fn bottom(sort: Sort) -> Term {
+    Term::apply("bottom", Vec::new(), sort)
+}
+
+fn choice(condition: Term, if_true: Term, if_false: Term) -> Term {
+    Term::operation(Operator::IfThenElse, [condition, if_true, if_false])
 }
 
 fn membership(element: Term, set: Term) -> Literal {
@@ -544,7 +547,7 @@ fn arithmetic(operator: BinaryOperator, left: Term, right: Term) -> Term {
         (BinaryOperator::Divide, _, Some(1..)) => {
             let down = |dividend: Term| Term::operation(Operator::Divide, [dividend, right.clone()]);
             let up = minus(Term::integer(0), down(minus(Term::integer(0), left.clone())));
-            Term::operation(Operator::IfThenElse, [Term::integer(0).at_most(left.clone()), down(left), up])
+            choice(Term::integer(0).at_most(left.clone()), down(left), up)
         }
         (BinaryOperator::Remainder, _, Some(1..)) => {
             let quotient = arithmetic(BinaryOperator::Divide, left.clone(), right.clone());

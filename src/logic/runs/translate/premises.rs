@@ -1,4 +1,8 @@
 //! Translates assumptions and lemmas, and drops the location of facts that all nodes share.
+//!
+//! Roles, `serial` and the constants that are no nodes are read from the program's own instance. A proof lists those that it
+//! uses among its assumptions, so it claims nothing about instances that differ in them.
+#![expect(clippy::disallowed_fields, clippy::disallowed_methods, reason = "the instance only suggests assumptions")]
 
 use super::body::Body;
 use super::{LEMMA, Translator};

@@ -1,0 +1,109 @@
+//! The JSON object of `prove --recheck`, and its document.
+
+use crate::answer::{DiagnosticObject, SCHEMA, Statistics};
+use crate::prove::grounds;
+use crate::prove::recheck::{Accepted, Objection};
+use crate::view;
+use dedalus::program::Program;
+use dedalus::source::SourceMap;
+use report::document::{Document, Headline, Row};
+use report::style::Tone;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+/// The answer of `prove --recheck`.
+#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
+pub struct RecheckObject {
+    /// The version of the format, 1.
+    #[schemars(extend("const" = 1))]
+    pub schema: u32,
+    /// `prove`.
+    #[schemars(extend("const" = "prove"))]
+    pub command: &'static str,
+    /// The source files of the program, as the user wrote them.
+    pub program: Vec<String>,
+    /// `accepted` if the certificate proves all goals of the program, `refused` if it does not, or `inconclusive`.
+    #[schemars(extend("enum" = ["accepted", "refused", "inconclusive"]))]
+    pub verdict: &'static str,
+    /// What is wrong with the certificate, or the limit that was reached, such as `bound:solver`.
+    pub reason: Option<String>,
+    /// The line of the certificate that is wrong, counted from 1.
+    pub line: Option<usize>,
+    /// The number of queries of an accepted certificate.
+    pub queries: usize,
+    /// The solvers that have refuted all of them.
+    pub solvers: Vec<&'static str>,
+    /// The steps that have no query. Watershed computed them again, but no solver has checked them.
+    pub unchecked: Vec<String>,
+    /// The assumptions about instances that the queries may use.
+    pub assumptions: Vec<String>,
+    /// Warnings.
+    pub diagnostics: Vec<DiagnosticObject>,
+    /// The costs of the answer.
+    pub statistics: Statistics,
+}
+
+impl RecheckObject {
+    /// Creates the object, without diagnostics and statistics. `files` are the names of the program's files.
+    pub fn new(
+        files: Vec<String>,
+        program: &Program,
+        sources: &SourceMap,
+        result: Result<Accepted, Objection>,
+    ) -> Self {
+        let object = RecheckObject { schema: SCHEMA, command: "prove", program: files, ..RecheckObject::default() };
+        match result {
+            Ok(Accepted { contents, solvers }) => {
+                let declared = contents.assumptions.iter().filter_map(|one| grounds::describe(program, sources, one));
+                let assumptions = declared.map(|(text, _)| text).chain(grounds::caveats(program)).collect();
+                let queries = contents.queries.len();
+                RecheckObject {
+                    verdict: "accepted",
+                    queries,
+                    solvers,
+                    unchecked: contents.unchecked,
+                    assumptions,
+                    ..object
+                }
+            }
+            Err(Objection::Refused(flaw)) => {
+                RecheckObject { verdict: "refused", reason: Some(flaw.message), line: flaw.line, ..object }
+            }
+            Err(Objection::Inconclusive(bound)) => {
+                RecheckObject { verdict: "inconclusive", reason: Some(format!("bound:{bound}")), ..object }
+            }
+        }
+    }
+
+    /// Returns the answer for people.
+    pub fn document(&self, statistics: &Statistics) -> Document<'static> {
+        let reason = self.reason.clone().unwrap_or_default();
+        let (tone, meaning) = match (self.verdict, self.line) {
+            ("accepted", _) => (Tone::Good, "the certificate proves every goal of this program".to_string()),
+            ("refused", Some(line)) => (Tone::Bad, format!("in line {line} of the certificate, {reason}")),
+            ("refused", None) => (Tone::Bad, format!("the certificate does not prove this program: {reason}")),
+            _ => (Tone::Open, format!("the certificate was not checked completely ({reason})")),
+        };
+        let mut rows = Vec::new();
+        if self.queries > 0 {
+            let solvers = self.solvers.join(" and ");
+            rows.push(Row::new("queries", format!("{}, all unsatisfiable according to {solvers}", self.queries)));
+        }
+        rows.extend(view::labeled("unchecked", self.unchecked.iter().map(|step| step.as_str().into())));
+        rows.extend(view::labeled("assumes", self.assumptions.iter().map(|text| text.as_str().into())));
+        let steps = [
+            (self.solvers.len() == 1, "install cvc5 (`pip install cvc5`), so that a second solver checks the queries"),
+            (
+                self.verdict == "refused",
+                "use the options of the proof, or write a new certificate with `--certificate`",
+            ),
+        ];
+        let steps: Vec<String> = steps.iter().filter(|step| step.0).map(|step| step.1.to_string()).collect();
+        Document {
+            headline: Headline::new(self.verdict, tone, meaning),
+            summary: Vec::new(),
+            parts: vec![view::rows("answer", rows), view::next(Vec::new(), &steps)],
+            statistics: view::statistics(statistics, None),
+        }
+    }
+}
