@@ -1,16 +1,19 @@
-//! Checks the proofs from axioms about runs: no axiom contradicts a run, and no search refutes what is proved.
+//! Checks the proofs for every network: no axiom contradicts a run, and no search refutes what is proved.
 //!
 //! `WATERSHED_RANDOM` is the number of programs, and `WATERSHED_SEED` is the seed of the first one.
 #![cfg(feature = "z3")]
 
 mod certificates;
+mod examination;
+mod odd;
 mod programs;
+mod values;
 
 use crate::protocols::from_environment;
 use analysis::{Analysis, analyse};
 use dedalus::program::{FaultLimits, Program};
 use logic::runs::instances::Generator;
-use logic::runs::{Finding, Limits, Task, audit, prove};
+use logic::runs::{Finding, Limits, Proof, Task, audit, prove};
 use logic::theory::RUNS;
 use programs::{Sample, sample};
 use rayon::prelude::*;
@@ -75,10 +78,19 @@ fn compare(sample: &Sample, theory: &str, work: u64) -> Result<Vec<&'static str>
     let (findings, generator) =
         (prove(task(sample, theory), limits, &Budget::default()), Generator::new(&sample.program));
     let goals = findings.properties.iter().map(|(index, finding)| (Goal::Property(*index), finding));
+    let has_theorem = sample.analysis.theorem.is_some() && sample.program.is_within(analysis::theorem::supports);
+    let by_theorem = Finding::Proved(Proof::default());
+    let outcome =
+        if has_theorem && sample.program.asks_for_outcome() { Some(&by_theorem) } else { findings.outcome.as_ref() };
     let mut kinds = Vec::new();
-    for (goal, finding) in goals.chain(findings.outcome.iter().map(|finding| (Goal::Outcome, finding))) {
+    let mut proved = Goals::default();
+    for (goal, finding) in goals.chain(outcome.map(|finding| (Goal::Outcome, finding))) {
         let Finding::Proved(proof) = finding else { continue };
-        for (at, instance) in (0..64).filter_map(|seed| generator.instance(seed)).take(INSTANCES).enumerate() {
+        match goal {
+            Goal::Outcome => proved.outcome = true,
+            Goal::Property(index) => proved.properties.push(index),
+        }
+        for (at, instance) in generator.varied().take(INSTANCES).enumerate() {
             let (covers, own) = (proof.coverage, &instance.program.faults);
             let faults = FaultLimits {
                 omissions: own.omissions.max((covers.omissions && at % 4 == 1).into()),
@@ -87,7 +99,11 @@ fn compare(sample: &Sample, theory: &str, work: u64) -> Result<Vec<&'static str>
                 ..own.clone()
             };
             let program = Program { faults, ..instance.program.clone() };
-            if is_refuted(&program, &analyse(&program), goal) {
+            let analysis = analyse(&instance.program);
+            if analysis.polarity != sample.analysis.polarity || analysis.theorem != sample.analysis.theorem {
+                return Err(format!("the analysis changes with {}\n{}", generator.text(&instance), sample.text));
+            }
+            if is_refuted(&program, &analysis, goal) {
                 return Err(format!(
                     "{goal:?} is proved, but fails for {} with {:?}\n{}",
                     generator.text(&instance),
@@ -103,6 +119,18 @@ fn compare(sample: &Sample, theory: &str, work: u64) -> Result<Vec<&'static str>
         });
         kinds.extend((!proof.invariants.is_empty()).then_some("by an invariant"));
         kinds.extend(proof.coverage.restarts.then_some("with restarts"));
+    }
+    // No search ends on an endless counter, but the examination sees it grow. It must also accept each proof that is right.
+    if !kinds.is_empty() && theory == RUNS {
+        let task = Task { properties: &proved.properties, outcome: proved.outcome, ..task(sample, theory) };
+        let examined = audit::cross_examine(task, &sample.analysis.polarity, true, &Budget::default());
+        let count = examined.map_err(|contradiction| format!("{contradiction}\n{}", sample.text))?;
+        kinds.extend((count < 20).then_some("examined on fewer than 20 instances"));
+        kinds.extend(sample.program.nodes.is_empty().then_some("without a network"));
+        kinds.extend((!sample.analysis.counters.is_empty()).then_some("with an endless counter"));
+        kinds.extend(
+            sample.program.relations.iter().any(|relation| relation.arity > 10).then_some("with a wide relation"),
+        );
     }
     kinds.extend((!kinds.is_empty()).then_some("programs with a proof"));
     Ok(kinds)
@@ -120,7 +148,7 @@ fn no_axiom_contradicts_a_run() {
         let result = audit::check_run(task(&sample, RUNS), seed, RUN_WORK)?;
         Some(result.map_err(|script| println!("seed {seed}\n{}\n{script}", sample.text)))
     };
-    let results: Vec<Result<(), ()>> = seeds(120).filter_map(check).collect();
+    let results: Vec<Result<(), ()>> = seeds(180).filter_map(check).collect();
     println!("{} runs", results.len());
     assert!(results.iter().all(Result::is_ok) && !results.is_empty());
 }
@@ -129,13 +157,19 @@ fn no_axiom_contradicts_a_run() {
 fn no_search_refutes_what_is_proved() {
     let check =
         |seed| Some(compare(&sample(seed)?, RUNS, PROOF_WORK).map_err(|wrong| println!("seed {seed}: {wrong}")));
-    let (results, mut counts): (Vec<_>, _) = (seeds(200).filter_map(check).collect(), BTreeMap::new());
+    let (results, mut counts): (Vec<_>, _) = (seeds(300).filter_map(check).collect(), BTreeMap::new());
     results.iter().flatten().flatten().for_each(|&kind| *counts.entry(kind).or_insert(0) += 1);
     println!("{} programs: {counts:?}", results.len());
     assert!(results.iter().all(Result::is_ok));
-    assert!(
-        results.len() < 100 || ["never", "confluence", "with restarts"].iter().all(|kind| counts.contains_key(kind))
-    );
+    let wanted = [
+        "never",
+        "confluence",
+        "with restarts",
+        "without a network",
+        "with an endless counter",
+        "with a wide relation",
+    ];
+    assert!(results.len() < 100 || wanted.iter().all(|kind| counts.contains_key(kind)));
 }
 
 #[test]

@@ -1,29 +1,35 @@
-//! Runs the rows of `benchmarks/proofs/README.md`, and gives each certificate to cvc5.
+//! Runs the rows of `benchmarks/proofs/README.md`, and checks each certificate with `--recheck`, which must also refuse forged ones.
 
-use super::programs::{Sample, folder};
-use super::task;
-use crate::cli::invocation::{binary, directory};
-use logic::runs::{Limits, audit, prove};
-use logic::theory::RUNS;
+use super::programs::folder;
+use crate::cli::invocation::{binary, directory, file};
 use rayon::prelude::*;
-use semantics::budget::Budget;
 use serde_json::Value;
 use std::path::Path;
-use std::process::Command;
 
 /// If this variable is set, a missing cvc5 is a failure.
 const REQUIRE: &str = "WATERSHED_REQUIRE_CVC5";
 
-/// Returns whether cvc5 accepts a certificate, or `None` if it is not installed.
-fn is_accepted(certificate: &Path) -> Option<bool> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let python = || Command::new(root.join(".venv/bin/python"));
-    if !python().args(["-c", "import cvc5"]).output().is_ok_and(|output| output.status.success()) {
-        assert!(std::env::var_os(REQUIRE).is_none(), "{REQUIRE} is set, and `.venv` has no cvc5");
-        eprintln!("skipped: `.venv` has no cvc5 (`make setup`)");
-        return None;
-    }
-    Some(python().arg(root.join("theories/recheck.py")).arg(certificate).output().expect("a process").status.success())
+/// Returns the answer of `prove --recheck`. It finds cvc5 in the Python of `.venv`.
+fn recheck(arguments: &str, certificate: &str) -> Value {
+    let scratch = directory();
+    let path = format!("{}/.venv/bin:{}", env!("CARGO_MANIFEST_DIR"), std::env::var("PATH").unwrap_or_default());
+    let mut command = binary();
+    command.current_dir(folder()).env("PATH", path).args(["prove", "--format", "json", "--recheck"]);
+    command.arg(file(scratch.path(), "proof.smt2", certificate)).args(arguments.split(' '));
+    let output = command.output().expect("a process");
+    let answer: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    assert_eq!(output.status.code(), Some(i32::from(answer["verdict"] != "accepted")), "{arguments}: {answer}");
+    answer
+}
+
+fn certificate(arguments: &str) -> String {
+    answer(arguments, &directory().path().join("proof.smt2")).1
+}
+
+#[track_caller]
+fn assert_refused(arguments: &str, certificate: &str, reason: &str) {
+    let answer = recheck(arguments, certificate);
+    assert!(answer["reason"].as_str().is_some_and(|found| found.contains(reason)), "expected `{reason}`: {answer}");
 }
 
 /// Returns the answer of `prove` without its times, and its certificate.
@@ -37,7 +43,7 @@ fn answer(arguments: &str, certificate: &Path) -> (Value, String) {
 }
 
 #[test]
-fn each_protocol_gets_its_answer_and_cvc5_accepts_its_certificate() {
+fn each_protocol_gets_its_answer_and_only_a_proof_has_a_valid_certificate() {
     let page = std::fs::read_to_string(folder().join("README.md")).expect("a page");
     let row = |line: &str| match line.split('|').map(str::trim).collect::<Vec<_>>()[..] {
         ["", arguments, verdict @ ("proved" | "refuted"), ..] if arguments.starts_with('`') => {
@@ -50,10 +56,13 @@ fn each_protocol_gets_its_answer_and_cvc5_accepts_its_certificate() {
     rows.par_iter().for_each(|(arguments, is_proved)| {
         let folder = directory();
         let file = folder.path().join("proof.smt2");
-        let (answer, _) = answer(arguments, &file);
+        let (answer, certificate) = answer(arguments, &file);
         let right = if *is_proved { ["confluent", "holds"] } else { ["diffluent", "violated"] };
         assert!(right.iter().any(|verdict| answer["verdict"] == *verdict), "{arguments}: {}", answer["verdict"]);
-        assert!(!is_proved || is_accepted(&file) != Some(false), "cvc5 does not accept the certificate of {arguments}");
+        let checked = recheck(arguments, &certificate);
+        assert_eq!(checked["verdict"] == "accepted", *is_proved, "{arguments}: {checked}");
+        let lacks_cvc5 = checked["queries"] != 0 && checked["solvers"][1] != "cvc5";
+        assert!(!lacks_cvc5 || std::env::var_os(REQUIRE).is_none(), "{REQUIRE} is set, but cvc5 was not asked");
     });
 }
 
@@ -66,19 +75,105 @@ fn answers_and_certificates_are_the_same_each_time() {
     assert!(all.iter().all(|one| *one == all[0]) && all[0].1.contains("(check-sat)"));
 }
 
+/// Returns a certificate without one of its claims.
+fn without_claim(certificate: &str, claim: usize) -> String {
+    let parts = certificate.split("\n; ==== ").filter(|part| !part.starts_with(&format!("Claim {claim}:")));
+    parts.collect::<Vec<_>>().join("\n; ==== ")
+}
+
+fn claims(certificate: &str) -> Vec<usize> {
+    let number = |line: &str| line.strip_prefix("; ==== Claim ")?.split(':').next()?.parse().ok();
+    certificate.lines().filter_map(number).collect()
+}
+
 #[test]
-fn a_certificate_needs_each_of_its_instances_and_the_rules_of_its_program() {
-    let read = |name: &str| {
-        Sample::read(std::fs::read_to_string(folder().join(name)).expect("a file"), Default::default())
-            .expect("a program")
-    };
-    let (right, changed) = (read("two-phase-commit.ded"), read("two-phase-commit-mutant-hasty.ded"));
-    let safety = |sample| logic::runs::Task { outcome: false, ..task(sample, RUNS) };
-    let certificate = prove(safety(&right), Limits::FIRST, &Budget::default()).certificate;
-    assert!(certificate.contains("(define-fun rule.") && audit::is_about(safety(&right), &certificate));
-    assert!(!audit::is_about(safety(&changed), &certificate));
-    let folder = directory();
-    let without: Vec<&str> = certificate.lines().filter(|line| !line.starts_with("(assert (assumption")).collect();
-    std::fs::write(folder.path().join("cut.smt2"), without.join("\n")).expect("a writable folder");
-    assert_ne!(is_accepted(&folder.path().join("cut.smt2")), Some(true));
+fn a_certificate_needs_each_claim_and_each_query() {
+    for program in ["two-phase-commit.ded", "token-passing.ded"] {
+        let text = certificate(program);
+        for claim in claims(&text) {
+            assert_eq!(recheck(program, &without_claim(&text, claim))["verdict"], "refused", "{program}: {claim}");
+        }
+        let start = text.find("(set-logic").expect("a query");
+        let end = text.find("(reset)").expect("a query") + "(reset)".len();
+        assert_refused(program, &[&text[..start], &text[end..]].concat(), "queries instead of");
+        let weaker: Vec<&str> = text.lines().filter(|line| !line.starts_with("(assert counterexample")).collect();
+        assert_refused(program, &weaker.join("\n"), "finds a model");
+        assert_refused(program, "", "written for a program without");
+    }
+}
+
+#[test]
+fn a_query_asserts_only_instances_of_the_axioms() {
+    let program = "two-phase-commit.ded";
+    let text = certificate(program);
+    let forgeries = [
+        ("(assert false)", "other than an instance"),
+        ("(assert (not counterexample))", "other than an instance"),
+        ("(assert counterexample) (assert false)", "other than an instance"),
+        ("(assert (counterexample (! false :named $0)))", "other than an instance"),
+        ("(define-fun steps-go-on () Bool false)", "does not define `steps-go-on`"),
+        ("(define-fun $0 () Bool false) (assert $0)", "does not define `$0`"),
+        ("(declare-fun late () Bool)", "does not define `late`"),
+        ("(define-fun $0 () Bool (unknown 1))\n(assert (counterexample $0))", "cannot read"),
+    ];
+    for (line, reason) in forgeries {
+        assert_refused(program, &text.replacen("(check-sat)", &format!("{line}\n(check-sat)"), 1), reason);
+    }
+}
+
+#[test]
+fn no_claim_depends_on_itself() {
+    let scratch = directory();
+    let text = "nodes a; never bad; go(#a); bad() :- go(), notin go();";
+    let program = file(scratch.path(), "p.ded", text).display().to_string();
+    // This query is unsatisfiable, and has only axioms that the program gives: the goal, and a counterexample to it.
+    let circular = "(set-logic QF_UFLIA)
+(declare-sort Node 0)
+(declare-fun counterexample?X_0.1 () Node)
+(declare-fun r.bad (Node) Bool)
+(define-fun counterexample () Bool (r.bad counterexample?X_0.1))
+(define-fun claim.0.0 ((X_0 Node)) Bool (not (r.bad X_0)))
+(assert counterexample)
+(assert (claim.0.0 counterexample?X_0.1))
+(check-sat)
+(reset)";
+    let real = certificate(&program);
+    assert_refused(
+        &program,
+        &format!("{}{circular}", &real[..real.find("(set-logic").expect("a query")]),
+        "depends on itself",
+    );
+}
+
+#[test]
+fn an_argument_without_a_query_is_computed_again() {
+    let program = "two-phase-commit.ded";
+    let text = certificate(program);
+    assert!(recheck(program, &text)["unchecked"].as_array().is_some_and(|steps| !steps.is_empty()));
+    let claimed =
+        "; ==== Claim 0: forged\n;; {\"claim\":{\"number\":0,\"states\":\"property\",\"by\":{\"argument\":[]}}}\n";
+    let forged = without_claim(&text, 0).replacen("; ==== ", &format!("{claimed}; ==== "), 1);
+    assert_refused(program, &forged, "does not follow without a query");
+    // A theorem proves this program, and not the one with a race.
+    let scratch = directory();
+    let rules = "nodes a; go(#a); output got; keep m, got; m(#a)@async :- go(); got() :- m()";
+    let right = file(scratch.path(), "right.ded", &format!("{rules};")).display().to_string();
+    let racing = format!("{rules}, notin late(); late()@next :- go();");
+    let wrong = file(scratch.path(), "wrong.ded", &racing.replace("go();", "go(), notin m();")).display().to_string();
+    assert_eq!(recheck(&right, &certificate(&right))["unchecked"][0], "confluence: theorem:dedalus+");
+    assert_refused(&wrong, &certificate(&wrong), "has no claim");
+    assert_refused(&wrong, &certificate(&wrong).replace("NOT proved", "no query"), "does not follow without a query");
+}
+
+#[test]
+fn a_certificate_belongs_to_one_program() {
+    let mutant = "two-phase-commit-mutant-hasty.ded";
+    let text = certificate("two-phase-commit.ded");
+    assert_refused(mutant, &text, "the program has no rule");
+    // The list of rules is only a convenience: with that of the mutant, the axioms still differ.
+    let of_mutant = certificate(mutant);
+    let rules = of_mutant.lines().filter(|line| line.starts_with("; rule: "));
+    let forged: Vec<&str> = rules.chain(text.lines().filter(|line| !line.starts_with("; rule: "))).collect();
+    assert_eq!(recheck(mutant, &forged.join("\n"))["verdict"], "refused");
+    assert_refused("raft-election.ded --restarts 1", &certificate("raft-election.ded"), "does not define");
 }

@@ -1,4 +1,4 @@
-//! Random programs from three generators, and protocols of `benchmarks/proofs` with random changes.
+//! Random programs from four generators, and protocols of `benchmarks/proofs` with random changes.
 
 use crate::properties::generator::{self, Fragment};
 use analysis::Analysis;
@@ -94,13 +94,14 @@ fn changed(random: &mut ChaCha8Rng) -> String {
 /// Returns the program of a seed, unless it has errors or unknown inputs.
 pub fn sample(seed: u64) -> Option<Sample> {
     let random = &mut ChaCha8Rng::seed_from_u64(seed);
-    let sample = match seed % 8 {
+    let sample = match seed % 12 {
         0 => Sample::read(changed(random), Default::default()),
         1 | 2 => {
             let protocol = crate::protocols::protocol(seed);
             Sample::read(protocol.text, protocol.faults)
         }
         3 | 4 => Sample::read(generator::program(seed, Fragment::Dedalus).text(), Default::default()),
+        8.. => Sample::read(super::odd::program(random), Default::default()),
         _ => {
             let (text, faults) = crate::mixed::text_and_faults(seed);
             Sample::read(text, faults)

@@ -1,0 +1,86 @@
+//! Gives the cross-examination proofs that rest on a wrong analysis, and proofs that are right.
+
+use super::programs::Sample;
+use super::task;
+use analysis::{Analysis, analyse};
+use dedalus::program::Program;
+use logic::runs::audit::cross_examine;
+use logic::theory::RUNS;
+use semantics::budget::Budget;
+use verify::{Plan, Problem, Verdict, decide};
+
+fn read(text: &str) -> Sample {
+    Sample::read(text.to_string(), Default::default()).expect("a program")
+}
+
+fn case(name: &str) -> String {
+    std::fs::read_to_string(format!("{}/tests/cases/answers/{name}.ded", env!("CARGO_MANIFEST_DIR"))).expect("a file")
+}
+
+/// Returns why the proof that a wrong analysis leads to is withdrawn.
+fn withdrawal(program: &Program, wrong: &Analysis) -> String {
+    let problem = Problem::new(program, wrong).for_any_inputs();
+    let budget = Budget { max_states: 200, ..Budget::default() };
+    let answer = |cross_examines| {
+        decide(&problem, Plan { cross_examines, ..Plan::PROVE }, &budget, &mut |_| ()).expect("no runtime error")
+    };
+    assert!(matches!(answer(false).verdict, Verdict::Confluent | Verdict::Holds), "there is no proof to withdraw");
+    let examined = answer(true);
+    assert_eq!(examined.verdict, Verdict::Inconclusive);
+    examined.withdrawal().expect("a diagnostic").message
+}
+
+#[test]
+fn a_proof_that_overlooks_a_fact_is_withdrawn() {
+    let Sample { program, .. } = read(&case("facts-without-network"));
+    let mut without = program.clone();
+    without.premises.facts.clear();
+    let message = withdrawal(&program, &analyse(&without));
+    assert!(
+        message.starts_with("internal error") && message.contains("`bid`") || message.contains("`clock`"),
+        "{message}"
+    );
+}
+
+#[test]
+fn a_proof_that_overlooks_a_counter_is_withdrawn() {
+    for (name, endless, bounded) in [("limit-is-a-symbol", "M <= L", "M <= 3"), ("cap-is-a-symbol", "1, C)", "1, 3)")] {
+        let text = case(name);
+        let wrong = read(&text.replace(endless, bounded)).analysis;
+        let message = withdrawal(&read(&text).program, &wrong);
+        assert!(message.contains("is finite"), "{message}");
+    }
+}
+
+#[test]
+fn a_run_that_violates_a_goal_contradicts_its_proof() {
+    let start = "nodes a, b; go(#a, 1)@1; go(#a, 2)@2; m(#b, X)@async :- go(X); last(X)@next :- m(X);
+        last(X)@next :- last(X), notin m(_);";
+    for goal in ["output last;", "never last;", "finally never last;", "finally m;"] {
+        let sample = read(&format!("{start} {goal}"));
+        assert!(
+            cross_examine(task(&sample, RUNS), &sample.analysis.polarity, true, &Budget::default()).is_err(),
+            "{goal}"
+        );
+    }
+}
+
+#[test]
+fn counters_with_a_bound_pass_on_twenty_instances() {
+    let counters = [
+        "n(0)@1; n(N + 1)@next :- n(N), N < 1000; all(N) :- n(N);",
+        "limit(9); n(0)@1; n(N + 1)@next :- n(N), limit(L), N < L * L; all(N) :- n(N);",
+        // These three digits take 1,000 steps, but only ten values.
+        "n(0, 0, 0)@1; n(A, B, C + 1)@next :- n(A, B, C), C < 9; n(A, B + 1, 0)@next :- n(A, B, 9), B < 9;
+         n(A + 1, 0, 0)@next :- n(A, 9, 9), A < 9; all(A, B, C) :- n(A, B, C);",
+    ];
+    for rules in counters {
+        let sample = read(&format!("nodes a; up(#a); output all; keep all; {rules}"));
+        assert!(sample.analysis.counters.is_empty() && sample.analysis.theorem.is_some());
+        assert_eq!(
+            cross_examine(task(&sample, RUNS), &sample.analysis.polarity, true, &Budget::default()),
+            Ok(20),
+            "{rules}"
+        );
+    }
+}
