@@ -22,11 +22,17 @@ pub struct Reading {
     pub forbidden: bool,
 }
 
+/// Iterates over the relations that `never` properties look up in snapshots, or those that `finally` properties do. A node
+/// can have given facts of such a relation, which decide the property although no rule reads them.
+fn looked_up(program: &Program, eventual: bool) -> impl Iterator<Item = RelationId> + '_ {
+    let global = program.properties.iter().filter(|property| program.is_global(property));
+    global.filter(move |property| property.kind.is_eventual() == eventual).map(|property| property.relation)
+}
+
 /// Returns the observer rules on which `never` relations depend, or those on which `finally` properties depend. A
 /// runtime error counts like a violation of `never`, because a single snapshot can show it.
 fn deciding(program: &Program, eventual: bool) -> Vec<&Rule> {
-    let of_properties = program.properties.iter().filter(|property| property.kind.is_eventual() == eventual);
-    let mut open: Vec<RelationId> = of_properties.map(|property| property.relation).collect();
+    let mut open: Vec<RelationId> = looked_up(program, eventual).collect();
     open.extend(program.observers.iter().filter(|rule| rule.can_err && !eventual).map(|rule| rule.head.relation));
     let mut known = vec![false; program.relations.len()];
     let mut rules = Vec::new();
@@ -51,18 +57,20 @@ fn read_by(rule: &Rule) -> impl Iterator<Item = RelationId> + '_ {
 /// of a run, it preserves the property. So it must treat these relations like outputs.
 pub fn lasting(program: &Program) -> Vec<bool> {
     let mut lasting = vec![false; program.relations.len()];
-    let of_properties = program.properties.iter().filter(|property| property.kind.is_eventual());
     let of_rules = deciding(program, true).into_iter().flat_map(read_by);
-    for relation in of_properties.map(|property| property.relation).chain(of_rules) {
+    for relation in looked_up(program, true).chain(of_rules) {
         lasting[relation.0 as usize] = true;
     }
     lasting
 }
 
-/// Returns how the observer rules for `never` read each relation, by relation number. If some of these rules negates an
-/// observer relation, aggregates, or names a round, each relation that they read counts as both needed and forbidden.
+/// Returns how `never` properties and their observer rules read each relation, by relation number. If one of these rules
+/// negates an observer relation, aggregates, or names a round, all that they read counts as both needed and forbidden.
 pub fn readings(program: &Program) -> Vec<Reading> {
     let mut readings = vec![Reading::default(); program.relations.len()];
+    for relation in looked_up(program, false) {
+        readings[relation.0 as usize].needed = true;
+    }
     let rules = deciding(program, false);
     let twisted = rules.iter().any(|rule| {
         rule.head.is_aggregated()
