@@ -62,6 +62,8 @@ pub struct Asynchronous<'p> {
     dropping: Option<Box<dropping::Dropping>>,
     /// Whether states contain snapshots.
     pub(crate) observers: bool,
+    /// The limits for evaluating observer rules and history rules.
+    budget: Budget,
     histories: Option<Histories>,
     pub(crate) ledger: Option<Ledger>,
     contradictions: Contradictions,
@@ -131,6 +133,7 @@ impl<'p> Asynchronous<'p> {
             ends_at_cap: counting.ends_at_cap,
             dropping: None,
             observers,
+            budget: budget.clone(),
             histories,
             ledger,
             contradictions: Contradictions::default(),
@@ -446,6 +449,7 @@ impl Explorable for Asynchronous<'_> {
             shown: Vec::new(),
             pumped: self.pumped.clone(),
             pumped_relations: self.pumped_relations.clone(),
+            budget: self.budget.clone(),
             histories: self.histories.clone(),
             ledger: self.ledger.clone(),
             contradictions: self.contradictions.clone(),

@@ -19,17 +19,13 @@ pub struct Histories {
     pub table: SharedSlices,
     /// For each relation, whether snapshots contain it.
     observed: Vec<bool>,
-    budget: Budget,
 }
 
 impl Histories {
     /// Creates the table for a program, if it has history.
     pub fn new(program: &Program, observed: &[bool], budget: &Budget) -> Option<Histories> {
-        (!program.environment.history.is_empty() && !observed.is_empty()).then(|| Histories {
-            table: SharedSlices::new(&[], &budget.threads),
-            observed: observed.to_vec(),
-            budget: budget.clone(),
-        })
+        (!program.environment.history.is_empty() && !observed.is_empty())
+            .then(|| Histories { table: SharedSlices::new(&[], &budget.threads), observed: observed.to_vec() })
     }
 
     pub fn number(&self, facts: &BTreeSet<Fact>) -> u32 {
@@ -79,7 +75,7 @@ impl Asynchronous<'_> {
             let facts: BTreeSet<Fact> = ids.iter().map(|&id| self.steps.fact(FactId(id)).clone()).collect();
             let latest = program.node_ids().map(|other| (other.0 == node).then_some(&facts)).collect();
             let snapshot = Snapshot { latest, crashed: self.crashed(next), history: &histories.facts(history) };
-            let evaluator = &mut Naive::within(program, histories.budget.clone());
+            let evaluator = &mut Naive::within(program, self.budget.clone());
             history = histories.number(&snapshot.history_after(evaluator, NodeId(node))?);
             self.observing += program.observers.len() + ids.len() + snapshot.history.len();
         }

@@ -13,7 +13,6 @@ use dedalus::program::{Fact, Feature, Program, PropertyKind, RuleKind};
 use rustc_hash::FxHashMap;
 use search::system::{Choice, Observed, Outcomes as _, Stop, System as _};
 use search::words::equal;
-use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
 use semantics::snapshot::{Snapshot, contradicts};
 use std::collections::BTreeSet;
@@ -193,7 +192,7 @@ impl Asynchronous<'_> {
             self.histories.as_ref().map(|histories| histories.facts(state[3 * snapshots.len()])).unwrap_or_default();
         let snapshot =
             Snapshot { latest: latest.iter().map(Some).collect(), crashed: self.crashed(state), history: &history };
-        let evaluator = &mut Naive::within(program, Budget::default());
+        let evaluator = &mut Naive::within(program, self.budget.clone());
         // What properties see of all nodes, and of the running ones.
         let mut views = [None, None];
         let mut found = Vec::new();
