@@ -11,8 +11,7 @@ use std::collections::BTreeSet;
 /// Checks that a schedule has only faults that the limits of `program` allow.
 ///
 /// # Errors
-/// Returns the first fault that exceeds a limit, that belongs to a node that cannot fail, or to a step with a crash and
-/// another fault.
+/// Returns the first fault that exceeds a limit, or that belongs to a node that cannot fail.
 pub fn check_faults(program: &Program, schedule: &Schedule) -> Result<(), ClaimError> {
     let mut left = program.faults.clone();
     for step in schedule.steps() {
@@ -23,8 +22,7 @@ pub fn check_faults(program: &Program, schedule: &Schedule) -> Result<(), ClaimE
                 Fault::Restart => &mut left.restarts,
                 Fault::Crash(_) => &mut left.crashes,
             };
-            let is_beside_crash = step.faults.len() > 1 && step.faults.iter().any(Fault::is_crash);
-            let fewer = limit.checked_sub(1).filter(|_| program.faults.allow(step.node) && !is_beside_crash);
+            let fewer = limit.checked_sub(1).filter(|_| program.faults.allow(step.node));
             *limit = fewer.ok_or_else(|| ClaimError::FaultNotAllowed(step.node, fault.clone()))?;
         }
     }

@@ -111,6 +111,8 @@ pub enum Impossible {
     },
     /// The node has crashed in an earlier step.
     Crashed,
+    /// The step has a crash and another fault (semantics §5).
+    FaultBesideCrash,
     /// The step delivers several messages to a node that receives one at a time.
     SeveralMessages,
     /// The node would be too many steps ahead of another one.
@@ -377,6 +379,9 @@ impl<'p> Simulation<'p> {
     fn may_take(&self, step: &ScheduledStep) -> Result<(), Impossible> {
         if self.nodes[step.node.0 as usize].crashed {
             return Err(Impossible::Crashed);
+        }
+        if step.faults.len() > 1 && step.faults.iter().any(Fault::is_crash) {
+            return Err(Impossible::FaultBesideCrash);
         }
         let copies = step.deliver.iter().fold(0u64, |copies, delivered| copies.saturating_add(delivered.copies));
         if copies > 1 && self.program.is_serial(step.node) {

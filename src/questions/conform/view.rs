@@ -261,6 +261,7 @@ fn nearest(program: &Program, name: &str, logged: &LoggedStep, attempt: &Attempt
         }
         Impossible::NotInFlight { .. }
         | Impossible::SeveralSenders { .. }
+        | Impossible::FaultBesideCrash
         | Impossible::Eval(_)
         | Impossible::Observe(_) => None,
     }));

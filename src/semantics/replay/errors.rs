@@ -44,6 +44,7 @@ impl ImpossibleStep {
                 format!("{place} takes the input {}, but no `may` rule allows that", program.show_fact(self.node, fact))
             }
             Impossible::Crashed => format!("{place} is impossible, because the node has crashed"),
+            Impossible::FaultBesideCrash => format!("{place} has a crash, so it cannot have another fault"),
             Impossible::SeveralMessages => {
                 format!("{place} delivers several messages, but the node receives one at a time (`serial`)")
             }
@@ -84,6 +85,8 @@ impl ImpossibleStep {
                 .help("deliver the earlier message first, or use `--network any`, which allows any order"),
             Impossible::SeveralSenders { .. } => Diagnostic::new(codes::SENDER_NOT_NAMED, self.describe(program))
                 .help("name the sender: `s{m(#s, a) from n1}`; in a witness file `\"from\": [\"n1\"]`"),
+            Impossible::FaultBesideCrash => Diagnostic::new(codes::IMPOSSIBLE_STEP, self.describe(program))
+                .help("move the other fault to an earlier step; `crash{m(#b)}` says which messages the crash loses"),
             Impossible::NotOffered { .. }
             | Impossible::Crashed
             | Impossible::SeveralMessages
