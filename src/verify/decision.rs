@@ -12,6 +12,7 @@ use crate::methods::{LARGE, Method, Request, Technique, Turn, cross_examined};
 use crate::plan::{Plan, Until};
 use crate::problem::{Goals, Inputs, Problem};
 use crate::simplify::Solver;
+use analysis::faultless::is_faultless;
 use dedalus::program::{Program, PropertyKind};
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
@@ -174,7 +175,18 @@ impl<'d> Decision<'d> {
                 None => break,
             }
         }
+        if self.may_hide_error() {
+            let (found, _) = self.search(&Goals::default(), searcher, watch);
+            self.learn(found);
+        }
         self.take_turn(Turn::Last(self.known.figures.transitions));
+    }
+
+    /// Returns whether single runs have answered all goals, although a rule may fail in another run. A program with such an
+    /// error has no answer, so a search without goals has to look for it.
+    fn may_hide_error(&self) -> bool {
+        let has_only_examples = !self.examples.is_empty() && self.examples.len() == self.problem.goals.count();
+        has_only_examples && !self.must_stop() && !is_faultless(&self.problem.program)
     }
 
     /// Lets each method that is due do its share of work.
