@@ -186,7 +186,8 @@ pub struct Knowledge {
     /// The facts that differ between runs only because a race decides a `choice` relation, or because their inputs differ,
     /// sorted.
     pub chosen: Vec<LocatedFact>,
-    /// The facts that only runs with approximated message counts show to be contested, sorted.
+    /// The facts that may be contested, sorted. Only runs with approximated message counts differ in them, or too few runs
+    /// are known to tell whether a choice or an input explains the difference.
     pub undecided: Vec<LocatedFact>,
     /// The first distinct ultimate models found, sorted.
     pub models: Vec<Model>,

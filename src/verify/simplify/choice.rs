@@ -78,13 +78,27 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
         return Some(known.without_outcome());
     }
     let searched = Program { properties: Vec::new(), ..searched };
-    let (contested, outcome) = judge(program, &searched, &known, solver);
+    let calm = Program { faults: FaultLimits::default(), ..searched.clone() };
+    let faultless = if program.faults.allow_any() {
+        let without = solver.solve(&calm);
+        has_all_models(&without).map(|()| endings(&without))
+    } else {
+        Ok(Endings::new())
+    };
+    let (contested, outcome) = judge(program, [&searched, &calm], &known, &faultless, solver);
     known.outcome = outcome.unwrap_or_else(|cut| {
         known.cut = StopReason::worse(known.cut.take(), cut);
         Status::Open
     });
-    known.chosen = std::mem::replace(&mut known.contested, contested);
-    known.chosen.retain(|fact| known.contested.binary_search(fact).is_err());
+    let mut others = std::mem::replace(&mut known.contested, contested);
+    others.retain(|fact| known.contested.binary_search(fact).is_err());
+    // Only a comparison of all runs shows that choices and inputs explain the other differences.
+    if known.models_complete && faultless.is_ok() {
+        known.chosen = others;
+    } else {
+        known.undecided.extend(others);
+        known.undecided.sort();
+    }
     for facts in known.certain.iter_mut().chain([&mut known.undecided]) {
         facts.retain(|fact| program.outputs.contains(&fact.fact.relation));
     }
@@ -94,22 +108,18 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
 /// The status of the outcome, or why it is open.
 type Judged = Result<Status<Divergence>, Option<StopReason>>;
 
-/// Returns the contested facts and the status of the outcome. `known` has the models of `searched`.
+/// Returns the contested facts and the status of the outcome. `known` has the models of `searched`. If faults are allowed,
+/// `faultless` has the endings of `calm`, which is the same program without them, or why some may be missing.
 fn judge(
     program: &Program,
-    searched: &Program,
+    [searched, calm]: [&Program; 2],
     known: &Knowledge,
+    faultless: &Result<Endings, Option<StopReason>>,
     solver: &mut Solver<'_>,
 ) -> (Vec<LocatedFact>, Judged) {
-    let calm = Program { faults: FaultLimits::default(), ..searched.clone() };
-    let solve_calm = |solver: &mut Solver<'_>| {
-        let without = solver.solve(&calm);
-        has_all_models(&without).map(|()| endings(&without))
-    };
     let mut groups = endings(known);
-    let mut without: Option<Result<Endings, Option<StopReason>>> = None;
     if program.faults.allow_any() && program.compares_inputs() {
-        match without.insert(solve_calm(solver)) {
+        match faultless {
             Ok(without) => groups.retain(|inputs, _| without.contains_key(inputs)),
             Err(cut) => return (Vec::new(), Err(cut.clone())),
         }
@@ -123,25 +133,24 @@ fn judge(
         let ending = |model: &Model| running().find(|ending| ending.model == *model).map(|ending| (&uncrashed, ending));
         runs = runs.or(pair.and_then(|(fact, holds, lacks)| Some((fact, [ending(holds)?, ending(lacks)?]))));
     }
-    if let Some((fact, runs)) = runs {
-        return (contested.into_iter().collect(), divergence(fact, runs, solver));
-    }
-    if program.faults.allow_any() {
-        let without = match without.unwrap_or_else(|| solve_calm(solver)) {
-            Ok(without) => without,
-            Err(cut) => return (Vec::new(), Err(cut)),
-        };
-        for ending in groups.values().flatten() {
-            if let Some((fact, nearest)) = without.get(&ending.inputs).and_then(|others| unmatched(ending, others)) {
-                let mut runs = [(searched, ending), (&calm, nearest)];
-                if nearest.model.contains(&fact) {
-                    runs.reverse();
-                }
-                return (vec![fact.clone()], divergence(fact, runs, solver));
+    for ending in groups.values().flatten() {
+        let others = faultless.as_ref().ok().and_then(|without| without.get(&ending.inputs));
+        let Some((facts, nearest)) = others.and_then(|others| nearest(program, ending, others)) else { continue };
+        if let Some(fact) = facts.first().filter(|_| runs.is_none()) {
+            let mut pair = [(searched, ending), (calm, nearest)];
+            if nearest.model.contains(fact) {
+                pair.reverse();
             }
+            runs = Some((fact.clone(), pair));
         }
+        contested.extend(facts);
     }
-    (Vec::new(), has_all_models(known).map(|()| Status::EXPLORED))
+    let outcome = match (runs, faultless) {
+        (Some((fact, runs)), _) => divergence(fact, runs, solver),
+        (None, Err(cut)) => Err(cut.clone()),
+        (None, Ok(_)) => has_all_models(known).map(|()| Status::EXPLORED),
+    };
+    (contested.into_iter().collect(), outcome)
 }
 
 /// The endings of runs, by their inputs. Each list is sorted.
@@ -166,10 +175,11 @@ fn has_all_models(known: &Knowledge) -> Result<(), Option<StopReason>> {
     if known.models_complete { Ok(()) } else { Err(known.cut.clone().or_else(too_many)) }
 }
 
-/// If none of `others` agrees with `ending` apart from crashed nodes, returns the nearest one and a fact that differs.
-fn unmatched<'e>(ending: &Ending, others: &'e [Ending]) -> Option<(LocatedFact, &'e Ending)> {
-    if others.binary_search_by(|other| other.model.cmp(&ending.model)).is_ok() {
-        return None;
+/// Returns the one of `others` that is nearest to `ending`, and the facts of running nodes in which they differ. Equal
+/// choices count first, because a difference between runs with other choices may be due to those.
+fn nearest<'e>(program: &Program, ending: &Ending, others: &'e [Ending]) -> Option<(Vec<LocatedFact>, &'e Ending)> {
+    if let Ok(same) = others.binary_search_by(|other| other.model.cmp(&ending.model)) {
+        return Some((Vec::new(), &others[same]));
     }
     let differing = |other: &Ending| -> Vec<LocatedFact> {
         ending
@@ -179,8 +189,9 @@ fn unmatched<'e>(ending: &Ending, others: &'e [Ending]) -> Option<(LocatedFact, 
             .cloned()
             .collect()
     };
-    let (facts, nearest) = others.iter().map(|other| (differing(other), other)).min_by_key(|(facts, _)| facts.len())?;
-    Some((facts.into_iter().next()?, nearest))
+    let choices =
+        |facts: &[LocatedFact]| facts.iter().filter(|one| program.choices.contains(&one.fact.relation)).count();
+    others.iter().map(|other| (differing(other), other)).min_by_key(|(facts, _)| (choices(facts), facts.len()))
 }
 
 /// Finds two runs, each of a program, with a given ending.
