@@ -94,7 +94,7 @@ fn each_command_refuses_exactly_its_gaps() {
         ("run P", "", &[]),
         ("replay P --schedule a", "", &[]),
         ("classify P", "", &[]),
-        ("coordinate P", "", &[]),
+        ("coordinate P", "", &[&gap::COORDINATE]),
         ("conform P LOG", "", &[]),
         ("faults P", "", &[&gap::ROUNDS]),
         ("faults P --async", "", &[&gap::ASYNCHRONOUS_FAULTS]),

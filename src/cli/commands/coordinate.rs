@@ -8,7 +8,7 @@ use crate::session::options::{FaultOptions, LimitOptions, Limits, ProgramOptions
 use crate::session::{Session, no_nodes};
 use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Program, resolve};
+use dedalus::program::{Program, gap, resolve};
 use dedalus::schedule::parse::parse_fact;
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::{Input, read_text};
@@ -71,6 +71,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     let (limits, prices, bounds, faults) = parsed(arguments, session)?;
     let reading = &arguments.program.reading;
     let budget = limits.budget(session);
+    session.gap = Some(&gap::COORDINATE);
     let (read, trees, bare) =
         read_trees_bare(&arguments.program.inputs(), &resolve::Options { faults, ..session.resolving(reading) });
     session.report(&read.sources, &read.diagnostics);

@@ -93,6 +93,13 @@ pub const ASYNCHRONOUS_FAULTS: Gap = Gap {
     instead: "`check --omissions 1` supports it: write the specification as `finally` properties",
 };
 
+/// `coordinate`.
+pub const COORDINATE: Gap = Gap {
+    subject: "`coordinate`",
+    lacks: &[(&[MAY], "a plan is judged by one outcome, but each sequence of inputs has its own")],
+    instead: "write the inputs as events, such as `put(#a, 1)@1;`",
+};
+
 /// `reclaim`.
 pub const RECLAIM: Gap = Gap {
     subject: "`reclaim`",
@@ -156,9 +163,10 @@ pub const UNKNOWN_CONSTANTS: Gap = Gap {
 };
 
 /// All gaps. The other commands support every construct.
-pub const ALL: [&Gap; 10] = [
+pub const ALL: [&Gap; 11] = [
     &ROUNDS,
     &ASYNCHRONOUS_FAULTS,
+    &COORDINATE,
     &RECLAIM,
     &EQUIV,
     &FLOW,

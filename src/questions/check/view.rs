@@ -531,7 +531,9 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
             } else if case.points.is_none() {
                 steps.push("`--points` finds the rules where message order matters".to_string());
             }
-            steps.push("`watershed coordinate` looks for a fix".to_string());
+            if gap::COORDINATE.refusal(program).is_none() {
+                steps.push("`watershed coordinate` looks for a fix".to_string());
+            }
         }
         Verdict::Violated if case.explained.is_none() => {
             if let Some(found) = answer.violations.first() {

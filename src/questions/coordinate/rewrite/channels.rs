@@ -1,6 +1,6 @@
 //! Finds what may need coordination: messages, and rules that read incomplete relations.
 //!
-//! A **channel** is an async rule that sends messages. Timers and inputs that may come are no channels.
+//! A **channel** is an async rule that sends messages. Timers are no channels.
 //!
 //! **When is a relation complete at a node?** Its facts come from static facts, from events of the node, and from
 //! channels that flow into it *locally*. To find these channels, follow deductive and inductive rules backward, up to
