@@ -280,6 +280,7 @@ pub fn aim(case: &CoordinateCase<'_>) -> Option<String> {
             let all = if *complete { "" } else { " (not all are known)" };
             let choose = if models.len() > 1 { "; `--aim FACT` chooses another" } else { "" };
             match models.len() {
+                0 if *complete => "none: the program has no outcome with the requested facts".to_string(),
                 0 => "a model that the program can end with (none is known yet)".to_string(),
                 1 => format!("the only model that the program can end with{all}"),
                 several => format!("one of the {several} models that the program can end with{all}{choose}"),

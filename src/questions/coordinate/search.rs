@@ -1,6 +1,6 @@
 //! Searches for the cheapest plan that works. The documentation of [`crate::coordinate`] explains the method.
 
-use crate::coordinate::aim::{Aim, Shown, has_all, own_models, stratified};
+use crate::coordinate::aim::{Aim, Shown, has_all, own_models, shown, stratified};
 use crate::coordinate::price::{Load, Measured, Price, Prices, measure, merges};
 use crate::coordinate::rewrite::order::can_end;
 use crate::coordinate::rewrite::seal::named_sender;
@@ -43,7 +43,7 @@ pub struct Coordinated {
 /// The result of the search for a plan.
 #[derive(Debug, Clone)]
 pub enum PlanResult {
-    /// The program is confluent without a plan.
+    /// The program is confluent without a plan, and its outcome has the requested facts.
     Unneeded,
     /// The cheapest plan that works.
     Found(Box<Coordinated>),
@@ -94,7 +94,9 @@ pub fn coordinate(
 ) -> Result<Answered, Box<RuntimeFailure>> {
     let unanswered = as_it_is(program, analysis, budget, options, watch)?;
     let everywhere = small.is_none() || unanswered.before.scope == Scope::AllInstances;
-    if unanswered.before.verdict == Verdict::Confluent && everywhere {
+    let certain = shown(program, unanswered.before.known.certain.iter().flatten());
+    let is_as_wanted = unanswered.before.verdict == Verdict::Confluent && has_all(&certain, wanted);
+    if is_as_wanted && everywhere {
         return Ok(unanswered);
     }
     let mut search = PlanSearch {
@@ -109,9 +111,7 @@ pub fn coordinate(
         own: None,
         open: None,
     };
-    if unanswered.before.verdict == Verdict::Confluent
-        && let Some(searched) = search.as_it_is_on_small()
-    {
+    if is_as_wanted && let Some(searched) = search.as_it_is_on_small() {
         return Ok(Answered { small: Some(searched), ..unanswered.clone() });
     }
     let (outcome, aim) = search.go(analysis, &unanswered.before);
