@@ -198,5 +198,7 @@ fn the_memory_for_a_log_grows_like_its_length() {
         assert_eq!(answer["verdict"], "accepted");
         answer["statistics"]["peak_bytes"].as_u64().expect("a number")
     };
-    assert!(peak(8_000) < 12 * peak(1_000));
+    // The peak includes the executable, which would hide the growth.
+    let fixed = peak(1);
+    assert!(peak(8_000) - fixed < 12 * (peak(1_000) - fixed));
 }

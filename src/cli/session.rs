@@ -272,7 +272,7 @@ impl Session {
             duplicates: figures.duplicates,
             solver_calls: figures.solver_calls,
             wall_seconds: self.started.elapsed().as_secs_f64(),
-            peak_bytes: (self.meter.peak)(),
+            peak_bytes: machine::peak_resident().unwrap_or_else(self.meter.peak),
         }
     }
 

@@ -91,7 +91,7 @@ pub struct Statistics {
     pub solver_calls: u64,
     /// The number of seconds since the start.
     pub wall_seconds: f64,
-    /// The maximum number of bytes in use.
+    /// The peak of the physical memory of the process, in bytes. Where the system does not report it, that of allocated memory.
     pub peak_bytes: usize,
 }
 

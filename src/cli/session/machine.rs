@@ -13,7 +13,17 @@ pub fn memory() -> Option<usize> {
 /// Returns how many bytes of this process are in physical memory. They include the allocations of Rust and of Z3, and
 /// the executable. Returns `None` if the system does not report it.
 pub fn resident() -> Option<usize> {
-    let bytes = size(&fs::read_to_string("/proc/self/status").ok()?, "VmRSS:")?;
+    own_size("VmRSS:")
+}
+
+/// Returns the greatest value that [`resident`] has had so far, or `None` if the system does not report it.
+pub fn peak_resident() -> Option<usize> {
+    own_size("VmHWM:")
+}
+
+/// Returns a size from the status of this process, in bytes.
+fn own_size(name: &str) -> Option<usize> {
+    let bytes = size(&fs::read_to_string("/proc/self/status").ok()?, name)?;
     usize::try_from(bytes).ok()
 }
 

@@ -175,7 +175,7 @@ impl Watchdog {
             states,
             transitions,
             wall_seconds: self.started.elapsed().as_secs_f64(),
-            peak_bytes: (self.meter.peak)(),
+            peak_bytes: machine::peak_resident().unwrap_or_else(self.meter.peak),
             ..Statistics::default()
         };
         let figures = SearchStatistics { searches: (states > 0).into(), ..SearchStatistics::default() };
