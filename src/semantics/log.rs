@@ -8,7 +8,8 @@
 //!
 //! Steps of different nodes have no order, unless a message orders them. With [`Options::ordered`], a described step comes
 //! before another one if its last line comes before the first line of the other. With [`Options::complete`], no message
-//! arrives that the log does not have. Timers may fire in any step, whether the log has them or not.
+//! arrives that the log does not have. Timers may fire in any step, whether the log has them or not, unless
+//! [`Options::has_timers`] is set. With [`Options::has_sends`], a described step sends no other messages than the logged ones.
 //!
 //! A restart or a crash is the end of a step. If a line says nothing else, this may be the step of the node's line before
 //! it, or any later one. The faults of the log do not count for the limits on faults.
@@ -27,6 +28,10 @@ pub struct Options {
     pub complete: bool,
     /// Whether the log has the inputs. They replace the events of the program, and no `may` rule gives other inputs.
     pub has_inputs: bool,
+    /// Whether the log has every timer that fired.
+    pub has_timers: bool,
+    /// Whether the log has every message that a logged step sent. A timer is no message.
+    pub has_sends: bool,
 }
 
 /// A fault that ends a step.
@@ -84,23 +89,34 @@ impl LoggedStep {
         self.sent.difference(&record.sent).filter(|message| !is_set(message)).cloned().collect()
     }
 
+    /// Returns the messages of a step that the log should have, but lacks. A line with nothing but an ending says nothing
+    /// about them, because it does not describe a step of its own.
+    pub fn unlogged(&self, record: &StepRecord, program: &Program, options: Options) -> BTreeSet<LocatedFact> {
+        let others = record.sent.difference(&self.sent).filter(|_| options.has_sends && !self.is_only_ending());
+        others.filter(|message| program.is_message(message.fact.relation)).cloned().collect()
+    }
+
     /// Returns whether a step is as the log says. The run must have the inputs.
-    pub fn is_shown_by(&self, record: &StepRecord, program: &Program) -> bool {
+    pub fn is_shown_by(&self, record: &StepRecord, program: &Program, options: Options) -> bool {
         // Inputs that merge occur in the step only as their join.
         let merges = |fact: &Fact| program.relation(fact.relation).lattice.is_some();
         let has_all = |received: &Vec<Fact>| {
             let arrives = record.delivered.iter().flat_map(|one| std::iter::repeat_n(&one.fact, one.copies as usize));
             received.iter().eq(arrives.filter(|fact| !program.is_timer(fact.relation) || received.contains(fact)))
         };
+        let mut fired = record.delivered.iter().filter(|one| program.is_timer(one.fact.relation));
+        let is_received = |fact: &Fact| self.received.as_ref().is_some_and(|received| received.contains(fact));
         let ends = |ending| match ending {
             Ending::Restart => record.faults.contains(&Fault::Restart),
             Ending::Crash => record.crashes(),
         };
         self.node == record.node
             && self.received.as_ref().is_none_or(has_all)
+            && (!options.has_timers || fired.all(|timer| is_received(&timer.fact)))
             && self.input.difference(&record.derived).all(merges)
             && self.holds.is_subset(&record.derived)
             && self.unsent(record).is_empty()
+            && self.unlogged(record, program, options).is_empty()
             && self.ending.is_none_or(ends)
     }
 }

@@ -80,14 +80,17 @@ fn positions(
     let own: Vec<&LoggedStep> = log.iter().filter(|line| line.node == record.node).skip(from.0[at]).collect();
     let first = &log[explained(log, &from.0)];
     let has_messages = record.delivered.iter().any(|one| !program.is_timer(one.fact.relation));
+    let has_timers = record.delivered.iter().any(|one| program.is_timer(one.fact.relation));
     let fits = |line: &LoggedStep| {
         let has_input = record.input.iter().map(|offer| program.input_of(offer)).eq(line.input.iter().cloned());
-        line.is_shown_by(record, simulation.program())
+        line.is_shown_by(record, program, options)
             && (!options.ordered || line.is_only_ending() || line.first_line() <= first.line())
             && !(options.complete && has_messages && line.received.is_none())
             && (has_input || !options.has_inputs)
     };
-    let is_free = !(options.complete && has_messages || options.has_inputs && record.input.is_some());
+    let is_free = !(options.complete && has_messages
+        || options.has_timers && has_timers
+        || options.has_inputs && record.input.is_some());
     let shows_ending = |line: &&LoggedStep| {
         line.is_only_ending()
             && line.ending.is_some_and(|ending| {
@@ -192,14 +195,22 @@ fn plain(program: &Program, log: &[LoggedStep], options: Options, keeps_properti
 
 /// Returns the log of a run. It may lack timers, faults, fields and lines.
 fn log_of(program: &Program, records: &[StepRecord], options: Options, random: &mut ChaCha8Rng) -> Vec<Value> {
-    let (has_timers, has_endings, mut lines) = (random.random_bool(0.5), random.random_bool(0.6), Vec::new());
+    let has_timers = random.random_bool(0.5) || options.has_timers;
+    let has_endings = random.random_bool(0.6);
+    let mut lines = Vec::new();
     for (record, mut line) in records.iter().zip(logged(program, records, options.has_inputs, random)) {
         let received = record.delivered.iter().filter(|one| has_timers || !program.is_timer(one.fact.relation));
         line["received"] =
             received.flat_map(|one| vec![program.show_fact(record.node, &one.fact); one.copies as usize]).collect();
-        let is_needed = options.complete && line["received"] != json!([])
+        if options.has_sends {
+            let sent = record.sent.iter().filter(|message| program.is_message(message.fact.relation));
+            line["sent"] = sent.map(|message| program.show_fact(message.node, &message.fact)).collect();
+        }
+        let logs_timer = options.has_timers && record.delivered.iter().any(|one| program.is_timer(one.fact.relation));
+        let is_needed = logs_timer
+            || options.complete && line["received"] != json!([])
             || line["input"].as_array().is_some_and(|all| !all.is_empty());
-        if !(options.complete && is_needed) && random.random_bool(0.2) {
+        if !(logs_timer || options.complete && is_needed) && random.random_bool(0.2) {
             line.as_object_mut().expect("an object").remove("received");
         }
         let ending = record
@@ -257,7 +268,7 @@ fn check(text: &str, faults: resolve::Faults, seed: u64) -> Vec<&'static str> {
     let (mut random, mut found) = (ChaCha8Rng::seed_from_u64(seed), Vec::new());
     let records = random_run(&program, &mut random);
     let [ordered, complete, has_inputs] = [0.3, 0.6, 0.3].map(|odds| random.random_bool(odds));
-    let options = Options { ordered, complete, has_inputs };
+    let options = Options { ordered, complete, has_inputs, has_timers: seed % 3 == 1, has_sends: seed % 4 == 1 };
     let mut lines = log_of(&program, &records, options, &mut random);
     let has_events = has_inputs && program.relations.iter().any(|relation| relation.kind == Kind::Event);
     for is_altered in [false, true].into_iter().filter(|_| !records.is_empty()) {

@@ -26,6 +26,7 @@ use verify::instance::figures::SearchStatistics;
     Examples:\n  \
     watershed conform program.ded log.ndjson\n  \
     watershed conform --complete program.ded log.ndjson\n  \
+    watershed conform --complete --logged timers,sends program.ded log.ndjson\n  \
     watershed conform --complete --duplications 100 program.ded log.ndjson")]
 pub struct Arguments {
     #[command(flatten)]
@@ -42,6 +43,9 @@ pub struct Arguments {
     /// The log has every message that arrived, apart from timers. This makes the search much faster
     #[arg(long, help_heading = None)]
     complete: bool,
+    /// The log has every timer that fired (`timers`), every message that a logged step sent (`sends`), or both
+    #[arg(long, help_heading = None, value_name = "KINDS", value_delimiter = ',', value_parser = ["timers", "sends"])]
+    logged: Vec<String>,
     /// The lines of all nodes are in the order of time. Otherwise, only the lines of each node are
     #[arg(long, help_heading = None)]
     ordered: bool,
@@ -67,7 +71,13 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         let finding = Diagnostic::new(codes::EMPTY_LOG, "the log is empty, so every program explains it");
         session.report_without_span(&[finding.help("check that your system writes its log to this file")]);
     }
-    let which = Options { ordered: arguments.ordered, complete: arguments.complete, has_inputs: log.has_inputs() };
+    let which = Options {
+        ordered: arguments.ordered,
+        complete: arguments.complete,
+        has_inputs: log.has_inputs(),
+        has_timers: arguments.logged.iter().any(|kind| kind == "timers"),
+        has_sends: arguments.logged.iter().any(|kind| kind == "sends"),
+    };
     let mut watch = session.progress();
     let answer = conform(program, &steps, which, &budget, &mut |progress| watch.update(progress));
     drop(watch);

@@ -147,7 +147,11 @@ impl<'a> LogGuide<'a> {
         self.system.lines.awaited(node, state.at(node).done, fact) > 0
     }
 
+    /// Returns the timers that may fire without a line.
     fn timers(&self, state: &State, node: NodeId) -> Vec<Delivery> {
+        if self.system.options.has_timers {
+            return Vec::new();
+        }
         let timers = self.system.store.maps.entries(state.at(node).inbox.timers);
         timers.into_iter().map(|[fact, _]| Delivery { fact: FactId(fact), packet: None }).collect()
     }
@@ -400,8 +404,7 @@ impl<'a> LogGuide<'a> {
             for step in std::iter::once(step.clone()).chain(others.iter().map(with)) {
                 let (kept, differences) = match self.system.local(state, &step) {
                     Ok(local) => {
-                        let unsent = self.system.unsent(&step, &local, state.at(node).inbox.timers);
-                        (local.derived.kept, local.missing + unsent)
+                        (local.derived.kept, self.system.differences(&step, &local, state.at(node).inbox.timers))
                     }
                     // The attempt may be impossible, so its error says nothing about the program.
                     Err(error) => error.bound().map_or(Ok((state.at(node).kept, 0)), Err)?,

@@ -66,7 +66,7 @@ pub(super) struct Local {
     /// What the async rules derive, sorted.
     pub sent: Vec<(NodeId, FactId)>,
     /// The number of logged facts that do not hold.
-    pub missing: usize,
+    missing: usize,
     violates: bool,
 }
 
@@ -203,11 +203,15 @@ impl<'a> System<'a> {
         self.known.entry(key).or_insert_with(evaluate).clone()
     }
 
-    /// Returns the number of logged messages that a step does not send. `timers` are those that wait in the step.
-    pub fn unsent(&self, step: &Step, local: &Local, timers: Map) -> usize {
-        let logged = step.logged.iter().flat_map(|&logged| &self.lines.all[logged as usize].sent);
+    /// Returns the number of facts and messages in which a step differs from its line. `timers` are those that wait in the step.
+    pub fn differences(&self, step: &Step, local: &Local, timers: Map) -> usize {
+        let Some(line) = step.logged.map(|logged| &self.lines.all[logged as usize]) else { return 0 };
         let waits = |&(to, fact): &(NodeId, FactId)| to == step.node && self.store.maps.get(timers, fact.0) > 0;
-        logged.filter(|message| local.sent.binary_search(message).is_err() && !waits(message)).count()
+        let unsent = line.sent.iter().filter(|message| local.sent.binary_search(message).is_err() && !waits(message));
+        let is_message = |fact| self.program.is_message(self.store.facts.get(fact).relation);
+        let to_log = local.sent.iter().filter(|_| self.options.has_sends && !line.is_only_ending);
+        let unlogged = to_log.filter(|message| is_message(message.1) && !line.sent.contains(message));
+        local.missing + unsent.count() + unlogged.count()
     }
 
     /// Returns the offers of `may` rules that a node can take.
@@ -239,7 +243,7 @@ impl<'a> System<'a> {
                 .for_each(|rule| state.inputs[rule] += u32::from(program.environment.inputs[rule].limit.is_some()));
         }
         let local = self.local(from, step)?;
-        if local.missing + self.unsent(step, &local, state.at(node).inbox.timers) > 0 {
+        if self.differences(step, &local, state.at(node).inbox.timers) > 0 {
             return Ok(None);
         }
         self.send(&mut state, step, &local);

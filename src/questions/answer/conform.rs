@@ -105,6 +105,8 @@ pub struct AttemptObject {
     pub missing: Vec<String>,
     /// Logged messages that this step does not send.
     pub unsent: Vec<String>,
+    /// Messages that this step sends and the log lacks. Empty without `--logged sends`.
+    pub unlogged: Vec<String>,
 }
 
 impl ConformObject {
@@ -175,5 +177,6 @@ fn attempt(case: &ConformCase<'_>, logged: usize, attempt: &Attempt) -> AttemptO
         step: step.map(|step| StepObject::new(program, step)),
         missing: step.map_or_else(Vec::new, |step| logged.holds.difference(&step.derived).map(show).collect()),
         unsent: attempt.unsent.iter().map(|message| program.show_fact(message.node, &message.fact)).collect(),
+        unlogged: attempt.unlogged.iter().map(|message| program.show_fact(message.node, &message.fact)).collect(),
     }
 }

@@ -112,6 +112,8 @@ pub struct Attempt {
     pub step: Result<StepRecord, Impossible>,
     /// The logged messages that this step does not send.
     pub unsent: BTreeSet<LocatedFact>,
+    /// The messages that this step sends and the log lacks, if the log claims to have all.
+    pub unlogged: BTreeSet<LocatedFact>,
 }
 
 /// A rule that fails with a runtime error. This may be why no run explains the log.
@@ -333,7 +335,8 @@ impl Case<'_> {
     /// Takes a step with the reference evaluator, and checks it against its line.
     fn take(&self, taken: &Taken, simulation: &mut Simulation<'_>) -> Result<StepRecord, Impossible> {
         let record = simulation.deliver(&taken.step)?;
-        let is_shown = taken.logged.is_none_or(|logged| self.log[logged].is_shown_by(&record, simulation.program()));
+        let is_shown =
+            taken.logged.is_none_or(|logged| self.log[logged].is_shown_by(&record, simulation.program(), self.options));
         assert!(is_shown, "internal error: a step is not as the log says: {record:?}");
         Ok(record)
     }
@@ -378,13 +381,14 @@ impl Case<'_> {
             };
             let wanted = step.deliver.iter().map(|one| &one.fact);
             let absent = wanted.filter(|fact| copies(&buffer, fact) < copies(&step.deliver, fact)).cloned().collect();
-            let taken = simulation.deliver(step);
-            let unsent = logged.zip(taken.as_ref().ok()).map(|(logged, record)| self.log[logged].unsent(record));
-            found = Some((buffer.into_iter().map(|one| one.fact).collect(), absent, taken, unsent.unwrap_or_default()));
+            found = Some((buffer.into_iter().map(|one| one.fact).collect(), absent, simulation.deliver(step)));
         };
         let before = self.explained(run, Some(&mut take_last)).ok()?;
-        let (in_flight, absent, step, unsent) = found?;
-        Some(Attempt { before, carried: run.carried.clone(), in_flight, absent, step, unsent })
+        let (in_flight, absent, step) = found?;
+        let line = &self.log[(*logged)?];
+        let unsent = step.iter().flat_map(|record| line.unsent(record)).collect();
+        let unlogged = step.iter().flat_map(|record| line.unlogged(record, &self.program, self.options)).collect();
+        Some(Attempt { before, carried: run.carried.clone(), in_flight, absent, step, unsent, unlogged })
     }
 }
 

@@ -175,6 +175,9 @@ pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Docum
         let effect = if is_open { "" } else { ": an earlier line may be wrong" };
         steps.push(format!("`--complete`, if the log has every message that arrived{effect}"));
     }
+    if !case.options.has_timers && is_open && !case.program.environment.timers.is_empty() {
+        steps.push("`--logged timers`, if the log has every timer that fired".to_string());
+    }
     if !case.options.ordered && is_open {
         steps.push("`--ordered`, if the lines of all nodes are in the order of time".to_string());
     }
@@ -282,6 +285,10 @@ fn nearest(program: &Program, name: &str, logged: &LoggedStep, attempt: &Attempt
             let sent = messages(&mut step.sent.iter());
             lines
                 .push(gets.clone().and(", but does not send ").and(messages(&mut unsent)).and("; it sends ").and(sent));
+        }
+        if !attempt.unlogged.is_empty() {
+            let unlogged = messages(&mut attempt.unlogged.iter());
+            lines.push(gets.clone().and(" and sends ").and(unlogged).and(", which the log does not have"));
         }
         let missing: Vec<&Fact> = logged.holds.difference(&step.derived).collect();
         if !missing.is_empty() {
