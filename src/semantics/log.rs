@@ -26,7 +26,8 @@ pub struct Options {
     pub ordered: bool,
     /// Whether the log has every message that arrived, apart from timers.
     pub complete: bool,
-    /// Whether the log has the inputs. They replace the events of the program, and no `may` rule gives other inputs.
+    /// Whether the log has the inputs. They replace the events of the program, and no `may` rule gives other inputs. The
+    /// limits of these rules do not apply, because they only serve to keep a search finite.
     pub has_inputs: bool,
     /// Whether the log has every timer that fired.
     pub has_timers: bool,

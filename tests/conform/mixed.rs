@@ -149,6 +149,11 @@ fn state(simulation: &Simulation<'_>) -> String {
 
 /// Returns the number of logged steps from the start of the log that some run explains, and whether all runs were tried.
 fn plain(program: &Program, log: &[LoggedStep], options: Options, keeps_properties: bool) -> (usize, bool) {
+    let program = &mut program.clone();
+    for rule in program.environment.inputs.iter_mut().filter(|_| options.has_inputs) {
+        rule.limit = None;
+    }
+    let program = &*program;
     let mut simulation = Simulation::remembering(program, &Budget::default());
     let mut states = vec![(simulation.moment(), (vec![0; program.nodes.len()], BTreeMap::new()))];
     let (mut open, mut known, mut best, mut tried) =

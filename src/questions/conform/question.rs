@@ -147,6 +147,9 @@ pub fn conform(
     if options.has_inputs {
         let is_event = |fact: &Fact| program.relations[fact.relation.0 as usize].kind == Kind::Event;
         program.facts = program.facts.iter().filter(|given| !is_event(&given.fact)).cloned().collect();
+        for rule in &mut program.environment.inputs {
+            rule.limit = None;
+        }
     }
     let mut case = Case { program, log, options, budget, figures: SearchStatistics::default(), is_explained: false };
     let mut result = case.search_with_caps(update)?;
@@ -158,7 +161,7 @@ pub fn conform(
 
 /// The question, and the costs so far.
 struct Case<'a> {
-    /// The program, without events if the log has inputs.
+    /// The program. If the log has inputs, it has no events, and its `may` rules have no limits.
     program: Program,
     log: &'a [LoggedStep],
     options: Options,

@@ -226,6 +226,14 @@ fn next<'a>(case: &ConformCase<'_>, mut steps: Vec<String>) -> Part<'a> {
         } else {
             steps.push("`--format json` prints the run".to_string());
         }
+        for rule in &case.program.environment.inputs {
+            let taken =
+                run.schedule.steps().flat_map(|step| &step.input).filter(|one| one.relation == rule.offer).count();
+            if rule.limit.is_some_and(|limit| taken > limit as usize) {
+                let name = &case.program.relation(rule.relation).name;
+                steps.push(format!("to replay the run, first raise the limit of `{name}` to `may {taken}`"));
+            }
+        }
         if matches!(case.answer.result, Conformance::Refused { .. } | Conformance::Open { .. }) {
             commands.iter_mut().for_each(|(label, _)| *label = "Replay the lines before it".to_string());
         }
@@ -256,7 +264,7 @@ fn nearest(program: &Program, name: &str, logged: &LoggedStep, attempt: &Attempt
             )
         }
         Impossible::NotOffered { fact } => {
-            Some(format!("no `may` rule allows {} here: its body is false, or its number is used up", one(fact)).into())
+            Some(format!("no `may` rule allows {} here: its body is false, or a message arrives too", one(fact)).into())
         }
         Impossible::Crashed => Some(format!("{who} has crashed").into()),
         Impossible::TooFarAhead { drift } => {
