@@ -4,7 +4,7 @@ use super::question::{Answer, Attempt, Conformance, Explanation, Violation};
 use crate::answer::Statistics;
 use crate::view;
 use crate::view::advice;
-use dedalus::program::{Fact, LocatedFact, Program, PropertyKind};
+use dedalus::program::{Fact, LocatedFact, Program, PropertyKind, Value};
 use dedalus::source::SourceMap;
 use report::document::{Document, Headline, Part, Row, Text};
 use report::style::Tone;
@@ -12,10 +12,13 @@ use report::words::counted;
 use semantics::Impossible;
 use semantics::budget::Bound;
 use semantics::log::{LoggedStep, Options};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum length of a run that is printed as a command.
 const MAX_COMMAND: usize = 4000;
+
+/// A value is rare in a relation if at most this many of its facts have it.
+const RARE: usize = 2;
 
 /// An answer of `conform`, with the program and the log.
 #[derive(Debug)]
@@ -306,10 +309,36 @@ fn nearest(program: &Program, name: &str, logged: &LoggedStep, attempt: &Attempt
             lines.push(gets.and(", but these facts do not hold: ").and(missing).and("; instead: ").and(like));
         }
     }
-    let (kept, in_flight) = (facts(&mut attempt.carried.iter()), facts(&mut attempt.in_flight.iter()));
+    let kept = related(program, logged, &attempt.carried);
+    let in_flight = related(program, logged, &attempt.in_flight);
     lines.push(Text::from(format!("{who} has kept ")).and(kept).and("; in flight to it: ").and(in_flight));
     let name_of = |index| if index == 0 { name } else { "" };
     lines.into_iter().enumerate().map(|(index, line)| Row::new(name_of(index), line)).collect()
+}
+
+/// Lists the facts that share a value with a logged step, or have no values, and counts the others. A value that is common in
+/// a relation, such as the name of a worker, counts there only if the step has no rarer one, such as the name of a job.
+fn related(program: &Program, logged: &LoggedStep, facts: &BTreeSet<Fact>) -> Text {
+    let sent = logged.sent.iter().map(|message| &message.fact);
+    let named = logged.input.iter().chain(logged.received.iter().flatten()).chain(&logged.holds).chain(sent);
+    let wanted: BTreeSet<&Value> = named.flat_map(|fact| &fact.values).collect();
+    let mut shown: BTreeSet<&Fact> = facts.iter().filter(|fact| fact.values.is_empty()).collect();
+    for rows in Vec::from_iter(facts).chunk_by(|one, other| one.relation == other.relation) {
+        let mut sharing: BTreeMap<&Value, BTreeSet<&Fact>> = BTreeMap::new();
+        for &fact in rows {
+            for value in fact.values.iter().filter(|value| wanted.contains(value)) {
+                sharing.entry(value).or_default().insert(fact);
+            }
+        }
+        let rarest = sharing.values().map(BTreeSet::len).min().unwrap_or(0);
+        shown.extend(sharing.into_values().filter(|group| group.len() <= rarest.max(RARE)).flatten());
+    }
+    let list = listed(shown.iter().map(|fact| program.show_fact(logged.node, fact)).collect());
+    match facts.len() - shown.len() {
+        0 => list,
+        others if shown.is_empty() => counted(others as u64, "unrelated fact").into(),
+        others => list.and(format!(" and {}", counted(others as u64, "other fact"))),
+    }
 }
 
 /// Returns a list of facts, or the word "nothing".
