@@ -11,7 +11,7 @@ use dedalus::syntax::load::{Input, read_text};
 use questions::answer::ConformObject;
 use questions::answer::{DiagnosticObject, Statistics};
 use questions::conform::log::Log;
-use questions::conform::question::{Conformance, Failure, conform};
+use questions::conform::question::{Conformance, Failure, conform, violation_in_order};
 use questions::conform::view::{ConformCase, document};
 use report::document::Document;
 use semantics::log::{LoggedStep, Options};
@@ -84,6 +84,14 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     let report =
         |failure: Box<Failure>| session.report(&loaded.sources, &[failure_diagnostic(&failure, &steps, &log_name)]);
     let answer = answer.map_err(report).ok()?;
+    if let Conformance::Accepted(run) = &answer.result
+        && let Some((logged, property)) = violation_in_order(program, &steps, which, run, &budget)
+    {
+        let message = format!("in the order of its lines, the log violates `{}`", program.show_property(&property));
+        let finding = Diagnostic::at(codes::ORDER_VIOLATES, steps[logged].lines[0].1, message, "up to this step");
+        let help = "if the lines of all nodes are in the order of time, add `--ordered`, which answers `violated`";
+        session.report(&log.sources, &[finding.help(help)]);
+    }
     if let Some(instance) = answer.run().and_then(|run| run.instance.clone()) {
         options.reading.instance = Some(instance);
         options.reading.nodes = None;

@@ -159,6 +159,27 @@ pub fn conform(
     Ok(Answer { result, figures: case.figures })
 }
 
+/// Takes the run that was accepted for a log without `ordered`. If a short search shows that `ordered` would make the log
+/// violate an invariant across nodes, returns the index of the logged step at which it does, and the invariant.
+pub fn violation_in_order(
+    program: &Program,
+    log: &[LoggedStep],
+    options: Options,
+    accepted: &Explanation,
+    budget: &Budget,
+) -> Option<(usize, Property)> {
+    let is_global = program.nevers().any(|relation| program.relation(relation).observer);
+    if options.ordered || !is_global || accepted.logged.iter().flatten().is_sorted() {
+        return None;
+    }
+    let max_states = budget.max_states.min(16 * log.len() + 20_000);
+    let short = Budget { max_states, max_transitions: budget.max_transitions.min(8 * max_states), ..budget.half() };
+    match conform(program, log, Options { ordered: true, ..options }, &short, &mut |_| ()).ok()?.result {
+        Conformance::Violated { logged, violation } => Some((logged, violation.property)),
+        _ => None,
+    }
+}
+
 /// The question, and the costs so far.
 struct Case<'a> {
     /// The program. If the log has inputs, it has no events, and its `may` rules have no limits.

@@ -24,4 +24,10 @@ table! {
          its log to another file.\n\n\
          wrong: watershed conform program.ded /dev/null\n\
          right: watershed conform program.ded log.ndjson";
+    ORDER_VIOLATES = "W1905", "a log whose order of lines violates an invariant",
+        "By default, lines of different nodes have no order, so `conform` may reorder them to find a run that keeps all\n\
+         invariants. For example, it can move a stale read before the write that it missed. If the log is in the order of\n\
+         time, that run did not happen, and the system has a bug.\n\n\
+         wrong: watershed conform program.ded log.ndjson\n\
+         right: watershed conform --ordered program.ded log.ndjson";
 }
