@@ -2,7 +2,7 @@
 
 use super::text::{first_error, first_step, given, node, program};
 use dedalus::program::{Fact, RuleId};
-use semantics::eval::naive::{Naive, observe};
+use semantics::eval::naive::Naive;
 use semantics::eval::{EvalError, LocalStep, RuntimeError};
 use std::collections::BTreeSet;
 
@@ -181,7 +181,7 @@ fn observers_see_the_latest_step_of_every_node_that_has_stepped() {
         .map(|node| Naive::new(&program, 100).step(node, &given(&program, node, 1)).expect("no errors").derived)
         .collect();
     let shown = |snapshot: &[Option<&BTreeSet<Fact>>]| {
-        let observed = observe(&program, snapshot).expect("no errors");
+        let observed = Naive::new(&program, 1_000_000).observe(snapshot).expect("no errors");
         observed.iter().map(|fact| program.show_global_fact(fact)).collect::<Vec<_>>().join(" ")
     };
     let (m, n) = (Some(&latest[0]), Some(&latest[1]));

@@ -19,7 +19,6 @@ mod judge;
 
 use dedalus::program::{Fact, Kind, LocatedFact, NodeId, Order, Program, PropertyKind, RelationId, When};
 use semantics::eval::LocalStep;
-use semantics::eval::naive;
 use semantics::eval::naive::Naive;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -481,7 +480,8 @@ fn violated(program: &Program, derived: &BTreeSet<Fact>, after: &State) -> BTree
 fn observed(program: &Program, state: &State, is_seen: fn(&NodeState) -> bool) -> Option<BTreeSet<RelationId>> {
     let snapshot: Vec<_> = state.nodes.iter().map(|node| node.latest.as_ref().filter(|_| is_seen(node))).collect();
     state.nodes.iter().all(|node| node.latest.is_some()).then(|| {
-        let observed = naive::observe(program, &snapshot).expect("observer rules of generated programs cannot err");
+        let observed =
+            Naive::new(program, 1_000_000).observe(&snapshot).expect("observer rules of generated programs cannot err");
         observed.into_iter().map(|fact| fact.relation).collect()
     })
 }

@@ -274,14 +274,6 @@ impl LocalStep for Naive<'_> {
     }
 }
 
-/// Like [`Naive::observe`], with the default limit for facts.
-///
-/// # Errors
-/// Returns the same errors as [`Naive::observe`].
-pub fn observe(program: &Program, snapshot: &[Option<&BTreeSet<Fact>>]) -> Result<BTreeSet<Fact>, EvalError> {
-    Naive::within(program, Budget::default()).observe(snapshot)
-}
-
 fn least(errors: &RuntimeErrors) -> Result<(), EvalError> {
     errors.first().map_or(Ok(()), |&(rule, error)| Err(EvalError::RuntimeError { rule, error }))
 }
