@@ -5,7 +5,8 @@ use super::network::{Delivery, FaultsLeft, Inbox, Incident, Network, Packet};
 use super::{Run, Taken};
 use crate::eval::incremental::{Derived, Incremental, Rules, Store};
 use crate::eval::store::FactId;
-use dedalus::program::{Affected, Fact, Fault, FaultLimits, LocatedFact, NodeId, Program, RelationId, When};
+use crate::system::asynchronous::snapshots;
+use dedalus::program::{Affected, Fact, Fault, FaultLimits, LocatedFact, NodeId, Program, When};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use rustc_hash::FxHashMap;
 use search::words::Map;
@@ -109,14 +110,8 @@ impl<'a> System<'a> {
         let mut store = Store::default();
         let lines = Lines::new(program, log, &mut store.facts);
         let has_observers = program.nevers().any(|relation| program.relation(relation).observer);
-        let marks = |relations: &mut dyn Iterator<Item = RelationId>| {
-            let mut marks = vec![false; program.relations.len()];
-            relations.filter(|_| has_observers).for_each(|relation| marks[relation.0 as usize] = true);
-            marks
-        };
-        let positive = program.observers.iter().flat_map(|rule| &rule.positive).map(|atom| atom.relation);
-        let negative = program.observers.iter().flat_map(|rule| &rule.negative).map(|atom| atom.relation);
-        let (read, none) = (marks(&mut positive.chain(negative)), marks(&mut std::iter::empty()));
+        let none = vec![false; program.relations.len()];
+        let read = if has_observers { snapshots::relations(program, true) } else { none.clone() };
         let mut given: Vec<Given> = Vec::new();
         for node in program.node_ids() {
             let always = program.static_facts(node);

@@ -17,7 +17,7 @@ mod portable;
 pub mod probe;
 mod pumping;
 mod reduced;
-mod snapshots;
+pub(crate) mod snapshots;
 pub mod symmetric;
 mod timers;
 mod transitions;
