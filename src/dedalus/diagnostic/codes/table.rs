@@ -12,58 +12,44 @@ use super::{
 /// A code, its title and its explanation.
 pub type Entry = (&'static str, &'static str, &'static str);
 
+const FAMILIES: &[&[Entry]] = &[
+    PROGRAMS,
+    FILES,
+    LARGE_SEARCHES,
+    SEARCHING,
+    LINTS,
+    FAULTS,
+    GRAPHS,
+    EXPORT,
+    UNKNOWNS,
+    POINTS,
+    COORDINATION,
+    ARTIFACTS,
+    PICTURES,
+    SHORTHANDS,
+    LATTICES,
+    LOGS,
+    SERVING,
+    ENVIRONMENT,
+    ROLES,
+    PREMISES,
+];
+
+/// Returns the number of codes in these families.
+const fn count(families: &[&[Entry]]) -> usize {
+    if let [first, rest @ ..] = families { first.len() + count(rest) } else { 0 }
+}
+
 /// All codes: one block for each module of [`codes`](super).
 pub const TABLE: &[Entry] = &{
-    let families: [&[Entry]; 20] = [
-        PROGRAMS,
-        FILES,
-        LARGE_SEARCHES,
-        SEARCHING,
-        LINTS,
-        FAULTS,
-        GRAPHS,
-        EXPORT,
-        UNKNOWNS,
-        POINTS,
-        COORDINATION,
-        ARTIFACTS,
-        PICTURES,
-        SHORTHANDS,
-        LATTICES,
-        LOGS,
-        SERVING,
-        ENVIRONMENT,
-        ROLES,
-        PREMISES,
-    ];
-    let mut all = [("", "", "");
-        PROGRAMS.len()
-            + FILES.len()
-            + LARGE_SEARCHES.len()
-            + SEARCHING.len()
-            + LINTS.len()
-            + FAULTS.len()
-            + GRAPHS.len()
-            + EXPORT.len()
-            + UNKNOWNS.len()
-            + POINTS.len()
-            + COORDINATION.len()
-            + ARTIFACTS.len()
-            + PICTURES.len()
-            + SHORTHANDS.len()
-            + LATTICES.len()
-            + LOGS.len()
-            + SERVING.len()
-            + ENVIRONMENT.len()
-            + ROLES.len()
-            + PREMISES.len()];
+    let mut all = [("", "", ""); count(FAMILIES)];
     let (mut family, mut from, mut at) = (0, 0, 0);
     while at < all.len() {
-        while at - from == families[family].len() {
+        while at - from == FAMILIES[family].len() {
             from = at;
             family += 1;
         }
-        all[at] = families[family][at - from];
+        all[at] = FAMILIES[family][at - from];
         at += 1;
     }
     all
