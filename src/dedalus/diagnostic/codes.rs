@@ -56,6 +56,8 @@ impl Code {
             UNREAD_FACTS,
             EMPTY_OUTCOME,
             VACUOUS_PROPERTY,
+            CANNOT_FAIL,
+            ORDERS_SETS,
             LIMIT_ENDS_RUN,
             NO_TIMERS,
             UNDECLARED_TIMER,
@@ -573,4 +575,9 @@ table! {
 /// Finds the code with this name. The case of the letter does not matter: `E0203` and `e0203` are the same.
 pub fn lookup(text: &str) -> Option<Code> {
     TABLE.iter().find(|entry| entry.0.eq_ignore_ascii_case(text)).map(|entry| Code(entry.0))
+}
+
+/// Like [`lookup`], but finds only the codes of warnings.
+pub fn warning(text: &str) -> Option<Code> {
+    lookup(text).filter(|code| code.severity() == Severity::Warning)
 }

@@ -20,6 +20,10 @@ table! {
          written it failed.\n\n\
          wrong: watershed replay marriage.ded --schedule ''\n\
          right: watershed replay marriage.ded --schedule 'n1 ; n1'";
+    DENIED = "E0615", "a warning that `--deny` turns into a failure",
+        "With `--deny warnings` or `--deny CODE`, a command still prints its answer, but a warning makes its exit code 2.\n\n\
+         wrong: watershed check --deny warnings p.ded   where p.ded gets W0707\n\
+         right: the same, after fixing the rule or writing `// allow: W0707` above it";
     EDITOR_LIMIT = "E0614", "a program that the language server cannot analyze within its limits",
         "`watershed lsp` reads and analyzes each program in a process of its own, with limits on time and memory. If\n\
          the process ends without a result, the editor shows no other errors until the text changes.\n\n\

@@ -58,7 +58,7 @@ table! {
          wrong: watershed check p.ded --instance 'nodes a; total(#a, 3) :- true();'\n\
          right: watershed check p.ded --instance 'nodes a; deposit(#a, 3);'";
     EMPTY_OUTCOME = "W0706", "an answer about an empty outcome",
-        "No fact of the output relations becomes permanently true in any run. All runs agree on that, but it says\n\
+        "No fact of the outputs, or of one declared output, becomes permanently true. All runs agree on that, but it says\n\
          little. Usually, no rule keeps the facts from step to step, or an earlier rule never fires.\n\n\
          empty: output answer; answer(#C, V)@async :- get(C), val(V);\n\
          kept: the same with answer(V)@next :- answer(V);";
@@ -73,6 +73,21 @@ table! {
          that something can happen, and `--verbose` lists how often each rule applies.\n\n\
          unsure: nodes a, b;   all(#a) :- seen(#a, N), N > 2;   seen(#a, count<M>) :- hello(#a, M);\n\
          sure:   nodes a, b;   all(#a) :- seen(#a, N), N > 1;   seen(#a, count<M>) :- hello(#a, M);";
+    CANNOT_FAIL = "W0709", "a property that holds because one literal of its rule is never true",
+        "A property usually forbids a combination of facts, each of which does occur. Here, one atom matches no fact of any\n\
+         run, or a comparison is false for all values that its columns ever have. Look for a wrong constant, swapped\n\
+         columns, or an instance that is too small.\n\n\
+         unsure: never two;   two() :- leader(#A), leader(#B), A != A;\n\
+         sure:   never two;   two() :- leader(#A), leader(#B), A != B;";
+    ORDERS_SETS = "W0211", "a comparison that sorts sets, and does not test inclusion",
+        "`>=` means \"contains\" only for a column that merges. Other sets and maps are sorted like words, so `{c} >= {a, b}`.\n\n\
+         wrong:  got(#n, {c});   all() :- got(S), S >= {a, b};\n\
+         right:  got(#n, {c});   all() :- got(S), S >= {a, b};   lattice got(S: set);";
+    ALLOWS_NOTHING = "W0212", "an `allow` comment without an effect",
+        "`// allow: CODE` silences a warning about the rule, fact or declaration below it, or before it on the same line. It\n\
+         takes one or more codes, and then optionally a reason. Errors cannot be allowed.\n\n\
+         wrong:  p(#a);   q() :- p();   // allow: dead rules\n\
+         right:  p(#a);   q() :- p();   // allow: W0707 (needs five nodes)";
     NO_ZERO = "W0210", "a count of no rows, which gives no fact",
         "An empty group has no row, so `count` and `sum` derive nothing for it. A rule that waits for the result 0\n\
          never fires. Write a rule for the empty case, with `notin`.\n\n\
