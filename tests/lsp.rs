@@ -73,6 +73,14 @@ fn diagnostics_follow_the_text() {
 }
 
 #[test]
+fn comments_allow_warnings() {
+    let codes = |comment: &str| session(&format!("nodes a; keep p; p(#N) :- missing(#N); {comment}\n")).codes(URI);
+    assert_eq!(codes(""), ["W0201"]);
+    assert!(codes("// allow: W0201").is_empty());
+    assert_eq!(codes("// allow: W0201, W9999"), ["W0212"]);
+}
+
+#[test]
 fn columns_count_bytes_if_the_client_wants_that() {
     let mut client = Client::start(json!({ "general": { "positionEncodings": ["utf-8", "utf-16"] } }));
     assert_eq!(client.capabilities["positionEncoding"], "utf-8");

@@ -3,6 +3,7 @@
 //! All program text is in a [`SourceMap`], and every later stage refers to it with a [`Span`]. To find a line takes a
 //! binary search. To find a column takes constant time, even if the whole file is one line.
 
+use crate::diagnostic::{Code, Diagnostic};
 use crate::escape;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
@@ -97,6 +98,8 @@ fn starts(bytes: &[u8]) -> usize {
 #[derive(Debug, Clone, Default)]
 pub struct SourceMap {
     files: Vec<SourceFile>,
+    /// The warnings that `// allow:` comments silence, each with the item of its comment.
+    pub(crate) allowed: Vec<(Code, Span)>,
 }
 
 impl SourceMap {
@@ -128,6 +131,20 @@ impl SourceMap {
     /// Returns the text of a span, or an empty string if the span is not inside its file.
     pub fn text(&self, span: Span) -> &str {
         self.file(span.file).text.get(span.start as usize..span.end as usize).unwrap_or("")
+    }
+
+    /// Returns whether the item in which `span` starts has a comment `// allow:` with this code.
+    pub fn allows(&self, code: Code, span: Span) -> bool {
+        let contains = |item: Span| item.file == span.file && (item.start..item.end).contains(&span.start);
+        self.allowed.iter().any(|&(allowed, item)| allowed == code && contains(item))
+    }
+
+    /// Returns whether a diagnostic is allowed at one of its positions. One without a position can be allowed anywhere.
+    pub fn silences(&self, finding: &Diagnostic) -> bool {
+        match &finding.primary {
+            Some(first) => finding.secondary.iter().chain([first]).any(|label| self.allows(finding.code, label.span)),
+            None => self.allowed.iter().any(|&(code, _)| code == finding.code),
+        }
     }
 
     /// Returns the position of a span as `file:line`.

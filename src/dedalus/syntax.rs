@@ -1,5 +1,6 @@
 //! Syntax: lexer, parser, loader for included files, and printer. Nothing here depends on what a program means.
 
+mod allow;
 pub mod ast;
 pub mod expand;
 pub mod lexer;

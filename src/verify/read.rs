@@ -151,6 +151,7 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
             open = Some(Box::new(Open::new(loaded, options.clone(), (unknowns, stand_ins), program, analysis)));
         }
     }
+    diagnostics.retain(|finding| !sources.silences(finding));
     Read { sources, program, diagnostics, open }
 }
 

@@ -13,7 +13,7 @@ pub fn read_with(text: &str, options: &Options) -> (SourceMap, Option<Program>, 
     let of_syntax = |mistake: &Diagnostic| mistake.code.0.starts_with("E01");
     assert!(!mistakes.iter().any(of_syntax), "{text}\n{mistakes:#?}");
     let (program, mut diagnostics) = resolve(&sources, &trees, options);
-    let program = program.filter(|_| mistakes.is_empty());
+    let program = program.filter(|_| !mistakes.iter().any(Diagnostic::is_error));
     diagnostics.extend(mistakes);
     assert_eq!(program.is_none(), diagnostics.iter().any(Diagnostic::is_error), "{text}\n{diagnostics:#?}");
     (sources, program, diagnostics)

@@ -343,6 +343,7 @@ impl Loader<'_> {
     fn add(&mut self, name: String, directory: &Path, text: String, rank: Rank) -> Vec<Pending> {
         let file: FileId = self.loaded.sources.add(name, text);
         let (tree, mut diagnostics) = parser::parse(&self.loaded.sources, file);
+        diagnostics.extend(super::allow::read(&tree, &mut self.loaded.sources));
         let includes = tree.items.iter().filter_map(|item| match &item.kind {
             ItemKind::Include(include) => Some(include.clone()),
             _ => None,
