@@ -5,11 +5,14 @@ use super::derivable::no_zero;
 use super::suggest::nearest;
 use crate::aggregate::AggregateFunction;
 use crate::diagnostic::{Diagnostic, codes};
+use crate::function::Function;
+use crate::lattice::Lattice;
 use crate::program::{
     Atom, Comparator, Condition, Destination, Expr, HeadTerm, InitialFact, NegatedTerm, Program, RelationId, Rule,
     RuleKind, SymbolId, Term, Value, When,
 };
 use crate::source::Span;
+use crate::value::Shape;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 /// Maximum number of warnings about constants.
@@ -17,6 +20,9 @@ const MAX_FINDINGS: usize = 8;
 
 /// Reports all warnings of this module. The program must have no errors.
 pub fn warnings(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+    if program.first_compound().is_some() {
+        diagnostics.extend(orders_sets(program));
+    }
     if program.facts.is_empty() || program.nodes.is_empty() {
         return;
     }
@@ -143,6 +149,56 @@ fn quoted_integer(program: &Program) -> Option<Diagnostic> {
         format!("`\"{name}\"` is a symbol, and not equal to the integer `{name}`, which the program also has");
     let diagnostic = Diagnostic::at(codes::QUOTED_INTEGER, span, message, "has the symbol");
     Some(diagnostic.help("write integers without quotes"))
+}
+
+/// Warns about `<`, `<=`, `>` and `>=` on sets and maps. Comparisons in a lattice have become functions by now.
+fn orders_sets(program: &Program) -> Vec<Diagnostic> {
+    let rules = || program.rules.iter().chain(&program.observers).chain(&program.synchronous);
+    let mut columns = SetColumns::default();
+    for InitialFact { fact, .. } in &program.facts {
+        let sets = fact.values.iter().rev().enumerate().filter(|(_, value)| is_set(**value));
+        columns.extend(sets.map(|(column, _)| (fact.relation, column)));
+    }
+    let mut known = None;
+    while known.replace(columns.len()) != Some(columns.len()) {
+        for rule in rules() {
+            for (column, term) in rule.head.terms.iter().rev().enumerate() {
+                if matches!(term, HeadTerm::Expr(expr) if may_be_set(rule, expr, &columns)) {
+                    columns.insert((rule.head.relation, column));
+                }
+            }
+        }
+    }
+    let warning = |rule: &Rule, condition: &Condition| {
+        let Condition::Compare { comparator, left, right, span, .. } = condition else { return None };
+        let orders = !matches!(comparator, Comparator::Eq | Comparator::Ne);
+        (orders && [left, right].into_iter().any(|side| may_be_set(rule, side, &columns))).then(|| {
+            let message = "this comparison sorts sets like words, and does not test whether one contains the other";
+            Diagnostic::at(codes::ORDERS_SETS, *span, message, "here, `{c}` is greater than `{a, b}`")
+                .help("test each element with `X in S`, or read a column that merges: `lattice r(S: set);`")
+        })
+    };
+    rules().flat_map(|rule| rule.conditions.iter().filter_map(|condition| warning(rule, condition))).collect()
+}
+
+/// The columns that may have sets or maps. They are counted from the end, because observer rules start with the location.
+type SetColumns = FxHashSet<(RelationId, usize)>;
+
+fn is_set(value: Value) -> bool {
+    value.compound().is_some_and(|value| value.shape() != Shape::Tuple)
+}
+
+/// Returns whether an expression of a rule may have a set or a map as its value.
+fn may_be_set(rule: &Rule, expr: &Expr, columns: &SetColumns) -> bool {
+    match expr {
+        Expr::Constant(value) => is_set(*value),
+        Expr::Variable(variable) => rule.positive.iter().any(|atom| {
+            let column = atom.terms.iter().rev().position(|term| *term == Term::Variable(*variable));
+            column.is_some_and(|column| columns.contains(&(atom.relation, column)))
+        }),
+        Expr::Apply(Function::Join(lattice), _) => matches!(lattice, Lattice::Set | Lattice::Map(_)),
+        _ => matches!(expr, Expr::Apply(Function::Set | Function::Map | Function::Values, _)),
+    }
 }
 
 /// Warns about an aggregate over the location of the body whose group is one node.
