@@ -264,7 +264,9 @@ pub fn command() -> clap::Command {
             _ => &[],
         };
         let hidden = removed(&name).iter().chain(refused);
-        hidden.fold(command, |command, option| command.mut_arg(option, |argument| argument.hide(true)))
+        let command = hidden.fold(command, |command, option| command.mut_arg(option, |argument| argument.hide(true)));
+        let reports_warnings = !["serve", "lsp", "explain", "reproduce", "completions", "man"].contains(&&*name);
+        command.args(reports_warnings.then(deny_option))
     });
     let grouped = |(title, names): &(&str, &[&str])| {
         let about = |name| command.find_subcommand(name).and_then(clap::Command::get_about).map(ToString::to_string);
@@ -278,6 +280,17 @@ pub fn command() -> clap::Command {
     ));
     command.build();
     command.mut_subcommand("help", |help| help.about(HELP))
+}
+
+/// Returns the option `--deny`, which [`Request`] reads.
+fn deny_option() -> Arg {
+    let parse = |word: &str| match word == "warnings" || codes::warning(word).is_some() {
+        true => Ok(word.to_string()),
+        false => Err("expected `warnings`, or the code of a warning such as `W0707`"),
+    };
+    let help = "Exit with code 2 after any of the `warnings`, or after one with this code. Can be repeated";
+    let option = Arg::new("deny").long("deny").value_name("warnings|CODE").help(help).help_heading(None);
+    option.action(ArgAction::Append).value_delimiter(',').value_parser(parse).display_order(899)
 }
 
 const HELP: &str = "Print help for a command";
@@ -343,6 +356,7 @@ pub fn main(arguments: Vec<OsString>, meter: Meter) -> Exit {
         cli.command.run(&mut session)
     });
     let exit = answered.unwrap_or_else(|| session.refuse());
+    let exit = session.output().unless_denied(exit);
     session.output().answered = Some(exit);
     exit
 }

@@ -24,7 +24,7 @@ use crate::session::watchdog::{Output, Watchdog};
 
 use analysis::Analysis;
 use dedalus::diagnostic::render::render;
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::{Code, Diagnostic, codes};
 use dedalus::escape;
 use dedalus::files;
 use dedalus::program::gap::Gap;
@@ -148,13 +148,15 @@ impl Session {
         Style { color: self.color.on_stdout(), width: width() }
     }
 
-    /// Prints diagnostics on standard error, and saves them for the report. With `--quiet`, prints only errors and the
-    /// warnings that question the answer.
+    /// Prints the diagnostics that no comment allows on standard error, and saves them for the report. With `--quiet`,
+    /// prints only errors, denied warnings, and the warnings that question the answer.
     pub fn report(&mut self, sources: &SourceMap, diagnostics: &[Diagnostic]) {
-        let is_printed = |finding: &&Diagnostic| self.verbosity > Verbosity::Quiet || finding.code.questions_answer();
-        let drawn: Vec<Diagnostic> = diagnostics.iter().filter(is_printed).cloned().collect();
-        let objects: Vec<DiagnosticObject> =
-            diagnostics.iter().map(|finding| DiagnosticObject::new(sources, finding)).collect();
+        let diagnostics = || diagnostics.iter().filter(|finding| !sources.silences(finding));
+        let is_printed = |finding: &&Diagnostic| {
+            self.verbosity > Verbosity::Quiet || finding.code.questions_answer() || self.request.denies(finding.code)
+        };
+        let drawn: Vec<Diagnostic> = diagnostics().filter(is_printed).cloned().collect();
+        let objects: Vec<_> = diagnostics().map(|finding| DiagnosticObject::new(sources, finding)).collect();
         let mut output = self.output();
         output.diagnostics.extend_from_slice(&objects);
         if !drawn.is_empty() {
@@ -162,6 +164,12 @@ impl Session {
         }
         drop(output);
         self.diagnostics.extend(objects);
+        if let Some(Code(code)) = diagnostics().map(|finding| finding.code).find(|&code| self.request.denies(code)) {
+            let error = Diagnostic::new(codes::DENIED, format!("`--deny` turns the warning {code} into a failure"));
+            self.report_without_span(&[
+                error.help(format!("fix its cause, or write `// allow: {code}` above the rule"))
+            ]);
+        }
     }
 
     /// Reports diagnostics without a place in a file.

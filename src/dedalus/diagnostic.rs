@@ -10,7 +10,7 @@ use crate::source::Span;
 pub use codes::Code;
 use serde::{Deserialize, Serialize};
 
-/// How serious a diagnostic is. Errors lead to exit code 2. Warnings and notes do not change the exit code.
+/// How serious a diagnostic is. Errors lead to exit code 2. So do warnings, but only with `--deny`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Severity {
     /// The input is invalid.

@@ -146,6 +146,7 @@ impl<'a> Asking<'a> {
         if shape.as_ref().is_some_and(|shape| shape.process > 0) {
             // Process 0 prints the warnings and the answer.
             (session.verbosity, session.request.format) = (Verbosity::Quiet, Format::Text);
+            session.request.denied.clear();
         }
         session.gap = question.points.then_some(&gap::POINTS);
         let plan = plan.searching(instance::Options { recheck: question.verify_reduction, ..limits.instance() });

@@ -28,6 +28,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         session.report(&read.sources, &read.diagnostics);
         return None;
     };
+    let denied: Vec<_> = read.diagnostics.into_iter().filter(|finding| session.request.denies(finding.code)).collect();
+    session.report(&read.sources, &denied);
     let mut items = outputs(&program, &trees);
     let is_input = |name: &str| program.relation_named(name).is_some_and(|id| program.relation(id).is_edb());
     items.extend(

@@ -2,6 +2,7 @@
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{ArgMatches, Args};
+use dedalus::diagnostic::{Code, Severity};
 use report::formats::FORMATS;
 use std::path::PathBuf;
 
@@ -94,6 +95,8 @@ pub struct Request {
     pub run: Option<String>,
     /// Whether another process of a distributed search prints the answer.
     pub is_silent: bool,
+    /// The values of `--deny`: `warnings`, or codes of warnings.
+    pub denied: Vec<String>,
 }
 
 impl Request {
@@ -115,6 +118,13 @@ impl Request {
             output_file: matches.try_get_one("output_file").ok().flatten().cloned().filter(|_| !is_for_program),
             run: values("run").pop(),
             is_silent: values("rank").iter().any(|rank| rank != "0"),
+            denied: values("deny"),
         }
+    }
+
+    /// Returns whether `--deny` turns a diagnostic with this code into a failure.
+    pub fn denies(&self, code: Code) -> bool {
+        let names = |word: &String| word == "warnings" || word.eq_ignore_ascii_case(code.0);
+        code.severity() == Severity::Warning && self.denied.iter().any(names)
     }
 }

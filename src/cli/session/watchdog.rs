@@ -12,6 +12,7 @@ use crate::session::console::Verbosity;
 use crate::session::format::{Format, Request};
 use crate::session::json_text;
 use crate::session::{console, machine, progress};
+use dedalus::diagnostic::codes;
 use questions::answer::{DiagnosticObject, Refusal, Statistics};
 use questions::sarif;
 use questions::view;
@@ -62,6 +63,14 @@ pub struct Output {
     pub fallback: Option<String>,
     /// The exit code of the answer, once the answer is printed.
     pub answered: Option<Exit>,
+}
+
+impl Output {
+    /// Returns `exit`, or [`Exit::Wrong`] if a warning was denied and the command was not interrupted.
+    pub fn unless_denied(&self, exit: Exit) -> Exit {
+        let is_denied = self.diagnostics.iter().any(|finding| finding.code == codes::DENIED.0);
+        if is_denied && exit != Exit::Interrupted { Exit::Wrong } else { exit }
+    }
 }
 
 /// The thread that watches a command.
@@ -135,6 +144,7 @@ impl Watchdog {
             Bound::Interrupt if answered != Some(Exit::No) => Exit::Interrupted,
             _ => answered.unwrap_or(Exit::Inconclusive),
         };
+        let exit = output.as_ref().map_or(exit, |output| output.unless_denied(exit));
         signal_hook::low_level::exit(i32::from(exit.code()))
     }
 
