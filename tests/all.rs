@@ -28,6 +28,7 @@ mod fuzz_corpus;
 mod generators;
 mod instances;
 mod levels;
+mod library;
 mod loading;
 mod lsp;
 mod mixed;

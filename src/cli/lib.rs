@@ -18,6 +18,7 @@
 //! )?;
 //! assert_eq!(answer.verdict, Verdict::Diffluent);
 //! assert_eq!(answer.contested, ["value(#reg, blue)", "value(#reg, red)"]);
+//! assert!(answer.warnings.is_empty());
 //! println!("{answer}"); // two runs with different outcomes
 //! # Ok::<(), watershed::Error>(())
 //! ```
@@ -28,5 +29,5 @@ mod library;
 #[doc(hidden)]
 pub mod session;
 
-pub use library::{Answer, Error, check, explore};
+pub use library::{Answer, Error, Warning, check, explore};
 pub use verify::{Scope, Verdict};

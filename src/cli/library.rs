@@ -1,19 +1,18 @@
 //! The functions for other programs.
 
-use analysis::Analysis;
 use dedalus::diagnostic::render::render;
-use dedalus::program::{Program, resolve};
-use dedalus::source::SourceMap;
+use dedalus::diagnostic::{Diagnostic, Severity};
+use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
 use questions::answer::Statistics;
 use questions::check::vacuous::examine;
+use questions::check::warnings::warnings;
 use questions::check::{Case, view};
 use report::style::Style;
 use report::terminal;
 use report::words::shown;
 use semantics::budget::Budget;
 use std::fmt;
-use verify::probe::Effort;
 use verify::read::{Read, read};
 use verify::{Plan, Problem, Scope, Verdict, decide};
 
@@ -34,7 +33,18 @@ pub struct Answer {
     /// The schedules that prove the verdict: one for each violated invariant, then two with different outcomes.
     /// If nothing is refuted, there is one for each `reachable` property that holds. `watershed replay` runs them.
     pub schedules: Vec<String>,
+    /// The warnings that the program does not allow. They often mean that the verdict says less than it seems to.
+    pub warnings: Vec<Warning>,
     text: String,
+}
+
+/// A warning about a program, or about its answer.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Warning {
+    /// The code, such as `W0707`.
+    pub code: &'static str,
+    /// The warning with its place, as the command prints it.
+    pub text: String,
 }
 
 impl fmt::Display for Answer {
@@ -82,14 +92,22 @@ pub fn explore(text: &str) -> Result<Answer, Error> {
 }
 
 fn ask(command: &str, plan: Plan, text: &str) -> Result<Answer, Error> {
-    let (sources, program, analysis) = load(text)?;
+    let input = Input::Text { name: "program.ded".to_string(), text: text.to_string() };
+    let Read { sources, program, mut diagnostics, .. } = read(&[input], &resolve::Options::default());
+    let Some((program, analysis)) = program else {
+        diagnostics.retain(Diagnostic::is_error);
+        let codes = diagnostics.iter().map(|error| error.code.0.to_string()).collect();
+        return Err(Error::InvalidProgram { codes, text: render(&sources, &diagnostics, false) });
+    };
     let found = decide(&Problem::new(&program, &analysis), plan, &Budget::default(), &mut |_| {})
         .map_err(|failure| Error::RuntimeError { schedule: failure.schedule.show(&program) })?;
     let files = ["program.ded".to_string()];
-    let explain = || examine((&program, &analysis), &found, plan.search.reductions, Effort::Brief, &Budget::default());
-    let vacuity = (found.verdict == Verdict::Violated).then(explain);
     let case = Case::new(command, [&files, &files], &sources, (&program, &analysis), &found);
-    let case = Case { vacuity: vacuity.as_ref(), ..case };
+    let vacuity = examine(&case, plan.search.reductions, false, &Budget::default());
+    let case = Case { vacuity: Some(&vacuity), ..case };
+    diagnostics.extend(warnings(&case, &[]));
+    diagnostics.retain(|finding| finding.severity() == Severity::Warning);
+    let warning = |finding: Diagnostic| Warning { code: finding.code.0, text: render(&sources, &[finding], false) };
     let pair = found.witness.iter().flat_map(|witness| &witness.schedules);
     let schedules = found.property_runs().iter().map(|violation| &violation.schedule).chain(pair);
     Ok(Answer {
@@ -99,17 +117,7 @@ fn ask(command: &str, plan: Plan, text: &str) -> Result<Answer, Error> {
         contested: shown(&program, &found.known.contested),
         certain: found.known.certain.as_ref().map(|certain| shown(&program, certain)),
         schedules: schedules.map(|schedule| schedule.show(&program)).collect(),
+        warnings: diagnostics.into_iter().map(warning).collect(),
         text: terminal::print(&view::document(&case, &Statistics::default(), false), Style::plain(), false),
     })
-}
-
-fn load(text: &str) -> Result<(SourceMap, Program, Analysis), Error> {
-    let input = Input::Text { name: "program.ded".to_string(), text: text.to_string() };
-    let Read { sources, program, diagnostics, .. } = read(&[input], &resolve::Options::default());
-    if let Some((program, analysis)) = program {
-        return Ok((sources, program, analysis));
-    }
-    let errors: Vec<_> = diagnostics.into_iter().filter(|finding| finding.is_error()).collect();
-    let codes = errors.iter().map(|error| error.code.0.to_string()).collect();
-    Err(Error::InvalidProgram { codes, text: render(&sources, &errors, false) })
 }

@@ -6,6 +6,7 @@ pub mod minimize;
 pub mod points;
 pub mod vacuous;
 pub mod view;
+pub mod warnings;
 
 use crate::check::explained::Explained;
 use crate::check::minimize::MinimizedProgram;

@@ -6,32 +6,38 @@
 //! 1. Random runs with exact message counts and without reductions strike off the probes that they violate. Usually,
 //!    these are all, and that is much cheaper than a search.
 //! 2. A search decides the other probes. Simplifications and reductions preserve `never`, so they hide no violation.
-//! 3. If that search is too large, the ground program may still show that a probe has no fact. It has every fact that
-//!    some run can derive.
 //!
 //! All work is counted and not timed. It depends on the size of the search that answered the questions of the program.
 
 use crate::instance::Options;
 use crate::instance::searcher::Alone;
-use crate::knowledge::{Status, StopReason};
+use crate::knowledge::{Knowledge, Status, StopReason};
 use crate::simplify::Solver;
 use dedalus::program::environment::NOWHERE;
 use dedalus::program::{
-    Destination, Expr, Head, HeadTerm, Kind, Program, Property, PropertyKind, Relation, RelationId, Rule, RuleKind,
+    Comparator, Condition, Destination, Expr, Head, HeadTerm, Kind, Program, Property, PropertyKind, Relation,
+    RelationId, Rule, RuleKind, Value, VariableId,
 };
-use engine::eval::ground::Ground;
+use dedalus::schedule::Schedule;
 use engine::reduce::Reductions;
 use engine::sample::Sampler;
-use rustc_hash::FxHashSet;
 use search::explore::Progress;
-use search::system::Stop;
 use semantics::budget::Budget;
+use semantics::simulate::Simulation;
+use semantics::violation::violation;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 /// The random runs take this many steps for each transition of the answer, within [`MIN_STEPS`] and [`MAX_STEPS`].
 const STEPS_PER_TRANSITION: usize = 8;
 const MIN_STEPS: usize = 1 << 8;
 const MAX_STEPS: usize = 1 << 13;
+
+/// After a large search, they take one more step for this many transitions, because a second search costs far more.
+const TRANSITIONS_PER_STEP: usize = 32;
+
+/// The maximum number of times that [`Prober::values`] looks for more values.
+const MAX_ROUNDS: usize = 32;
 
 /// The maximum number of facts in a step. The search for the answer may have left out rules that derive far more.
 const MAX_FACTS: usize = 1 << 16;
@@ -42,14 +48,8 @@ pub const SMALL: usize = 1 << 15;
 /// The searches for probes may be as large as this many searches for the answer. Probes weaken reductions.
 const SEARCHES: usize = 4;
 
-/// How much work probes may take.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Effort {
-    /// The random runs end as soon as all bodies were true. A search follows only if that for the answer was small.
-    Brief,
-    /// A search follows whatever the size, and may take a few times as long as that for the answer.
-    Thorough,
-}
+/// The values that variables take.
+pub type Values = BTreeMap<VariableId, BTreeSet<Value>>;
 
 /// Whether a body is true in some reachable step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,7 +62,7 @@ pub enum Truth {
     Unknown,
 }
 
-/// The result of [`Prober::probe`].
+/// The result of [`Prober::sample`].
 #[derive(Debug, Clone, Default)]
 pub struct Probed {
     /// The result for each body.
@@ -80,99 +80,142 @@ pub struct Prober<'a> {
     pub reductions: Reductions,
     /// The number of transitions that the answer took.
     pub transitions: usize,
-    /// How much work is allowed in comparison.
-    pub effort: Effort,
     /// The limits of the user.
     pub budget: &'a Budget,
 }
 
 impl Prober<'_> {
     /// Finds out whether the bodies of `rules` are ever true. A head only says whether its rule is an observer rule.
-    pub fn probe(&self, rules: &[Rule]) -> Probed {
-        let mut probed = Probed { truths: vec![Truth::Unknown; rules.len()], steps: 0 };
+    pub fn probe(&self, rules: &[Rule]) -> Vec<Truth> {
+        let mut truths = self.sample(rules, false).truths;
+        let mut budget = self.limits();
+        while truths.contains(&Truth::Unknown) && budget.check().is_ok() {
+            let open = rules.iter().zip(&mut truths).filter(|(_, truth)| **truth == Truth::Unknown);
+            let (rules, open): (Vec<Rule>, Vec<&mut Truth>) = open.map(|(rule, truth)| (rule.clone(), truth)).unzip();
+            let found = self.search(&with_probes(self.program, &rules, &[]), rules.len() == 1, &mut budget);
+            for (truth, status) in open.into_iter().zip(&found.properties) {
+                match status {
+                    Status::Fails(_) => *truth = Truth::Sometimes(0),
+                    Status::Holds(_) if found.cut.is_none() => *truth = Truth::Never,
+                    Status::Holds(_) | Status::Open => {}
+                }
+            }
+            // Another search can decide more only if a violation has ended this one.
+            if !found.has_violation() || found.cut != Some(StopReason::Dismissed) {
+                break;
+            }
+        }
+        truths
+    }
+
+    /// Like [`Self::probe`], but with random runs only. They end as soon as all bodies were true, except with `counts`.
+    pub fn sample(&self, rules: &[Rule], counts: bool) -> Probed {
         if rules.is_empty() {
-            return probed;
+            return Probed::default();
         }
-        let mut budget = Budget {
-            max_transitions: self.transitions.saturating_mul(SEARCHES).max(SMALL).min(self.budget.max_transitions),
-            max_facts: MAX_FACTS.min(self.budget.max_facts),
-            ..self.budget.half()
-        };
-        if self.walk(&with_probes(self.program, rules), &budget, &mut probed).is_err() {
-            return probed;
-        }
-        let mut goes_on = self.effort == Effort::Thorough || self.transitions <= SMALL;
-        while goes_on && let Some((program, truths)) = self.open(rules, &mut probed.truths, &budget) {
-            goes_on = self.search(&program, truths, &mut budget);
-        }
-        if let Some((program, truths)) = self.open(rules, &mut probed.truths, &budget) {
-            rule_out(&program, truths, &budget);
-        }
-        probed
-    }
-
-    /// Returns the program with probes for the bodies that are still unknown, and their results. Returns `None` if no work
-    /// is left or possible.
-    fn open<'t>(
-        &self,
-        rules: &[Rule],
-        truths: &'t mut [Truth],
-        budget: &Budget,
-    ) -> Option<(Program, Vec<&'t mut Truth>)> {
-        let open = rules.iter().zip(truths).filter(|(_, truth)| **truth == Truth::Unknown);
-        let (rules, truths): (Vec<Rule>, Vec<&mut Truth>) = open.map(|(rule, truth)| (rule.clone(), truth)).unzip();
-        (!rules.is_empty() && budget.check().is_ok()).then(|| (with_probes(self.program, &rules), truths))
-    }
-
-    /// Takes random runs of a program with probes, and counts their violations. Returns the error that ends a run.
-    fn walk(&self, program: &Program, budget: &Budget, probed: &mut Probed) -> Result<(), Stop> {
-        let steps = self.transitions.saturating_mul(STEPS_PER_TRANSITION).clamp(MIN_STEPS, MAX_STEPS);
-        let mut sampler =
-            Sampler::new(program, &Budget { max_states: steps, max_transitions: steps, ..budget.clone() });
-        let is_done = |sampler: &Sampler<'_>| self.effort == Effort::Brief && !sampler.hits().contains(&None);
+        let program = with_probes(self.program, rules, &[]);
+        let mut sampler = self.sampler(&program);
+        let is_done = |sampler: &Sampler<'_>| !counts && !sampler.hits().contains(&None);
         while sampler.can_go_on() && sampler.error.is_none() && !is_done(&sampler) {
             sampler.take_run();
         }
-        probed.steps = sampler.violating_steps();
-        probed.truths = sampler.hits().iter().map(|hits| hits.map_or(Truth::Unknown, Truth::Sometimes)).collect();
-        sampler.error.map_or(Ok(()), Err)
+        let truths = sampler.hits().iter().map(|hits| hits.map_or(Truth::Unknown, Truth::Sometimes)).collect();
+        Probed { truths, steps: sampler.violating_steps() }
     }
 
-    /// Searches a program with probes, and takes the work from `budget`. Returns whether a violation may have ended the
-    /// search, so that another one can decide more.
-    fn search(&self, program: &Program, truths: Vec<&mut Truth>, budget: &mut Budget) -> bool {
-        let is_single = truths.len() == 1;
+    /// Collects the values that each variable takes in its body, in any run, until they are enough for the caller. Returns
+    /// `None` if a limit is reached first.
+    ///
+    /// Each round has probes for "the variable has a value that is not known yet", and reads such values from a run that
+    /// violates one. So all values are real, and none is missing once a search shows that these probes hold.
+    pub fn values(&self, columns: &[(Rule, VariableId)], is_enough: impl Fn(&Values) -> bool) -> Option<Values> {
+        let variables: Vec<VariableId> = columns.iter().map(|(_, variable)| *variable).collect();
+        let mut values: Values = variables.iter().map(|&variable| (variable, BTreeSet::new())).collect();
+        let mut budget = self.limits();
+        for _ in 0..MAX_ROUNDS {
+            if columns.is_empty() || is_enough(&values) {
+                return Some(values);
+            }
+            let bodies = columns.iter().map(|(body, variable)| excluding(body, *variable, &values[variable]));
+            let program = with_probes(self.program, &bodies.collect::<Vec<_>>(), &variables);
+            let runs = self.violations(&program, &mut budget)?;
+            if runs.is_empty() {
+                return Some(values);
+            }
+            for (index, run) in runs {
+                let probe = &program.properties[index];
+                let simulation = &mut Simulation::new(&program, &budget);
+                let steps = violation(simulation, &run, probe).ok()?.records;
+                let observed = simulation.snapshot(probe.relation, false).ok()?;
+                let facts = steps.iter().flat_map(|step| &step.derived).chain(observed.iter().flatten());
+                let found = facts.filter(|fact| fact.relation == probe.relation).filter_map(|fact| fact.values.last());
+                values.get_mut(&variables[index])?.extend(found);
+            }
+        }
+        None
+    }
+
+    /// Returns runs for some violated probes, each with the index of its probe. There are none only if all probes hold.
+    /// Returns `None` if a limit is reached first.
+    fn violations(&self, program: &Program, budget: &mut Budget) -> Option<Vec<(usize, Schedule)>> {
+        let mut sampler = self.sampler(program);
+        sampler.seeks.fill(true);
+        let mut runs = sampler.sample(usize::MAX);
+        if !runs.is_empty() {
+            return Some(runs);
+        }
+        let found = self.search(program, true, budget);
+        let is_complete = found.cut.is_none() && !found.has_open_property();
+        for (index, status) in found.properties.into_iter().enumerate() {
+            if let Status::Fails(run) = status {
+                runs.push((index, run));
+            }
+        }
+        (is_complete || !runs.is_empty()).then_some(runs)
+    }
+
+    /// Returns the limits for all searches of one question.
+    fn limits(&self) -> Budget {
+        Budget {
+            max_transitions: self.transitions.saturating_mul(SEARCHES).max(SMALL).min(self.budget.max_transitions),
+            max_facts: MAX_FACTS.min(self.budget.max_facts),
+            ..self.budget.half()
+        }
+    }
+
+    fn sampler<'p>(&self, program: &'p Program) -> Sampler<'p> {
+        let steps = self.transitions.saturating_mul(STEPS_PER_TRANSITION).clamp(MIN_STEPS, MAX_STEPS);
+        let steps = steps.max(self.transitions / TRANSITIONS_PER_STEP);
+        Sampler::new(program, &Budget { max_states: steps, max_transitions: steps, ..self.limits() })
+    }
+
+    /// Searches a program with probes, and takes the work from `budget`. With `one_suffices`, a violation ends the search.
+    fn search(&self, program: &Program, one_suffices: bool, budget: &mut Budget) -> Knowledge {
         let mut supervisor = |now: Progress| {
-            if now.violates_invariant && is_single { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            if now.violates_invariant && one_suffices { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
         let options = Options { reductions: self.reductions, ..Options::DEFAULT };
         let found = Solver::new(budget, options, &mut Alone::default(), &mut supervisor).solve(program);
-        for (truth, status) in truths.into_iter().zip(&found.properties) {
-            match status {
-                Status::Fails(_) => *truth = Truth::Sometimes(0),
-                Status::Holds(_) if found.cut.is_none() => *truth = Truth::Never,
-                Status::Holds(_) | Status::Open => {}
-            }
-        }
         *budget = budget.after(found.figures.states, found.figures.transitions);
-        found.has_violation() && found.cut == Some(StopReason::Dismissed)
+        found
     }
 }
 
-/// Finds the probes that have no fact in the ground program. Observer rules are not grounded.
-fn rule_out(program: &Program, truths: Vec<&mut Truth>, budget: &Budget) {
-    let Some(ground) = Ground::new(program, budget) else { return };
-    let atoms = program.node_ids().flat_map(|node| ground.atoms(node));
-    let possible: FxHashSet<RelationId> = atoms.map(|fact| fact.relation).collect();
-    for (truth, probe) in truths.into_iter().zip(program.nevers()) {
-        if !program.relation(probe).observer && !possible.contains(&probe) {
-            *truth = Truth::Never;
-        }
-    }
+/// Returns `body` with the condition that `variable` has none of these values.
+fn excluding(body: &Rule, variable: VariableId, values: &BTreeSet<Value>) -> Rule {
+    let differs = |&value: &Value| Condition::Compare {
+        comparator: Comparator::Ne,
+        left: Expr::Variable(variable),
+        right: Expr::Constant(value),
+        checked: false,
+        span: body.span,
+    };
+    Rule { conditions: values.iter().map(differs).collect(), ..body.clone() }
 }
 
-/// Returns `program` with a probe for each rule as its only questions.
-fn with_probes(program: &Program, rules: &[Rule]) -> Program {
+/// Returns `program` with a probe for each rule as its only questions. If `shown` is not empty, it has a variable for each
+/// rule, which becomes the column of the probe.
+fn with_probes(program: &Program, rules: &[Rule], shown: &[VariableId]) -> Program {
     let mut probed = Program { properties: Vec::new(), outputs: Vec::new(), choices: Vec::new(), ..program.clone() };
     let is_observer = |rule: &Rule| program.relation(rule.head.relation).observer;
     if !rules.iter().any(is_observer) {
@@ -180,11 +223,13 @@ fn with_probes(program: &Program, rules: &[Rule]) -> Program {
     }
     let [stratum, observer_stratum] =
         [&program.strata, &program.observer_strata].map(|strata| strata.iter().max().map_or(0, |last| last + 1));
-    for rule in rules {
+    for (index, rule) in rules.iter().enumerate() {
+        let terms: Vec<_> =
+            shown.get(index).map(|&column| HeadTerm::Expr(Expr::Variable(column))).into_iter().collect();
         let (relation, observer, span) = (RelationId(probed.relations.len() as u32), is_observer(rule), rule.span);
         probed.relations.push(Relation {
             name: format!("probe {}", relation.0),
-            arity: 0,
+            arity: terms.len(),
             kind: Kind::Idb,
             lattice: None,
             observer,
@@ -194,11 +239,11 @@ fn with_probes(program: &Program, rules: &[Rule]) -> Program {
         });
         probed.strata.push(if observer { 0 } else { stratum });
         probed.observer_strata.push(if observer { observer_stratum } else { 0 });
-        probed.integers.push(Vec::new());
+        probed.integers.push(vec![false; terms.len()]);
         probed.properties.push(Property { kind: PropertyKind::Never, relation, span, promise: None });
-        let mut head = Head { relation, destination: Destination::Here, terms: Vec::new(), span };
+        let mut head = Head { relation, destination: Destination::Here, terms, span };
         if observer {
-            head.terms.push(HeadTerm::Expr(Expr::Constant(NOWHERE)));
+            head.terms.insert(0, HeadTerm::Expr(Expr::Constant(NOWHERE)));
             probed.environment.unlocated.push(relation);
             probed.environment.history.extend((rule.kind == RuleKind::Inductive).then_some(relation));
             probed.observers.push(Rule { head, ..rule.clone() });

@@ -65,6 +65,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         let examined = examine(file, &includes, &budget, limits.instance(), !arguments.no_theorems);
         broken |= !examined.broken.is_empty();
         session.report(&examined.sources, &examined.broken);
+        session.report(&examined.sources, &examined.warnings);
         figures.states += examined.figures.map_or(0, |figures| figures.states);
         figures.transitions += examined.figures.map_or(0, |figures| figures.transitions);
         figures.local_steps += examined.figures.map_or(0, |figures| figures.local_steps);

@@ -1,20 +1,27 @@
-//! Finds what makes an answer vacuous: rules that never apply, and limits that end a livelock (semantics §3).
+//! Finds what makes an answer vacuous: rules that never apply, properties that cannot fail, and limits that end a
+//! livelock (semantics §3).
 //!
 //! A rule *applies* in a step if its body is true there. Everything here is known exactly ([`verify::probe`]). What
 //! would take too much work to find out is not reported.
 
+use super::Case;
 use analysis::Analysis;
 use analysis::infinite::limits;
+use dedalus::diagnostic::codes;
 use dedalus::program::{
-    Comparator, Condition, FaultLimits, Program, Property, PropertyKind, RelationId, Rule, RuleKind, Term,
+    Atom, Comparator, Condition, FaultLimits, Program, Property, PropertyKind, RelationId, Rule, RuleKind, Term, Value,
+    VariableId, scalar,
 };
 use dedalus::source::Span;
 use dedalus::syntax::ready_made::is_ready_made;
 use engine::reduce::Reductions;
 use semantics::budget::Budget;
-use std::collections::{BTreeSet, VecDeque};
-use verify::probe::{Effort, Prober, Truth};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use verify::probe::{Probed, Prober, SMALL, Truth, Values};
 use verify::{Answer, Goal, Ruling, Verdict};
+
+/// A comparison with more combinations of values is not examined.
+const MAX_COMBINATIONS: usize = 1 << 12;
 
 /// A rule that applies in no step of any run.
 #[derive(Debug, Clone, Copy)]
@@ -27,16 +34,31 @@ pub struct DeadRule<'p> {
     pub lacking: Option<RelationId>,
 }
 
+/// A literal that keeps the rule of a property from applying, all by itself.
+#[derive(Debug, Clone)]
+pub struct FalseLiteral<'p> {
+    /// The property.
+    pub property: &'p Property,
+    /// Its rule.
+    pub rule: &'p Rule,
+    /// The atom or the comparison.
+    pub literal: Span,
+    /// For a comparison, all values that its variables take in any run.
+    pub values: Option<Values>,
+}
+
 /// What the rules of an instance do in its runs.
 #[derive(Debug, Clone, Default)]
 pub struct Vacuity<'p> {
-    /// Whether and how often each rule of the protocol applies. Empty unless the search was thorough.
+    /// Whether and how often each rule of the protocol applies. Empty without `--verbose`.
     pub counts: Vec<(&'p Rule, Truth)>,
     /// The number of distinct local steps in which this was counted.
     pub steps: usize,
     /// The rules that should apply and never do. Causes come before their effects.
     pub dead: Vec<DeadRule<'p>>,
-    /// The number of rules that were not seen to apply, if a thorough search may tell whether they do.
+    /// The literals that make a property hold, whatever the rest of their rule says.
+    pub false_literals: Vec<FalseLiteral<'p>>,
+    /// The number of rules of which it is unknown whether they apply, unless `counts` shows them.
     pub unseen: usize,
     /// The comparisons that limit a counter, and stop some run.
     pub limits: Vec<Span>,
@@ -66,53 +88,67 @@ pub fn doubtful<'p>(program: &'p Program, answer: &Answer) -> Vec<&'p Property> 
     with_answer(program, answer, true).into_iter().filter(is_doubtful).collect()
 }
 
-/// Examines the rules of the instance that `answer` is about, as far as this answer makes it relevant.
-pub fn examine<'p>(
-    (program, analysis): (&'p Program, &Analysis),
-    answer: &Answer,
-    reductions: Reductions,
-    effort: Effort,
-    budget: &Budget,
-) -> Vacuity<'p> {
-    let (figures, doubtful) = (&answer.known.figures, doubtful(program, answer));
-    let prober = Prober { program, reductions, transitions: figures.transitions, effort, budget };
-    let obstacle = |property: &Property| {
-        Some((*property, obstacle(program, &Prober { effort: Effort::Thorough, ..prober }, property.relation)?))
-    };
+/// Examines the rules of the instance of a case, as far as its answer makes it relevant. With `is_verbose`, also counts how
+/// often each rule applies.
+pub fn examine<'p>(case: &Case<'p>, reductions: Reductions, is_verbose: bool, budget: &Budget) -> Vacuity<'p> {
+    let Case { program, answer, sources, .. } = *case;
+    let doubtful = doubtful(program, answer);
+    let prober = Prober { program, reductions, transitions: answer.known.figures.transitions, budget };
+    let obstacle = |property: &Property| Some((*property, obstacle(program, &prober, property.relation)?));
     let obstacles = unreached(program, answer).into_iter().filter_map(obstacle).collect();
     let mut found = Vacuity { obstacles, ..Vacuity::default() };
     let is_good = matches!(answer.verdict, Verdict::Holds | Verdict::Confluent);
-    if figures.searches == 0 || !is_good || doubtful.is_empty() && effort == Effort::Brief {
+    let counts = is_verbose && is_good && answer.known.figures.searches > 0;
+    if program.nodes.is_empty() || doubtful.is_empty() && !counts {
         return found;
     }
-    let rules = protocol(program);
-    let probed = prober.probe(&bodies(&rules));
-    if !doubtful.is_empty() {
-        found.dead = dead_despite_restart(&prober, &never(&rules, &probed.truths));
-        let is_effect = |dead: &DeadRule<'_>| {
-            let other = |other: &DeadRule<'_>| Some(other.rule.head.relation) == dead.lacking;
-            found.dead.iter().any(other)
-        };
-        let (effects, causes): (Vec<_>, Vec<_>) = found.dead.iter().copied().partition(is_effect);
-        found.dead = [causes, effects].concat();
-    }
-    if doubtful.iter().any(|property| property.kind.is_eventual()) {
-        found.limits = reached_limits(analysis, &prober);
-    }
-    if effort == Effort::Thorough {
-        (found.counts, found.steps) = (rules.into_iter().zip(probed.truths).collect(), probed.steps);
+    let is_allowed = |rule: &Rule| sources.allows(codes::VACUOUS_PROPERTY, rule.span);
+    let mut rules = protocol(program);
+    rules.retain(|rule| counts || !is_allowed(rule));
+    let (probed, mut dead) = dead_rules(&prober, &rules, counts);
+    if counts {
+        found.steps = probed.steps;
+        found.counts = rules.into_iter().zip(probed.truths).collect();
     } else {
         found.unseen = probed.truths.iter().filter(|&&truth| truth == Truth::Unknown).count();
+    }
+    if doubtful.is_empty() {
+        return found;
+    }
+    // If the program is written for restarts and none is allowed, what is seen to happen after one is no mistake.
+    let is_prepared = program.environment.restarted.is_some() || !program.durable.is_empty();
+    let restarting = (is_prepared && program.faults.restarts == 0)
+        .then(|| Program { faults: FaultLimits { restarts: 1, ..program.faults.clone() }, ..program.clone() });
+    let transitions = prober.transitions.min(SMALL / 4);
+    let recovery = restarting.as_ref().map(|program| Prober { program, transitions, ..prober });
+    dead.retain(|dead| !is_allowed(dead.rule));
+    if let Some(recovery) = &recovery {
+        let mut truths = recovery.probe(&bodies(dead.iter().map(|dead| dead.rule))).into_iter();
+        dead.retain(|_| !matches!(truths.next(), Some(Truth::Sometimes(_))));
+    }
+    let starved: BTreeSet<RelationId> = dead.iter().map(|dead| dead.rule.head.relation).collect();
+    dead.sort_by_key(|dead| dead.lacking.is_some_and(|relation| starved.contains(&relation)));
+    found.dead = dead;
+    for (property, rule) in joins(program, &doubtful) {
+        if !sources.allows(codes::CANNOT_FAIL, rule.span) {
+            let literal = false_literal(&prober, recovery.as_ref(), rule, &starved);
+            found.false_literals.extend(literal.map(|(literal, values)| FalseLiteral {
+                property,
+                rule,
+                literal,
+                values,
+            }));
+        }
+    }
+    if doubtful.iter().any(|property| property.kind.is_eventual()) {
+        found.limits = reached_limits(case.analysis, &prober);
+        found.limits.retain(|&limit| !sources.allows(codes::LIMIT_ENDS_RUN, limit));
     }
     found
 }
 
-fn bodies(rules: &[&Rule]) -> Vec<Rule> {
-    rules.iter().map(|&rule| rule.clone()).collect()
-}
-
-fn never<'p>(rules: &[&'p Rule], truths: &[Truth]) -> Vec<&'p Rule> {
-    rules.iter().zip(truths).filter(|(_, truth)| **truth == Truth::Never).map(|(&rule, _)| rule).collect()
+fn bodies<'p>(rules: impl Iterator<Item = &'p Rule>) -> Vec<Rule> {
+    rules.cloned().collect()
 }
 
 /// Returns the rules with a body that the user wrote, without those that only keep facts. All parts of a generated rule
@@ -126,12 +162,35 @@ fn written<'p>(rules: impl Iterator<Item = &'p Rule>) -> Vec<&'p Rule> {
 
 /// Returns the rules of the protocol: the written rules that nodes evaluate, without those that only serve `never`.
 ///
-/// A relation is *forbidden* if it is declared with `never` or `finally never`, or if a rule turns any fact of it into a
-/// fact of a forbidden relation. Rules that derive it are not meant to apply, and neither are rules that need it. The
-/// rules of ready-made properties only serve `never`, too.
+/// Rules that derive a forbidden relation are not meant to apply, and neither are rules that need it. The rules of
+/// ready-made properties only serve `never`, too.
 fn protocol(program: &Program) -> Vec<&Rule> {
+    let forbidden = forbidden(program, &program.properties);
+    let serves_never = |rule: &Rule| forbidden.contains(&rule.head.relation) || reads(rule, &forbidden);
+    written(program.rules.iter().filter(|rule| is_own(program, rule) && !serves_never(rule)))
+}
+
+/// Returns the written rules with several positive atoms that can violate these properties, each with its property. A rule
+/// that needs a forbidden relation is left out, because that atom is meant to be false.
+fn joins<'p>(program: &'p Program, properties: &[&'p Property]) -> Vec<(&'p Property, &'p Rule)> {
+    let mut unexamined = forbidden(program, &program.properties);
+    if program.faults.crashes > 0 && properties.iter().any(|property| property.kind.is_eventual()) {
+        // Without the facts of crashed nodes, observers may derive what they never do for a probe.
+        let deductive = program.observers.iter().filter(|rule| rule.kind == RuleKind::Deductive);
+        unexamined.extend(deductive.map(|rule| rule.head.relation));
+    }
+    let is_join = |rule: &&Rule| rule.positive.len() > 1 && is_own(program, rule) && !reads(rule, &unexamined);
+    let goals: Vec<_> = properties.iter().map(|&property| (property, forbidden(program, [property]))).collect();
+    let with_property =
+        |rule: &'p Rule| Some((goals.iter().find(|(_, heads)| heads.contains(&rule.head.relation))?.0, rule));
+    written(all_rules(program).filter(is_join)).into_iter().filter_map(with_property).collect()
+}
+
+/// Returns the relations that these properties *forbid*: those of `never` and `finally never`, and those of which a rule
+/// turns any fact into a fact of a forbidden relation.
+fn forbidden<'p>(program: &Program, properties: impl IntoIterator<Item = &'p Property>) -> BTreeSet<RelationId> {
     let is_negative = |one: &&Property| matches!(one.kind, PropertyKind::Never | PropertyKind::FinallyNever);
-    let mut open: Vec<RelationId> = program.properties.iter().filter(is_negative).map(|one| one.relation).collect();
+    let mut open: Vec<RelationId> = properties.into_iter().filter(is_negative).map(|one| one.relation).collect();
     let mut forbidden = BTreeSet::new();
     while let Some(relation) = open.pop() {
         if forbidden.insert(relation) {
@@ -139,11 +198,15 @@ fn protocol(program: &Program) -> Vec<&Rule> {
             open.extend(deriving.filter_map(|rule| forwarded(program, rule)));
         }
     }
-    let serves_never = |rule: &Rule| {
-        forbidden.contains(&rule.head.relation) || rule.positive.iter().any(|atom| forbidden.contains(&atom.relation))
-    };
-    let is_own = |rule: &Rule| !is_ready_made(&program.files[rule.span.file.0 as usize]);
-    written(program.rules.iter().filter(|rule| is_own(rule) && !serves_never(rule)))
+    forbidden
+}
+
+fn reads(rule: &Rule, relations: &BTreeSet<RelationId>) -> bool {
+    rule.positive.iter().any(|atom| relations.contains(&atom.relation))
+}
+
+fn is_own(program: &Program, rule: &Rule) -> bool {
+    !is_ready_made(&program.files[rule.span.file.0 as usize])
 }
 
 /// Returns the relation that a rule reads, if the rule asks nothing else than that it has a fact.
@@ -163,30 +226,94 @@ fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
     program.rules.iter().chain(&program.observers)
 }
 
-/// Explains rules that never apply. If the program is written for restarts and none is allowed, keeps only those that do
-/// not apply with a restart either. A restart only adds runs, so their explanations are also true without it.
-fn dead_despite_restart<'p>(prober: &Prober<'_>, dead: &[&'p Rule]) -> Vec<DeadRule<'p>> {
-    let program = prober.program;
-    let is_prepared = program.environment.restarted.is_some() || !program.durable.is_empty();
-    if dead.is_empty() || !is_prepared || program.faults.restarts > 0 {
-        return explained(prober, dead);
+/// Finds out whether each rule applies, and explains those that never do. One search decides all rules that random runs
+/// miss, together with their explanations.
+fn dead_rules<'p>(prober: &Prober<'_>, rules: &[&'p Rule], counts: bool) -> (Probed, Vec<DeadRule<'p>>) {
+    let mut probed = prober.sample(&bodies(rules.iter().copied()), counts);
+    let unseen = rules.iter().zip(&mut probed.truths).filter(|(_, truth)| **truth == Truth::Unknown);
+    let unseen: Vec<_> = unseen.map(|(rule, truth)| (candidates(rule), truth)).collect();
+    let parts = bodies(unseen.iter().flat_map(|(candidates, _)| candidates).map(|(_, body)| body));
+    let mut truths = prober.probe(&parts).into_iter();
+    let mut dead = Vec::new();
+    for (candidates, truth) in unseen {
+        let truths: Vec<Truth> = truths.by_ref().take(candidates.len()).collect();
+        if let Some(first) = truths.iter().position(|&truth| truth == Truth::Never) {
+            *truth = Truth::Never;
+            dead.push(candidates[first].0);
+        } else if truths.last() != Some(&Truth::Unknown) {
+            // The last candidate is the whole body.
+            *truth = Truth::Sometimes(0);
+        }
     }
-    let program = &Program { faults: FaultLimits { restarts: 1, ..program.faults.clone() }, ..program.clone() };
-    let prober = Prober { program, ..*prober };
-    explained(&prober, &never(dead, &prober.probe(&bodies(dead)).truths))
+    (probed, dead)
 }
 
-/// Finds the literal that keeps each of these rules from applying.
-fn explained<'p>(prober: &Prober<'_>, dead: &[&'p Rule]) -> Vec<DeadRule<'p>> {
-    let candidates: Vec<Vec<(DeadRule<'p>, Rule)>> = dead.iter().map(|rule| candidates(rule)).collect();
-    // The last candidate is the whole body.
-    let parts = candidates.iter().flat_map(|all| &all[..all.len() - 1]).map(|(_, body)| body.clone());
-    let mut truths = prober.probe(&parts.collect::<Vec<_>>()).truths.into_iter();
-    let first = |all: &Vec<(DeadRule<'p>, Rule)>| {
-        let truths: Vec<Truth> = truths.by_ref().take(all.len() - 1).collect();
-        all[truths.iter().position(|&truth| truth == Truth::Never).unwrap_or(truths.len())].0
+/// Returns the first atom of a rule that matches no fact of any run. If there is none, returns the first comparison that is
+/// false for all values that its columns take in any runs, with these values.
+///
+/// Returns `None` if the literal can be true with `recovery`, or if the atom depends on a `starved` relation, whose dead
+/// rules are the better explanation.
+fn false_literal(
+    prober: &Prober<'_>,
+    recovery: Option<&Prober<'_>>,
+    rule: &Rule,
+    starved: &BTreeSet<RelationId>,
+) -> Option<(Span, Option<Values>)> {
+    let atoms: Vec<Rule> = rule.positive.iter().map(|atom| alone(prober.program, rule, atom)).collect();
+    if let Some(at) = prober.probe(&atoms).iter().position(|&truth| truth == Truth::Never) {
+        let recovers = |recovery: &Prober<'_>| matches!(recovery.probe(&atoms[at..=at])[0], Truth::Sometimes(_));
+        let atom = &rule.positive[at];
+        let is_effect = way_to(prober.program, atom.relation).iter().any(|rule| starved.contains(&rule.head.relation));
+        return (!is_effect && !recovery.is_some_and(recovers)).then_some((atom.span, None));
+    }
+    rule.conditions.iter().find_map(|condition| {
+        let Condition::Compare { left, right, span, .. } = condition else { return None };
+        let mut columns = Vec::new();
+        for variable in left.variables().chain(right.variables()).collect::<BTreeSet<_>>() {
+            let term = Term::Variable(variable);
+            let binds = |body: &&Rule| body.location == Some(term) || body.positive[0].terms.contains(&term);
+            // A variable that an equation binds has no column.
+            atoms.iter().find(binds)?;
+            columns.extend(atoms.iter().filter(binds).map(|body| (body.clone(), variable)));
+        }
+        let is_enough = |values: &Values| may_hold(condition, values);
+        let values = prober.values(&columns, is_enough).filter(|values| !is_enough(values))?;
+        let recovered = recovery.and_then(|recovery| recovery.values(&columns, is_enough));
+        (!recovered.as_ref().is_some_and(is_enough)).then_some((*span, Some(values)))
+    })
+}
+
+/// Returns a rule whose body is one atom of `rule`. It is an observer rule only if the atom needs that, because snapshots
+/// make a search larger.
+fn alone(program: &Program, rule: &Rule, atom: &Atom) -> Rule {
+    let relation = program.relation(atom.relation);
+    let mut atom = Atom { exact: relation.lattice.is_some(), ..atom.clone() };
+    let mut body = Rule { kind: RuleKind::Deductive, conditions: Vec::new(), negative: Vec::new(), ..rule.clone() };
+    if program.relation(rule.head.relation).observer {
+        body.location = (!relation.observer).then(|| atom.terms.remove(0));
+    }
+    body.head.relation = atom.relation;
+    Rule { positive: vec![atom], can_err: false, ..body }
+}
+
+/// Returns `false` only if a comparison is false for each combination of these values.
+fn may_hold(comparison: &Condition, values: &Values) -> bool {
+    let Condition::Compare { comparator, left, right, checked, .. } = comparison else { return true };
+    let mut bindings = vec![BTreeMap::new()];
+    for (&variable, values) in values {
+        if bindings.len() * values.len() > MAX_COMBINATIONS {
+            return true;
+        }
+        let extended =
+            |binding: &BTreeMap<_, _>, value| binding.clone().into_iter().chain([(variable, value)]).collect();
+        bindings =
+            bindings.iter().flat_map(|binding| values.iter().map(move |&value| extended(binding, value))).collect();
+    }
+    let holds = |binding: &BTreeMap<VariableId, Value>| {
+        let [left, right] = [left, right].map(|side| scalar::evaluate(side, &|variable| binding[&variable]));
+        scalar::compare(*comparator, left?, right?, *checked)
     };
-    candidates.iter().map(first).collect()
+    bindings.iter().any(|binding| holds(binding) != Ok(false))
 }
 
 /// Returns the explanations for a rule that never applies, the best one first. Each is right if its body is never true.
@@ -225,7 +352,7 @@ fn candidates(rule: &Rule) -> Vec<(DeadRule<'_>, Rule)> {
 /// and on from there for as long as an atom of the rule is never true.
 fn obstacle<'p>(program: &'p Program, prober: &Prober<'_>, goal: RelationId) -> Option<DeadRule<'p>> {
     let rules = written(way_to(program, goal).into_iter());
-    let mut dead = explained(prober, &never(&rules, &prober.probe(&bodies(&rules)).truths));
+    let (_, mut dead) = dead_rules(prober, &rules, false);
     let (mut found, mut wanted) = (None, Some(goal));
     while let Some(relation) = wanted {
         let position = |rule: &Rule| dead.iter().position(|dead| dead.rule.span == rule.span);
@@ -264,7 +391,7 @@ fn reached_limits(analysis: &Analysis, prober: &Prober<'_>) -> Vec<Span> {
     };
     let (spans, bodies): (Vec<Span>, Vec<Rule>) =
         limits(prober.program, &analysis.dependencies).into_iter().filter_map(stopped).unzip();
-    let truths = spans.into_iter().zip(prober.probe(&bodies).truths);
+    let truths = spans.into_iter().zip(prober.probe(&bodies));
     let reached = truths.filter(|(_, truth)| matches!(truth, Truth::Sometimes(_))).map(|(span, _)| span);
     reached.collect::<BTreeSet<_>>().into_iter().collect()
 }

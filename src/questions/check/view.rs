@@ -574,8 +574,7 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
         steps.push("no node restarts in these runs: `--restarts 1 --omissions 1` tests recovery".to_string());
     }
     if let Some(unseen) = case.vacuity.map(|found| found.unseen as u64).filter(|&unseen| unseen > 0) {
-        steps
-            .push(format!("`--verbose` searches for uses of {} that random runs did not use", counted(unseen, "rule")));
+        steps.push(format!("`--verbose` lists {} that may never apply", counted(unseen, "rule")));
     }
     let has_open = answer.goals.iter().any(|goal| answer.ruling(goal) == Ruling::Open);
     if answer.verdict == Verdict::Violated && case.command == "check" && has_open && answer.known.bound().is_none() {

@@ -15,9 +15,6 @@ use verify::instance::figures::SearchStatistics;
 
 use crate::session::progress::Watch;
 use crate::session::{Loaded, Session};
-use analysis::classify::persistence_rule;
-use analysis::infinite;
-use analysis::polarity::distributive;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::program::Feature;
@@ -26,16 +23,16 @@ use questions::check::explained::explained;
 use questions::check::minimize::minimize;
 use questions::check::points::{first_race, points, unsearched};
 use questions::check::vacuous::{doubtful, examine, unreached};
-use questions::check::{Case, environment, view};
+use questions::check::warnings::warnings;
+use questions::check::{Case, view};
 use questions::sarif;
-use questions::view::advice;
 use questions::view::runs;
 use report::formats::Drawable;
 use report::terminal;
 use search::explore::Progress;
 use semantics::budget::Bound;
 use verify::family::{Watcher, readable};
-use verify::probe::{Effort, SMALL};
+use verify::probe::SMALL;
 use verify::read::Read;
 use verify::{Basis, Verdict, instances, valuations};
 use witness::file::WitnessFile;
@@ -115,8 +112,8 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided, session: &mut Session) ->
     let is_refuted = matches!(decided.answer.verdict, Verdict::Diffluent | Verdict::Violated);
     let is_single = decided.instances.is_none() && decided.valuations.is_none();
     let Loaded { program, analysis, .. } = &decided.loaded;
-    let effort = if session.verbosity == Verbosity::Verbose { Effort::Thorough } else { Effort::Brief };
-    let examines = is_single && (effort == Effort::Thorough || !doubtful(program, &decided.answer).is_empty())
+    let is_verbose = session.verbosity == Verbosity::Verbose;
+    let examines = is_single && (is_verbose || !doubtful(program, &decided.answer).is_empty())
         || !unreached(program, &decided.answer).is_empty();
     // Beside a small search, preparing the answer for the watchdog would cost more than the examination.
     let may_be_ended = budget.deadline.is_some() || decided.answer.known.figures.transitions > SMALL;
@@ -137,9 +134,9 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided, session: &mut Session) ->
         (is_single && is_read && points.is_none() && !program.has(Feature::Timers) && !program.has(Feature::Inputs))
             .then(|| first_race(program, analysis, answer, budget))
             .flatten();
-    let explained = question.explains().then(|| explained(program, answer, effort == Effort::Thorough, budget));
+    let explained = question.explains().then(|| explained(program, answer, is_verbose, budget));
     let minimized = question.shrink.then(|| minimize(program, answer, budget, plan)).flatten();
-    let vacuity = examines.then(|| examine((program, analysis), answer, plan.search.reductions, effort, budget));
+    let vacuity = examines.then(|| examine(&decided.case(command, &names), plan.search.reductions, is_verbose, budget));
     let case = Case {
         explained: explained.as_deref(),
         points: points.as_ref(),
@@ -170,7 +167,10 @@ fn conclude(asking: &Asking<'_>, case: &Case<'_>, session: &mut Session) -> Opti
         session.report(case.sources, case.program.broken_law().as_slice());
         return None;
     }
-    warn(case, session);
+    // One warning must not hide another that is denied.
+    let reported = session.diagnostics.iter().filter(|_| session.request.denied.is_empty());
+    let reported: Vec<_> = reported.map(|finding| codes::Code(finding.code)).collect();
+    session.report(case.sources, &warnings(case, &reported));
     session.report_without_span(missing_run(asking, case).as_slice());
     let witness = asking.question.witness.as_ref().and_then(|path| Some((path, witness_file(case)?)));
     let is_written = witness.is_none_or(|(path, file)| session.write_file(path, &file.to_json()));
@@ -232,35 +232,6 @@ pub fn witness_file(case: &Case<'_>) -> Option<WitnessFile> {
     })
 }
 
-/// Reports the warnings that the answer makes relevant.
-fn warn(case: &Case<'_>, session: &mut Session) {
-    match (case.answer.verdict, case.answer.basis) {
-        // These warnings guess why a search does not end, but this one was not allowed to.
-        (Verdict::Inconclusive, Basis::Bound(Bound::Interrupt)) | (Verdict::Confluent | Verdict::Holds, _) => {}
-        (Verdict::Inconclusive, Basis::Bound(Bound::Timely)) => {}
-        (Verdict::Inconclusive, Basis::Bound(bound)) if bound != Bound::Proof => {
-            let growing = advice::growing_counters(case.analysis, case.answer, bound);
-            let others: Vec<_> = case.analysis.counters.iter().filter(|one| !growing.contains(one)).cloned().collect();
-            let (mut warnings, unfounded) =
-                (case.analysis.warnings(case.program), infinite::warnings(case.program, &others));
-            warnings.retain(|warning| !unfounded.contains(warning));
-            session.report(case.sources, &warnings);
-        }
-        (Verdict::Inconclusive, _) => session.report(case.sources, &case.analysis.warnings(case.program)),
-        (Verdict::Diffluent | Verdict::Violated, _) => {
-            session.report(case.sources, &distributive::warnings(case.program))
-        }
-    }
-    session.report(case.sources, &environment::warnings(case));
-    // A warning that is already reported may name the cause.
-    let mut causes =
-        session.diagnostics.iter().map(|finding| codes::Code(finding.code)).filter(|code| code.questions_answer());
-    let is_explained = causes.any(|code| code != codes::NEVER_DERIVED);
-    session.report_without_span(empty_outcome(case).filter(|_| !is_explained).as_slice());
-    session.report(case.sources, view::vacuous::dead_rules(case).filter(|_| !is_explained).as_slice());
-    session.report(case.sources, view::vacuous::reached_limits(case).as_slice());
-}
-
 /// Returns a warning if options need a run, and the answer has none because only `reachable` is violated.
 fn missing_run(asking: &Asking<'_>, case: &Case<'_>) -> Option<Diagnostic> {
     let (question, answer) = (asking.question, case.answer);
@@ -272,18 +243,4 @@ fn missing_run(asking: &Asking<'_>, case: &Case<'_>) -> Option<Diagnostic> {
         )
         .help("`--property` selects other properties")
     })
-}
-
-/// Returns a warning if the program is confluent only because no output fact becomes permanently true.
-fn empty_outcome(case: &Case<'_>) -> Option<Diagnostic> {
-    let nothing_lasts = case.answer.known.certain.as_ref().is_some_and(Vec::is_empty);
-    let chooses = !case.answer.known.chosen.is_empty();
-    if case.answer.verdict != Verdict::Confluent || !nothing_lasts || chooses || case.program.facts.is_empty() {
-        return None;
-    }
-    let keep = persistence_rule(case.program, *case.program.outputs.first()?);
-    let message = "all runs agree, but on an empty outcome: no output fact becomes permanently true";
-    Some(Diagnostic::new(codes::EMPTY_OUTCOME, message).help(format!(
-        "to keep an outcome, write a rule such as `{keep};`, and check that the rules before it can fire"
-    )))
 }

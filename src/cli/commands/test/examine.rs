@@ -5,13 +5,15 @@ use crate::commands::test::expectation::{self, Expectation};
 use crate::commands::valuations::contradictory;
 use crate::session::no_nodes;
 use analysis::Class;
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::{Diagnostic, Severity, codes};
 use dedalus::program::{Program, resolve};
 use dedalus::schedule::parse::parse_fact;
 use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::load::Input;
 use engine::reduce::Reductions;
-use questions::check::vacuous::with_answer;
+use questions::check::Case;
+use questions::check::vacuous::{self, with_answer};
+use questions::check::warnings::warnings;
 use report::words::{listed, shown};
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
@@ -46,6 +48,8 @@ pub struct Examined {
     pub failures: Vec<Failure>,
     /// Errors for expectations that cannot be parsed.
     pub broken: Vec<Diagnostic>,
+    /// The warnings about the program and its answers that it neither expects nor allows.
+    pub warnings: Vec<Diagnostic>,
 }
 
 impl Examined {
@@ -109,6 +113,13 @@ pub fn examine(
         failures.extend(message.map(|message| Failure { message, span: Some(*span) }));
     }
     failures.extend(unexpected(&own.read.sources, &own.read.diagnostics, &expectations));
+    let mut warnings = Vec::new();
+    for finding in [&own].into_iter().chain(others.values()).flat_map(|checked| &checked.read.diagnostics) {
+        let is_new = finding.severity() == Severity::Warning && !warnings.contains(finding);
+        if is_new && !is_expected(&own.read.sources, finding, &expectations) {
+            warnings.push(finding.clone());
+        }
+    }
     let searched = own.answer.as_ref().map(|answer| answer.known.figures).filter(|figures| figures.searches > 0);
     Examined {
         file: path.display().to_string(),
@@ -120,6 +131,7 @@ pub fn examine(
         expectations: expectations.len(),
         failures,
         broken,
+        warnings,
         sources: own.read.sources,
     }
 }
@@ -148,6 +160,11 @@ impl<'b> Checked<'b> {
         match checked.ask(None, plan) {
             Ok((answer, valued)) => (checked.answer, checked.valued) = (Some(answer), valued),
             Err(error) => checked.read.diagnostics.extend(error.map(|error| *error)),
+        }
+        if let Some(((program, analysis), answer)) = checked.read.program.as_ref().zip(checked.answer.as_ref()) {
+            let case = Case::new("test", [&[], &[]], &checked.read.sources, (program, analysis), answer);
+            let vacuity = vacuous::examine(&case, plan.search.reductions, false, budget);
+            checked.read.diagnostics.extend(warnings(&Case { vacuity: Some(&vacuity), ..case }, &[]));
         }
         checked
     }
@@ -317,18 +334,19 @@ fn unexpected(sources: &SourceMap, diagnostics: &[Diagnostic], expectations: &[(
         return Vec::new();
     }
     (diagnostics.iter())
-        .filter(|diagnostic| diagnostic.is_error())
-        .filter(|diagnostic| {
-            !expectations.iter().any(|(expectation, _)| match expectation {
-                Expectation::Diagnostic { code, text, line } => at(sources, diagnostic, code, text, *line),
-                _ => false,
-            })
-        })
+        .filter(|diagnostic| diagnostic.is_error() && !is_expected(sources, diagnostic, expectations))
         .map(|diagnostic| Failure {
             message: format!("unexpected error {}: {}", diagnostic.code.0, diagnostic.message),
             span: diagnostic.primary.as_ref().map(|label| label.span),
         })
         .collect()
+}
+
+fn is_expected(sources: &SourceMap, diagnostic: &Diagnostic, expectations: &[(Expectation, Span)]) -> bool {
+    expectations.iter().any(|(expectation, _)| match expectation {
+        Expectation::Diagnostic { code, text, line } => at(sources, diagnostic, code, text, *line),
+        _ => false,
+    })
 }
 
 fn at(sources: &SourceMap, diagnostic: &Diagnostic, code: &str, text: &str, line: usize) -> bool {

@@ -2,7 +2,7 @@
 
 use super::properties;
 use crate::check::Case;
-use crate::check::vacuous::{DeadRule, Vacuity, doubtful, unreached};
+use crate::check::vacuous::{DeadRule, FalseLiteral, Vacuity, doubtful, unreached};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Property;
 use dedalus::source::{SourceMap, Span};
@@ -60,6 +60,27 @@ pub fn dead_rules(case: &Case<'_>) -> Option<Diagnostic> {
         "{names} may hold only because of that: check the names and numbers, and where messages are sent"
     ));
     Some(if others.len() < MAX_RULES { finding } else { finding.help("`--verbose` lists all rules") })
+}
+
+/// Returns the warning about a literal that makes a property hold.
+pub fn false_literal(
+    case: &Case<'_>,
+    FalseLiteral { property, rule, literal, values }: &FalseLiteral<'_>,
+) -> Diagnostic {
+    let label = if values.is_some() { "false for all values of its columns" } else { "matches no fact of any run" };
+    let message = format!(
+        "this rule cannot violate `{}`, because {} is never true",
+        case.program.show_property(property),
+        quoted(case.sources, *literal)
+    );
+    let mut finding = Diagnostic::at(codes::CANNOT_FAIL, *literal, message, label);
+    for (variable, values) in values.iter().flatten() {
+        let values: Vec<String> = values.iter().map(|&value| format!("`{}`", case.program.show_value(value))).collect();
+        let name = &rule.variables[variable.0 as usize];
+        finding = finding.help(format!("in all runs, `{name}` is only ever {}", listed(&values, MAX_RULES)));
+    }
+    finding
+        .help("check the constants, the variables and the order of columns; if this is intended, add `// allow: W0709`")
 }
 
 /// Returns the warning about limits that may end a livelock.
