@@ -26,6 +26,19 @@ fn readme_shows_what_its_commands_print() {
 }
 
 #[test]
+fn programs_of_the_readme_have_no_warnings() {
+    let root = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
+    let page = fs::read_to_string(root.join("README.md")).expect("README.md");
+    let is_program = |word: &&str| word.starts_with("benchmarks/") && word.ends_with(".ded");
+    let programs: Vec<&str> = page.split([' ', '\n', '(', ')', '`']).filter(is_program).collect();
+    assert!(!programs.is_empty());
+    for program in programs {
+        let (output, exit) = commands::run(&format!("watershed check -q --deny warnings {program}"), 0, &root);
+        assert!(exit < 2, "{program}: {output}");
+    }
+}
+
+#[test]
 fn only_time_and_memory_are_passed_over() {
     assert_eq!(timeless("7 states, 0.01 s, 1.2 MiB peak memory"), timeless("7 states, 12.5 s, 340.0 MiB peak memory"));
     assert_ne!(timeless("7 states, 0.01 s, 1.2 MiB peak memory"), timeless("8 states, 0.01 s, 1.2 MiB peak memory"));

@@ -1,4 +1,5 @@
-//! Runs the rows of `benchmarks/protocols/README.md`: each must get its answer within its number of states.
+//! Runs the rows of `benchmarks/protocols/README.md`: each must get its answer within its number of states, and
+//! without a warning.
 
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::load::Input;
@@ -22,7 +23,9 @@ fn folder() -> PathBuf {
 fn check(arguments: &str) -> (String, u64, u64) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_watershed"));
     let output = command.current_dir(folder()).args(["check", "--format", "json"]).args(arguments.split(' ')).output();
-    let answer: Value = serde_json::from_slice(&output.expect("a process").stdout).expect("JSON");
+    let output = output.expect("a process");
+    assert_ne!(output.status.code(), Some(2), "{arguments}: {}", String::from_utf8_lossy(&output.stderr));
+    let answer: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     let count = |name: &str| answer["statistics"][name].as_u64().expect("a number");
     (answer["verdict"].as_str().expect("a verdict").to_string(), count("states"), count("transitions"))
 }
@@ -39,7 +42,7 @@ fn each_protocol_gets_its_answer_within_its_states() {
     let rows: Vec<(String, String, u64)> = page.lines().filter_map(row).collect();
     assert!(rows.len() > 40);
     rows.par_iter().for_each(|(arguments, right, max_states)| {
-        let (verdict, states, _) = check(&format!("{arguments} --threads 1"));
+        let (verdict, states, _) = check(&format!("{arguments} --threads 1 --deny warnings"));
         assert!(verdict == *right && states <= *max_states, "{arguments}: {verdict} after {states} states");
     });
 }
