@@ -90,6 +90,11 @@ pub fn is_faultless(program: &Program) -> bool {
     let contents = program.relations.iter();
     let contents = contents.map(|relation| vec![if relation.builtin { Anything } else { Nothing }; relation.arity]);
     let mut columns = Columns { program, contents: contents.collect() };
+    for (relation, contents) in program.relations.iter().zip(&mut columns.contents) {
+        if let (true, Some(last)) = (relation.lattice.as_ref().is_some_and(creates_values), contents.last_mut()) {
+            *last = Anything;
+        }
+    }
     for given in &program.facts {
         for (column, &value) in given.fact.values.iter().enumerate() {
             let known = &mut columns.contents[given.fact.relation.0 as usize][column];
@@ -114,6 +119,15 @@ pub fn is_faultless(program: &Program) -> bool {
         }
     }
     false
+}
+
+/// Whether a join can have another kind of value than its operands, as in `1 < top, 2 < top`.
+fn creates_values(lattice: &Lattice) -> bool {
+    match lattice {
+        Lattice::Max | Lattice::Min | Lattice::Bool(_) | Lattice::Set => false,
+        Lattice::Map(values) => creates_values(values),
+        Lattice::Dom(_) | Lattice::Order(_) | Lattice::Record(_) | Lattice::Own(_) => true,
+    }
 }
 
 struct Columns<'p> {
@@ -145,6 +159,7 @@ impl Columns<'_> {
             }
             Expr::Apply(function, parts) => match function {
                 Function::Size | Function::Sum | Function::Above(_) => Integers { natural: true },
+                Function::Join(lattice) if creates_values(lattice) => Anything,
                 Function::Min | Function::Max | Function::Join(_) | Function::Merge => all(parts),
                 Function::Set => all(parts).collected(),
                 Function::Map => {

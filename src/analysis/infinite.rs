@@ -435,6 +435,9 @@ fn sources_of_function(ranges: &Ranges, function: &Function, parts: &[Expr]) -> 
         Function::Above(_) => return Vec::new(),
         Function::Tuple | Function::Set | Function::Map | Function::Entries => (false, 1),
         Function::Size | Function::Sum => (true, 0),
+        // Only the proof of its laws shows that a declared join creates no new values.
+        Function::Join(lattice) if !lattice.is_proved() => (true, 1),
+        Function::Versions(Some(lattice)) if !lattice.is_proved() => (true, 1),
         Function::Versions(_) | Function::Values => (false, 0),
         Function::Min | Function::Max | Function::Join(_) | Function::Merge => (false, 0),
         Function::Own(_) => (true, 1),

@@ -148,9 +148,7 @@ impl Lattice {
     /// Fails if the value does not belong to this type.
     pub fn admit(&self, value: Value) -> Result<Option<Value>, RuntimeError> {
         match self {
-            Lattice::Max | Lattice::Min | Lattice::Order(_) | Lattice::Bool(_) if value.elements() == Some(&[]) => {
-                Ok(None)
-            }
+            _ if value.elements() == Some(&[]) => Ok(None),
             Lattice::Max | Lattice::Min => Ok(Some(value)),
             Lattice::Bool(only) if *only == value => Ok(Some(value)),
             Lattice::Bool(_) => Err(RuntimeError::OtherType),
@@ -175,10 +173,7 @@ impl Lattice {
                 }
                 Ok(Some(value))
             }
-            Lattice::Set => {
-                let elements = value.elements().ok_or(RuntimeError::OtherType)?;
-                Ok((!elements.is_empty()).then_some(value))
-            }
+            Lattice::Set => value.elements().map(|_| Some(value)).ok_or(RuntimeError::OtherType),
             Lattice::Map(values) => {
                 let entries = value.entries().ok_or(RuntimeError::OtherType)?;
                 let mut admitted = Vec::with_capacity(entries.len());

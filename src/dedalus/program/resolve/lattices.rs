@@ -109,9 +109,8 @@ pub fn keeps_promise(clause: &Rule, own: &OwnFunction) -> bool {
     clause.conditions.iter_mut().for_each(|condition| checker.condition(condition));
     let Some(HeadTerm::Expr(value)) = clause.head.terms.first_mut() else { return false };
     checker.merged(value, result, clause.head.span);
-    // A rule never passes `{}` for a parameter that grows in a total order, but it may for the others.
-    let is_stored =
-        |variable| growing.iter().any(|(own, _)| *own == variable) || read.iter().any(|one| one.1 == variable);
+    // A rule never passes `{}` for a parameter with a total type, but it may for the others, or inside a map.
+    let is_stored = |variable| growing.iter().any(|(own, lattice)| *own == variable && lattice.is_total());
     let needs_guards = checker.ordered_operands(value).into_iter().any(|one| bottom::is_possible(one, &is_stored));
     // In a total order, the join of two values is one of them. So a function that keeps the order keeps joins.
     let keeps_joins = |(variable, lattice): &(VariableId, Lattice)| {

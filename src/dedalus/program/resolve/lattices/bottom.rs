@@ -15,7 +15,9 @@ impl Checker<'_> {
         let mut ordered: Vec<&Expr> = rule.exprs().flat_map(|expr| self.ordered_operands(expr)).collect();
         for condition in &rule.conditions {
             if let Condition::Compare { left, right, .. } = condition {
-                ordered.extend([left, right].into_iter().filter(|side| self.grows_in_total_order(side)));
+                ordered.extend(
+                    [left, right].into_iter().filter(|side| self.grows_in_total_order(side)).flat_map(candidates),
+                );
             }
         }
         let is_stored = |variable| {
@@ -34,18 +36,32 @@ impl Checker<'_> {
 
     /// Returns the operands in an expression that a function orders while one of them grows.
     pub(super) fn ordered_operands<'e>(&self, expr: &'e Expr) -> Vec<&'e Expr> {
-        let operands = |part: &'e Expr| match part {
-            Expr::Apply(Function::Min | Function::Max, parts) if self.grows_in_total_order(part) => {
-                parts.iter().collect()
+        let mut operands = Vec::new();
+        for part in expr.parts().filter(|part| self.infer(part).is_ok_and(|found| found.grows)) {
+            match part {
+                Expr::Apply(Function::Min | Function::Max, _) => operands.extend(candidates(part)),
+                Expr::Apply(Function::Own(own), arguments) => {
+                    let typed = arguments.iter().zip(&own.meaning.parameters);
+                    let total = typed.filter(|(_, lattice)| lattice.as_ref().is_some_and(Lattice::is_total));
+                    operands.extend(total.flat_map(|(argument, _)| candidates(argument)));
+                }
+                _ => {}
             }
-            Expr::Apply(Function::Own(_), parts) => parts.iter().filter(|one| self.grows_in_total_order(one)).collect(),
-            _ => Vec::new(),
-        };
-        expr.parts().flat_map(operands).collect()
+        }
+        operands
     }
 
     fn grows_in_total_order(&self, expr: &Expr) -> bool {
         self.infer(expr).is_ok_and(|found| found.grows && found.lattice.as_ref().is_some_and(Lattice::is_total))
+    }
+}
+
+/// Returns the expressions among which `min` and `max` choose, however they are nested. Guarding only these keeps a guard from
+/// evaluating arithmetic that a negated atom of the rule would have excluded.
+fn candidates(expr: &Expr) -> Vec<&Expr> {
+    match expr {
+        Expr::Apply(Function::Min | Function::Max, parts) => parts.iter().flat_map(candidates).collect(),
+        _ => vec![expr],
     }
 }
 
@@ -55,7 +71,6 @@ pub(super) fn is_possible(expr: &Expr, is_stored: &dyn Fn(VariableId) -> bool) -
         Expr::Constant(value) => value.elements() == Some(&[]),
         Expr::Variable(variable) => !is_stored(*variable),
         Expr::Negate(_) | Expr::Binary(..) | Expr::Apply(Function::Size | Function::Sum | Function::Tuple, _) => false,
-        Expr::Apply(Function::Min | Function::Max, parts) => parts.iter().any(|part| is_possible(part, is_stored)),
         Expr::Apply(..) => true,
     }
 }
