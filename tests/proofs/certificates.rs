@@ -81,9 +81,10 @@ fn without_claim(certificate: &str, claim: usize) -> String {
     parts.collect::<Vec<_>>().join("\n; ==== ")
 }
 
+/// Returns the numbers of the claims that have queries.
 fn claims(certificate: &str) -> Vec<usize> {
-    let number = |line: &str| line.strip_prefix("; ==== Claim ")?.split(':').next()?.parse().ok();
-    certificate.lines().filter_map(number).collect()
+    let with_query = certificate.split("; ==== Claim ").skip(1).filter(|part| part.contains("(check-sat)"));
+    with_query.filter_map(|part| part.split(':').next()?.parse().ok()).collect()
 }
 
 #[test]
@@ -113,6 +114,7 @@ fn a_query_asserts_only_instances_of_the_axioms() {
         ("(assert (counterexample (! false :named $0)))", "other than an instance"),
         ("(define-fun steps-go-on () Bool false)", "does not define `steps-go-on`"),
         ("(define-fun $0 () Bool false) (assert $0)", "does not define `$0`"),
+        ("(define-fun $0 ((x Int)) Int x)", "does not define `$0`"),
         ("(declare-fun late () Bool)", "does not define `late`"),
         ("(define-fun $0 () Bool (unknown 1))\n(assert (counterexample $0))", "cannot read"),
     ];
@@ -158,8 +160,8 @@ fn an_argument_without_a_query_is_computed_again() {
     let scratch = directory();
     let rules = "nodes a; go(#a); output got; keep m, got; m(#a)@async :- go(); got() :- m()";
     let right = file(scratch.path(), "right.ded", &format!("{rules};")).display().to_string();
-    let racing = format!("{rules}, notin late(); late()@next :- go();");
-    let wrong = file(scratch.path(), "wrong.ded", &racing.replace("go();", "go(), notin m();")).display().to_string();
+    let racing = format!("{rules}, notin late(); late(#a)@async :- go(); keep late;");
+    let wrong = file(scratch.path(), "wrong.ded", &racing).display().to_string();
     assert_eq!(recheck(&right, &certificate(&right))["unchecked"][0], "confluence: theorem:dedalus+");
     assert_refused(&wrong, &certificate(&wrong), "has no claim");
     assert_refused(&wrong, &certificate(&wrong).replace("NOT proved", "no query"), "does not follow without a query");
@@ -175,5 +177,5 @@ fn a_certificate_belongs_to_one_program() {
     let rules = of_mutant.lines().filter(|line| line.starts_with("; rule: "));
     let forged: Vec<&str> = rules.chain(text.lines().filter(|line| !line.starts_with("; rule: "))).collect();
     assert_eq!(recheck(mutant, &forged.join("\n"))["verdict"], "refused");
-    assert_refused("raft-election.ded --restarts 1", &certificate("raft-election.ded"), "does not define");
+    assert_refused("chain.ded --restarts 1", &certificate("chain.ded"), "does not define");
 }

@@ -69,7 +69,9 @@ fn a_run_that_violates_a_goal_contradicts_its_proof() {
 fn counters_with_a_bound_pass_on_twenty_instances() {
     let counters = [
         "n(0)@1; n(N + 1)@next :- n(N), N < 1000; all(N) :- n(N);",
-        "limit(9); n(0)@1; n(N + 1)@next :- n(N), limit(L), N < L * L; all(N) :- n(N);",
+        "limit(9); n(0)@1; n(N + 1)@next :- n(N), limit(L), N < L + L + L; all(N) :- n(N);",
+        "limit(9); n(0)@1; n(N + 1)@next :- n(N), limit(L), N < L * L * L * L; all(N) :- n(N);",
+        "n(7)@200; n(1) :- up(); all(N) :- n(N);",
         // These three digits take 1,000 steps, but only ten values.
         "n(0, 0, 0)@1; n(A, B, C + 1)@next :- n(A, B, C), C < 9; n(A, B + 1, 0)@next :- n(A, B, 9), B < 9;
          n(A + 1, 0, 0)@next :- n(A, 9, 9), A < 9; all(A, B, C) :- n(A, B, C);",

@@ -21,7 +21,8 @@ use super::{Limits, Task};
 use crate::terms::Theory;
 use analysis::Polarity;
 use analysis::polarity::Standing;
-use dedalus::program::{Expr, Fact, NodeId, Order, Program, Property, RelationId, Value};
+use dedalus::program::rule::BinaryOperator;
+use dedalus::program::{Expr, Fact, InitialFact, NodeId, Order, Program, Property, RelationId, Value, When};
 use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
 use semantics::StepRecord;
@@ -32,6 +33,9 @@ use trace::{MAX_ROUNDS, Trace, facts_of};
 
 /// The number of instances that are examined. Those that raise a runtime error do not count.
 const INSTANCES: usize = 20;
+
+/// After this much work, runs no longer wait for a relation that is still growing.
+const MAX_WORK: usize = 1 << 17;
 
 /// What a proof takes for granted about a relation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,7 +60,12 @@ pub fn cross_examine(task: Task<'_>, polarity: &Polarity, uses_axioms: bool, bud
     let prover = theory.as_ref().map(|theory| Prover::new(task, theory, Limits::FIRST, budget));
     let mut conditions = analyzed_conditions(task, polarity);
     conditions.extend(prover.iter().flat_map(structural_conditions));
-    let examination = Examination { task, conditions, rules: prover.as_ref().map(|prover| &prover.rules), budget };
+    // No proof of `never` needs a relation to be finite.
+    if !task.outcome && task.properties.iter().all(|&index| !task.program.properties[index].kind.is_eventual()) {
+        conditions.retain(|(_, condition)| *condition != Condition::Finite);
+    }
+    let mut examination =
+        Examination { work: 0, task, conditions, rules: prover.as_ref().map(|prover| &prover.rules), budget };
     let generator = match examination.rules {
         Some(rules) => Generator::with_rules(task.program, rules),
         None => Generator::new(task.program),
@@ -126,17 +135,21 @@ struct Examination<'e> {
     /// The translation of the program, if the proof uses it.
     rules: Option<&'e Rules>,
     budget: &'e Budget,
+    /// The number of rules and facts that the runs so far have evaluated.
+    work: usize,
 }
 
 impl Examination<'_> {
     /// Returns a run in which messages are quick and one in which they are slow, unless a rule fails or a limit is reached.
-    fn simulate(&self, instance: &Program, seed: u64) -> Option<[Trace; 2]> {
+    fn simulate(&mut self, instance: &Program, seed: u64) -> Option<[Trace; 2]> {
         let random = &mut ChaCha8Rng::seed_from_u64(seed);
         // With larger integers, a bounded counter may well need more rounds than we wait.
-        let is_small = has_small_integers(instance);
-        let is_watched = |relation| is_small && self.conditions.contains(&(relation, Condition::Finite));
+        let may_wait = self.work < MAX_WORK && has_small_integers(instance);
+        let is_watched = |relation| may_wait && self.conditions.contains(&(relation, Condition::Finite));
         let mut run = |haste| Trace::simulate(instance, haste, &is_watched, random, self.budget);
-        Some([run(0.9)?, run(0.2)?])
+        let traces = [run(0.9)?, run(0.2)?];
+        self.work += traces[0].work + traces[1].work;
+        Some(traces)
     }
 
     /// Returns a claim that these runs contradict.
@@ -166,15 +179,24 @@ fn violates(trace: &Trace, property: &Property) -> bool {
     }
 }
 
-/// Whether all integers in the facts and the rules are between -10 and 10.
+/// Whether all integers in the rules and the facts, and the steps of these, are between -10 and 10. A product counts as a large
+/// integer, unless it doubles a value as the test for a majority does.
 fn has_small_integers(instance: &Program) -> bool {
     fn is_small(value: Value) -> bool {
         value.integer().is_none_or(|integer| integer.unsigned_abs() < 10)
             && value.compound().is_none_or(|compound| compound.parts().iter().copied().all(is_small))
     }
-    let mut written = instance.rules.iter().flat_map(|rule| rule.exprs()).flat_map(Expr::parts);
-    written.all(|part| !matches!(part, Expr::Constant(value) if !is_small(*value)))
-        && instance.facts.iter().flat_map(|given| &given.fact.values).copied().all(is_small)
+    let is_two = |factor: &Expr| matches!(factor, Expr::Constant(Value::Int(2)));
+    let is_small_part = |part: &Expr| match part {
+        Expr::Constant(value) => is_small(*value),
+        Expr::Binary(BinaryOperator::Multiply, left, right) => is_two(left) || is_two(right),
+        _ => true,
+    };
+    let is_small_fact = |given: &InitialFact| {
+        !matches!(given.when, When::Step(10..)) && given.fact.values.iter().copied().all(is_small)
+    };
+    instance.rules.iter().flat_map(|rule| rule.exprs()).flat_map(Expr::parts).all(is_small_part)
+        && instance.facts.iter().all(is_small_fact)
 }
 
 impl Condition {

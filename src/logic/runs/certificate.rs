@@ -9,7 +9,7 @@
 //! components of this graph can be proved one after the other, each by induction ([`super::safety`], [`super::confluence`]).
 //! Nothing in a certificate is trusted: it may choose any lemma or invariant, because it has to prove what it chooses.
 
-use super::claims::{Claim, Evidence, Lemma, Prover};
+use super::claims::{Claim, Evidence, Extent, Lemma, Prover};
 use super::guess::Guess;
 use super::rules::{Assumption, Role, Time};
 use super::{Limits, Task, covers_fair_runs, is_provable};
@@ -288,7 +288,7 @@ impl Checker<'_> {
         match by {
             Method::Query => {
                 self.assume(claims);
-                Ok(vec![self.prover.query(claim, claims)])
+                Ok(vec![self.prover.query(claim, claims, Extent::All)])
             }
             Method::Invariant(parts) => {
                 self.prover.invariant_queries(claim, parts).ok_or_else(|| flaw("cannot have this invariant"))
@@ -323,7 +323,7 @@ impl Checker<'_> {
             let words: Vec<&str> = command.split(['(', ' ', ')']).filter(|word| !word.is_empty()).take(2).collect();
             match words[..] {
                 _ if allowed.contains(command) => {}
-                ["define-fun", name] if name.starts_with('$') && is_simple(command) => {}
+                ["define-fun", name] if is_abbreviation(name, command) && is_simple(command) => {}
                 ["assert", name] if sources.contains_key(name) && is_simple(command) => {
                     query.assertions += 1;
                     // The parts of an invariant may use each other, and have numbers beyond those of claims.
@@ -342,6 +342,11 @@ impl Checker<'_> {
         self.contents.queries.push(query);
         Ok(())
     }
+}
+
+/// Whether a definition gives a term a name that no axiom has. With parameters, a few lines could stand for a huge term.
+fn is_abbreviation(name: &str, command: &str) -> bool {
+    name.starts_with('$') && command.starts_with(&format!("(define-fun {name} () "))
 }
 
 /// Whether a line is a single shallow command without strings, quoted symbols, attributes or comments, any of which could

@@ -72,6 +72,15 @@ impl Claim {
     }
 }
 
+/// The predicates about which a query has axioms.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Extent {
+    /// Those that its claims read.
+    Near,
+    /// All of them. A certificate needs this, because its query may have used those of a claim that was then left out.
+    All,
+}
+
 /// Why a claim is true.
 #[derive(Debug)]
 pub enum Evidence {
@@ -213,7 +222,7 @@ impl<'p> Prover<'p> {
         if self.is_spent() {
             return None;
         }
-        let outcome = self.refute(self.parts(claim, &self.query(claim, hypotheses)), effort);
+        let outcome = self.refute(self.parts(claim, &self.query(claim, hypotheses, Extent::Near)), effort);
         self.entries[claim].tried = (effort.work, self.proved().count());
         self.entries[claim].picture = match outcome {
             Refuted::Refuted(refutation) => return Some(refutation),
@@ -231,7 +240,7 @@ impl<'p> Prover<'p> {
     }
 
     /// Returns the axioms that have no model if a claim is true.
-    pub fn query(&self, claim: usize, hypotheses: &[usize]) -> Vec<Axiom> {
+    pub fn query(&self, claim: usize, hypotheses: &[usize], extent: Extent) -> Vec<Axiom> {
         let own = &self.entries[claim].claim;
         let setting = self.setting((&self.rules, &self.structure), own.is_fair());
         let marks: &[_] = if matches!(own, Claim::Ever(_) | Claim::Late(_)) { &["", "@2"] } else { &[""] };
@@ -249,6 +258,12 @@ impl<'p> Prover<'p> {
             let stated = if is_hypothesis { hypothesis(known, other, &runs) } else { statement(known, other, &runs) };
             predicates.extend(known.predicates().into_iter().filter(|_| !stated.is_empty()));
             axioms.extend(stated.into_iter().map(|axiom| axiom.because(Source::Claim(other), self.describe(other))));
+        }
+        for at in (0..self.rules.predicates.len()).filter(|_| extent == Extent::All) {
+            predicates.insert(at);
+            for run in runs.iter().filter(|_| self.rules.predicates[at].relation.is_some()) {
+                run.ever(&self.rules.general(at, "X_"));
+            }
         }
         complete(axioms, &runs, &self.structure.cone(predicates))
     }

@@ -35,6 +35,17 @@ pub struct Instance {
     pub program: Program,
 }
 
+impl Instance {
+    /// Whether no node has more than a dozen facts of one relation, so that joins are cheap.
+    fn is_small(&self) -> bool {
+        let mut counts = BTreeMap::new();
+        for (node, _, fact) in &self.inputs {
+            *counts.entry((node, fact.relation)).or_insert(0) += 1;
+        }
+        counts.values().all(|&count| count <= 12)
+    }
+}
+
 /// Creates instances of a program.
 #[derive(Debug)]
 pub struct Generator {
@@ -176,7 +187,7 @@ impl Generator {
         self.repair(&nodes, inputs, random)
     }
 
-    /// Iterates over a few hundred instances that satisfy the assumptions, perhaps with repetitions. The first ones are the
+    /// Iterates over a few hundred small instances that satisfy the assumptions, perhaps with repetitions. The first ones are the
     /// program's own, and the smallest network without and with facts. Then random ones alternate with ones in which a fact has a
     /// value of an unexpected kind, such as a symbol or a set where the program has integers.
     pub fn varied(&self) -> impl Iterator<Item = Instance> {
@@ -199,13 +210,15 @@ impl Generator {
             odd.into_iter().chain(self.instance(seed))
         };
         // The assumptions may allow hardly any instance but the program's own.
-        first.into_iter().flatten().chain((1..TRIES).flat_map(pair)).chain((0..TRIES).map_while(|_| self.instance(0)))
+        let own = (0..TRIES).map_while(|_| self.instance(0).filter(Instance::is_small));
+        first.into_iter().flatten().chain((1..TRIES).flat_map(pair)).filter(Instance::is_small).chain(own)
     }
 
     /// Returns the program's own instance or a random one, with a value in one fact of the input relation with this index.
     fn odd_instance(&self, seed: u64, index: usize, column: usize, value: Value) -> Option<Instance> {
         let random = &mut ChaCha8Rng::seed_from_u64(seed);
-        let Instance { mut inputs, program } = self.instance(0).or_else(|| self.instance(3 * seed))?;
+        let Instance { mut inputs, program } =
+            self.instance(0).filter(Instance::is_small).or_else(|| self.instance(3 * seed))?;
         let nodes = program.nodes.into_iter().collect();
         let old = inputs.iter().find(|input| input.2.relation == self.relations[index].0).cloned();
         let mut input = old.or_else(|| self.random_input(&self.relations[index], &nodes, random))?;

@@ -14,6 +14,7 @@ import cvc5
 print('installed', flush=True)
 for query in sys.stdin.read().split('\\n(reset)\\n'):
     solver = cvc5.Solver(cvc5.TermManager())
+    solver.setOption('tlimit-per', '60000')
     parser = cvc5.InputParser(solver)
     parser.setStringInput(cvc5.InputLanguage.SMT_LIB_2_6, query, 'query')
     while not (command := parser.nextCommand()).isNull():
@@ -21,14 +22,15 @@ for query in sys.stdin.read().split('\\n(reset)\\n'):
 ";
 
 /// Returns an answer for each script, or `None` if cvc5 is not installed. A script has declarations and assertions of the logic
-/// `QF_UFLIA`. Answers have no models, and are unknown after an error or after the end of the budget.
+/// `QF_UFLIA`. Answers have no models, and are unknown after an error, after a minute, or after the end of the budget.
 pub fn satisfiable(scripts: &[&str], budget: &Budget) -> Option<Vec<Answer>> {
     let input: String =
         scripts.iter().map(|script| format!("(set-logic QF_UFLIA)\n{script}(check-sat)\n(reset)\n")).collect();
-    let output = run(Command::new("cvc5").arg("--lang=smt2"), &input, budget).or_else(|| {
-        let output = run(Command::new("python3").args(["-c", PYTHON]), &input, budget)?;
-        Some(output.strip_prefix("installed")?.trim_start().to_string())
-    })?;
+    let output =
+        run(Command::new("cvc5").args(["--lang=smt2", "--tlimit-per=60000"]), &input, budget).or_else(|| {
+            let output = run(Command::new("python3").args(["-c", PYTHON]), &input, budget)?;
+            Some(output.strip_prefix("installed")?.trim_start().to_string())
+        })?;
     let mut lines = output.lines();
     let answer = |_| match lines.next() {
         Some("unsat") => Answer::Unsatisfiable,

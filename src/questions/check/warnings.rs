@@ -27,6 +27,7 @@ pub fn warnings(case: &Case<'_>, reported: &[Code]) -> Vec<Diagnostic> {
         (Verdict::Inconclusive, _) => case.analysis.warnings(case.program),
         (Verdict::Diffluent | Verdict::Violated, _) => distributive::warnings(case.program),
     };
+    warnings.extend(case.answer.withdrawal());
     warnings.extend(environment::warnings(case));
     if !reported.iter().any(|&code| code.questions_answer() && code != codes::NEVER_DERIVED) {
         warnings.extend(empty_outcomes(case));

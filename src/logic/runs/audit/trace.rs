@@ -20,10 +20,10 @@ const QUIET_ROUNDS: usize = 6;
 
 /// A run ends once its steps have evaluated this many rules and facts, unless a relation is growing. Then it gets the second
 /// number.
-const MAX_WORK: [usize; 2] = [1_500, 1 << 19];
+const MAX_WORK: [usize; 2] = [1_500, 1 << 17];
 
 /// The maximum number of facts in a step.
-const MAX_FACTS: usize = 2_000;
+const MAX_FACTS: usize = 800;
 
 #[derive(Default)]
 pub struct Trace {
@@ -34,7 +34,8 @@ pub struct Trace {
     pub cycle: Option<usize>,
     /// A watched relation that still gets new values after [`MAX_ROUNDS`].
     pub growing: Option<RelationId>,
-    work: usize,
+    /// The number of rules and facts that its steps have evaluated.
+    pub work: usize,
 }
 
 impl Trace {
