@@ -189,6 +189,8 @@ impl Lattice {
                     let version = types.0.admit(version)?.map_or_else(|| Value::set(Vec::new()), Ok)?;
                     admitted.extend(types.1.admit(value)?.map(|value| (version, value)));
                 }
+                // Versions that were written differently may now be equal, or in another order.
+                let mut admitted = with_unique_keys(&types.1, admitted)?;
                 latest(&types.0, &mut admitted)?;
                 Ok(if admitted.is_empty() { None } else { Some(Value::map(admitted)?) })
             }
@@ -367,7 +369,11 @@ fn by_field(
 
 /// Returns the entries of two maps, sorted by key. The values of a key are joined.
 fn by_key(values: &Lattice, a: Value, b: Value) -> Result<Vec<(Value, Value)>, RuntimeError> {
-    let mut entries: Vec<(Value, Value)> = a.entries().into_iter().chain(b.entries()).flatten().collect();
+    with_unique_keys(values, a.entries().into_iter().chain(b.entries()).flatten().collect())
+}
+
+/// Sorts entries by key, and joins the values of each key.
+fn with_unique_keys(values: &Lattice, mut entries: Vec<(Value, Value)>) -> Result<Vec<(Value, Value)>, RuntimeError> {
     entries.sort_unstable();
     let mut joined: Vec<(Value, Value)> = Vec::with_capacity(entries.len());
     for (key, value) in entries {

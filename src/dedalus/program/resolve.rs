@@ -156,8 +156,9 @@ fn checked(
 
     let integers = IntegerColumns::infer(&relations, &rules);
     let Rules { mut operational, mut observers, mut synchronous } = rules;
+    let seen = premises::seen(&drafts, generated);
     for (rules, skip) in [(&mut operational, 0), (&mut observers, 1), (&mut synchronous, 1)] {
-        rules.iter_mut().for_each(|rule| check_values(rule, skip, &relations, &integers, diagnostics));
+        rules.iter_mut().for_each(|rule| check_values(rule, skip, &relations, &seen, &integers, diagnostics));
     }
     operational.iter_mut().for_each(|rule| environment::finish_rule(&environment, rule));
     let strata = strata::strata(&drafts.relations, operational.iter().chain(&synchronous), diagnostics);
@@ -211,7 +212,7 @@ fn checked(
         outputs_declared: declared.outputs_declared,
         choices: declared.choices,
         properties: declared.properties,
-        premises: Premises { facts: written, ..Premises::default() },
+        premises: Premises { facts: written, seen, ..Premises::default() },
         keys,
         strata,
         observer_strata,
@@ -228,10 +229,11 @@ fn check_values(
     rule: &mut Rule,
     skip: usize,
     relations: &[Relation],
+    seen: &[(RelationId, RelationId)],
     integers: &IntegerColumns,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
-    lattices::check(rule, relations, diagnostics);
+    lattices::check(rule, relations, seen, diagnostics);
     integers.mark(rule, skip);
     // A value can have another type than the column into which it is merged.
     let merged = &relations[rule.head.relation.0 as usize].lattice;

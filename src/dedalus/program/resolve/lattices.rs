@@ -12,7 +12,8 @@ use crate::function::{Function, OwnFunction, Role};
 use crate::lattice::Lattice;
 use crate::program::rule::{Behavior, BinaryOperator, Comparator};
 use crate::program::{
-    Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, Program, Relation, Rule, Term, Value, VariableId,
+    Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, Program, Relation, RelationId, Rule, Term, Value,
+    VariableId,
 };
 use crate::source::Span;
 use crate::value::Shape;
@@ -28,9 +29,16 @@ struct Type {
 /// A use that may become false while a value grows.
 struct NotMonotone;
 
-/// Checks the uses of values that merge in a rule. Also writes comparisons in partial orders as functions.
-pub fn check(rule: &mut Rule, relations: &[Relation], diagnostics: &mut Vec<Diagnostic>) {
-    let concerned = |relation: crate::program::RelationId| relations[relation.0 as usize].lattice.is_some();
+/// Checks the uses of values that merge in a rule. Also writes comparisons in partial orders as functions. `seen` has the
+/// helpers of lemmas ([`crate::program::Premises::seen`]), whose values do not merge but keep their types.
+pub fn check(
+    rule: &mut Rule,
+    relations: &[Relation],
+    seen: &[(RelationId, RelationId)],
+    diagnostics: &mut Vec<Diagnostic>,
+) {
+    let original = |relation| seen.iter().find(|pair| pair.0 == relation).map_or(relation, |pair| pair.1);
+    let concerned = |relation| relations[original(relation).0 as usize].lattice.is_some();
     let reads = rule.positive.iter().map(|atom| atom.relation).chain(rule.negative.iter().map(|atom| atom.relation));
     let plain = !reads.chain([rule.head.relation]).any(concerned);
     if plain
@@ -41,6 +49,11 @@ pub fn check(rule: &mut Rule, relations: &[Relation], diagnostics: &mut Vec<Diag
     }
     let names = rule.variables.clone();
     let mut checker = Checker { types: vec![Type::default(); names.len()], names: &names, diagnostics };
+    for atom in rule.positive.iter().filter(|atom| original(atom.relation) != atom.relation) {
+        if let Some(Term::Variable(value)) = atom.terms.last().filter(|_| concerned(atom.relation)) {
+            checker.types[value.0 as usize].lattice.clone_from(&relations[original(atom.relation).0 as usize].lattice);
+        }
+    }
     checker.atoms(rule, relations);
     checker.rest(rule, relations);
     let guards = checker.guards(rule, relations);

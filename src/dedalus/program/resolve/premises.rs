@@ -35,8 +35,6 @@ pub fn read(
             program.premises.initial.extend((!program.relation(relation).is_edb()).then_some(rule));
         }
     }
-    let pair = |(name, seen): (&String, &String)| drafts.named(seen).zip(drafts.named(name));
-    program.premises.seen = generated.seen.iter().filter_map(pair).collect();
     program.premises.between = generated.between.as_ref().and_then(|name| drafts.named(name));
     for (premise, span, head) in &generated.assumptions {
         let rule = head.as_ref().and_then(|head| take(program, head));
@@ -65,6 +63,12 @@ pub fn read(
         let kind = if is_eventual { PropertyKind::FinallyNever } else { PropertyKind::Never };
         program.properties.push(Property { kind, relation, span, promise: Some(Promise::Lemma) });
     }
+}
+
+/// Returns the helpers through which lemmas read other relations, each with that relation.
+pub fn seen(drafts: &Drafts<'_>, generated: Option<&Generated>) -> Vec<(RelationId, RelationId)> {
+    let pair = |(name, seen): (&String, &String)| drafts.named(seen).zip(drafts.named(name));
+    generated.iter().flat_map(|generated| &generated.seen).filter_map(pair).collect()
 }
 
 struct Reader<'r> {

@@ -16,7 +16,10 @@ impl Checker<'_> {
         for condition in &rule.conditions {
             if let Condition::Compare { left, right, .. } = condition {
                 ordered.extend(
-                    [left, right].into_iter().filter(|side| self.grows_in_total_order(side)).flat_map(candidates),
+                    [left, right]
+                        .into_iter()
+                        .filter(|side| self.grows_in_total_order(side))
+                        .flat_map(|side| self.candidates(side)),
                 );
             }
         }
@@ -39,11 +42,11 @@ impl Checker<'_> {
         let mut operands = Vec::new();
         for part in expr.parts().filter(|part| self.infer(part).is_ok_and(|found| found.grows)) {
             match part {
-                Expr::Apply(Function::Min | Function::Max, _) => operands.extend(candidates(part)),
+                Expr::Apply(Function::Min | Function::Max, _) => operands.extend(self.candidates(part)),
                 Expr::Apply(Function::Own(own), arguments) => {
                     let typed = arguments.iter().zip(&own.meaning.parameters);
                     let total = typed.filter(|(_, lattice)| lattice.as_ref().is_some_and(Lattice::is_total));
-                    operands.extend(total.flat_map(|(argument, _)| candidates(argument)));
+                    operands.extend(total.flat_map(|(argument, _)| self.candidates(argument)));
                 }
                 _ => {}
             }
@@ -51,17 +54,24 @@ impl Checker<'_> {
         operands
     }
 
+    /// Returns the parts of an operand that need a guard. An integer is below `{}`, so it never makes a maximum `{}`, and a
+    /// minimum with it is not. Leaving such arithmetic out matters, because a guard would evaluate it before a negated atom of
+    /// the rule has excluded a runtime error.
+    fn candidates<'e>(&self, expr: &'e Expr) -> Vec<&'e Expr> {
+        let Expr::Apply(function @ (Function::Min | Function::Max), parts) = expr else { return vec![expr] };
+        let has_integer =
+            parts.iter().any(|part| part.is_arithmetic() || matches!(part, Expr::Constant(Value::Int(_))));
+        if self.grows_in_total_order(expr) || has_integer && *function == Function::Max {
+            parts.iter().flat_map(|part| self.candidates(part)).collect()
+        } else if has_integer {
+            Vec::new()
+        } else {
+            vec![expr]
+        }
+    }
+
     fn grows_in_total_order(&self, expr: &Expr) -> bool {
         self.infer(expr).is_ok_and(|found| found.grows && found.lattice.as_ref().is_some_and(Lattice::is_total))
-    }
-}
-
-/// Returns the expressions among which `min` and `max` choose, however they are nested. Guarding only these keeps a guard from
-/// evaluating arithmetic that a negated atom of the rule would have excluded.
-fn candidates(expr: &Expr) -> Vec<&Expr> {
-    match expr {
-        Expr::Apply(Function::Min | Function::Max, parts) => parts.iter().flat_map(candidates).collect(),
-        _ => vec![expr],
     }
 }
 
