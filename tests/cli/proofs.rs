@@ -68,7 +68,8 @@ fn a_rule_that_errs_under_some_schedule_is_no_answer() {
     let text = "m(#s, X)@async :- go(#c, X); m(X)@next :- m(X); share(10 / X) :- m(X), notin m(2); go(#c, 0)@1; nodes c, s; output share;";
     assert_eq!(with_input(&["check", "-", "-q"], text).code, Some(2));
     assert_eq!(with_input(&["check", "-", "-q"], &text.replace("go(#c, 0)", "go(#c, 5)")).code, Some(0));
-    let json = with_input(&["prove", "-", "--format", "json"], text).json();
+    assert_eq!(with_input(&["prove", "-", "-q"], text).code, Some(2));
+    let json = with_input(&["prove", "-", "--format", "json"], &text.replace("go(#c, 0)", "go(#c, 5)")).json();
     assert!(json["assumptions"].to_string().contains("no rule fails"), "{json}");
 }
 

@@ -149,6 +149,7 @@ pub const EXEMPT: &[(&str, &str)] = &[
     ("--output-file", "it only redirects the answer"),
     ("--run", "it only selects a part of the answer"),
     ("--quiet", "it only selects a part of the answer"),
+    ("--deny", "it only changes the exit code, which the cases in `answers` test"),
     ("--color", "it only colors the answer"),
     ("--help", "it reads no program"),
     ("--version", "it reads no program"),

@@ -22,14 +22,14 @@ use crate::terms::Theory;
 use analysis::Polarity;
 use analysis::polarity::Standing;
 use dedalus::program::rule::BinaryOperator;
-use dedalus::program::{Expr, Fact, InitialFact, NodeId, Order, Program, Property, RelationId, Value, When};
+use dedalus::program::{Expr, Fact, InitialFact, Order, Program, Property, RelationId, Value, When};
 use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
 use semantics::StepRecord;
 use semantics::budget::Budget;
 use semantics::snapshot::contradicts;
 use std::collections::BTreeSet;
-use trace::{MAX_ROUNDS, Trace, facts_of};
+use trace::{Located, MAX_ROUNDS, Trace, facts_of};
 
 /// The number of instances that are examined. Those that raise a runtime error do not count.
 const INSTANCES: usize = 20;
@@ -220,7 +220,7 @@ impl Condition {
             })
         };
         let mut successive = traces.iter().flat_map(Trace::successive_steps);
-        let agree = |summary: fn(&Trace, RelationId) -> Option<BTreeSet<(NodeId, &Fact)>>| {
+        let agree = |summary: fn(&Trace, RelationId) -> Option<Located<'_>>| {
             let both = summary(&traces[0], relation).zip(summary(&traces[1], relation));
             both.is_none_or(|(one, other)| one == other)
         };

@@ -293,20 +293,19 @@ impl Model<'_> {
         rows: impl Iterator<Item = &'r [Value]>,
         binding: &Binding,
     ) -> Option<Vec<Binding>> {
-        let unify = |row: &[Value]| {
+        let mut unifiers = Vec::new();
+        'rows: for row in rows.filter(|row| row.len() == terms.len()) {
             let mut binding = binding.clone();
             for (term, &value) in terms.iter().zip(row) {
                 match self.value(term, &binding) {
                     None if term.is_variable() => binding.push((term.clone(), value)),
-                    known if known? != value => return Some(None),
+                    known if known? != value => continue 'rows,
                     _ => {}
                 }
             }
-            Some(Some(binding))
-        };
-        rows.filter(|row| row.len() == terms.len())
-            .filter_map(|row| unify(row).map_or(Some(None), |one| one.map(Some)))
-            .collect()
+            unifiers.push(binding);
+        }
+        Some(unifiers)
     }
 
     fn values(&self, terms: &[Term], binding: &Binding) -> Option<Vec<Value>> {

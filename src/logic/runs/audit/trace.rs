@@ -25,6 +25,9 @@ const MAX_WORK: [usize; 2] = [1_500, 1 << 17];
 /// The maximum number of facts in a step.
 const MAX_FACTS: usize = 800;
 
+/// Facts with their nodes.
+pub type Located<'t> = BTreeSet<(NodeId, &'t Fact)>;
+
 #[derive(Default)]
 pub struct Trace {
     pub steps: Vec<StepRecord>,
@@ -138,12 +141,12 @@ impl Trace {
     }
 
     /// Returns the facts of a relation that hold at some time, if the run is fair.
-    pub fn occurring(&self, relation: RelationId) -> Option<BTreeSet<(NodeId, &Fact)>> {
+    pub fn occurring(&self, relation: RelationId) -> Option<Located<'_>> {
         self.cycle.map(|_| located(&self.steps, relation).collect())
     }
 
     /// Returns the facts of a relation that become permanently true, if the run is fair.
-    pub fn ultimate(&self, relation: RelationId) -> Option<BTreeSet<(NodeId, &Fact)>> {
+    pub fn ultimate(&self, relation: RelationId) -> Option<Located<'_>> {
         let repeated = self.repeated()?;
         let stays = |(node, fact): &(NodeId, &Fact)| {
             repeated.iter().all(|record| record.node != *node || record.derived.contains(fact))
