@@ -207,6 +207,11 @@ impl Prover<'_> {
 
     /// Returns the claim by which an output is the same in all runs. A common predicate needs none.
     fn settled(&self, output: usize) -> Option<Vec<usize>> {
+        // A cell that grows forever has no ultimate value (lattices §3), even if all runs agree on it.
+        let merges = self.task.program.relations.get(output).is_some_and(|relation| relation.lattice.is_some());
+        if merges && !self.structure.is_finite[output] {
+            return None;
+        }
         self.agrees(output)
             .or_else(|| Some(vec![self.known(Claim::Ever, output).filter(|_| self.structure.grows[output])?]))
     }
