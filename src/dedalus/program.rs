@@ -175,6 +175,25 @@ impl Program {
         }
     }
 
+    /// Returns facts as a step has them: sorted, and with the values of each cell joined. Values whose join fails stay apart,
+    /// because it is the step that reports this error.
+    pub fn joined<'f>(&self, facts: impl IntoIterator<Item = &'f Fact>) -> Vec<Fact> {
+        let mut joined: Vec<Fact> = Vec::new();
+        for fact in facts.into_iter().collect::<std::collections::BTreeSet<_>>() {
+            if let Some(lattice) = &self.relation(fact.relation).lattice
+                && let Some(known) = joined.last_mut().filter(|known| known.relation == fact.relation)
+                && let Some(((old, cell), (&new, other))) = known.values.split_last_mut().zip(fact.values.split_last())
+                && cell == other
+                && let Ok(value) = lattice.join(*old, new)
+            {
+                *old = value;
+            } else {
+                joined.push(fact.clone());
+            }
+        }
+        joined
+    }
+
     /// Finds a relation by name. The built-in relation `node/1` is not found.
     pub fn relation_named(&self, name: &str) -> Option<RelationId> {
         self.relations.iter().position(|r| r.name == name && !r.builtin).map(|i| RelationId(i as u32))

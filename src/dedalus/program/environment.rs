@@ -200,6 +200,6 @@ impl Program {
         let builtin = (0..).map(RelationId).zip(&self.relations).filter(|(_, relation)| relation.builtin);
         let nodes = builtin
             .flat_map(|(relation, _)| self.nodes.iter().map(move |&node| Fact { relation, values: [node].into() }));
-        given.map(|given| given.fact.clone()).chain(nodes).collect()
+        self.joined(given.map(|given| &given.fact)).into_iter().chain(nodes).collect()
     }
 }

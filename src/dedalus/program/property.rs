@@ -1,9 +1,10 @@
 //! Properties: what a program claims about all of its runs (semantics §3).
 
-use super::{NodeId, Program, RelationId, Value, When};
+use super::{Fact, NodeId, Program, RelationId, Value, When};
 use crate::source::Span;
 pub use crate::syntax::ast::PropertyKind;
 use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A property that the program declares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,39 +76,20 @@ impl Program {
 
     /// Returns whether input facts break a declared key. Then the program is not about this instance.
     ///
-    /// The time is linear in the number of facts, except for sorting.
+    /// A key is about the facts of a step, in which static facts and events are joined.
     pub fn breaks_key(&self) -> bool {
         self.keys.iter().filter(|key| self.relation(key.relation).is_edb()).any(|key| {
-            let row = |(node, when, values): (NodeId, When, Vec<Value>)| {
-                let named: Vec<Value> = key.columns.iter().map(|&column| values[column]).collect();
-                (node, named, values, when)
-            };
-            let mut rows: Vec<_> = self.merged_facts(key.relation).into_iter().map(row).collect();
-            rows.sort_unstable_by(|a, b| (a.0, &a.1).cmp(&(b.0, &b.1)));
-            rows.chunk_by(|a, b| (a.0, &a.1) == (b.0, &b.1)).any(|group| {
-                let meet = |a: When, b: When| a == b || a == When::Always || b == When::Always;
-                group.iter().enumerate().any(|(i, a)| group[..i].iter().any(|b| a.2 != b.2 && meet(a.3, b.3)))
+            let mut steps: BTreeMap<(NodeId, When), Vec<&Fact>> = BTreeMap::new();
+            for given in self.facts.iter().filter(|given| given.fact.relation == key.relation) {
+                steps.entry((given.node, given.when)).or_default().push(&given.fact);
+            }
+            steps.iter().any(|(&(node, _), own)| {
+                let always = steps.get(&(node, When::Always)).into_iter().flatten();
+                let facts = self.joined(own.iter().chain(always).copied());
+                let named = |fact: &Fact| key.columns.iter().map(|&column| fact.values[column]).collect();
+                facts.iter().map(named).collect::<BTreeSet<Vec<Value>>>().len() < facts.len()
             })
         })
-    }
-
-    /// Returns the given facts of a relation as steps see them: the values that a cell gets at the same time are joined.
-    fn merged_facts(&self, relation: RelationId) -> Vec<(NodeId, When, Vec<Value>)> {
-        let lattice = self.relation(relation).lattice.as_ref();
-        let mut merged: Vec<(NodeId, When, Vec<Value>)> = Vec::new();
-        // The facts are sorted, so those of a cell are adjacent.
-        for given in self.facts.iter().filter(|given| given.fact.relation == relation) {
-            if let Some((lattice, (node, when, known))) = lattice.zip(merged.last_mut())
-                && let Some(((old, cell), (&new, other))) = known.split_last_mut().zip(given.fact.values.split_last())
-                && (*node, *when, &*cell) == (given.node, given.when, other)
-                && let Ok(joined) = lattice.join(*old, new)
-            {
-                *old = joined;
-            } else {
-                merged.push((given.node, given.when, given.fact.values.to_vec()));
-            }
-        }
-        merged
     }
 
     /// Iterates over the relations that are declared with `never`.
