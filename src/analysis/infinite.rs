@@ -308,24 +308,8 @@ fn add_flows(
             }
         }
     }
-    for condition in &rule.conditions {
-        match condition {
-            Condition::Compare { .. } => {}
-            Condition::Bind { variable, value, .. } => {
-                for source in sources(&ranges, value) {
-                    graph.add_edge(variable_node(source.variable), variable_node(*variable), flow(source));
-                }
-            }
-            Condition::Member { pattern, value, each, .. } => {
-                for source in sources(&ranges, value) {
-                    for (bound, depth) in depths(pattern) {
-                        let deeper = source.deeper - depth - i64::from(*each);
-                        let taken = flow(Source { deeper, ..source });
-                        graph.add_edge(variable_node(source.variable), variable_node(bound), taken);
-                    }
-                }
-            }
-        }
+    for (source, bound) in rule.conditions.iter().flat_map(|condition| bindings(&ranges, condition)) {
+        graph.add_edge(variable_node(source.variable), variable_node(bound), flow(source));
     }
     let guarded = guarded[rule.head.relation.0 as usize];
     let lattice = program.relation(rule.head.relation).lattice.as_ref();
@@ -360,6 +344,21 @@ fn add_flows(
             }
         }
     }
+}
+
+/// Returns the variables that a condition binds, each paired with every source of its values.
+fn bindings(ranges: &Ranges, condition: &Condition) -> Vec<(Source, VariableId)> {
+    let (value, bound) = match condition {
+        Condition::Compare { .. } => return Vec::new(),
+        Condition::Bind { variable, value, .. } => (value, vec![(*variable, 0)]),
+        Condition::Member { pattern, value, each, .. } => {
+            (value, depths(pattern).into_iter().map(|(bound, depth)| (bound, depth + i64::from(*each))).collect())
+        }
+    };
+    let into_each = |source: Source| {
+        bound.iter().map(move |&(variable, depth)| (Source { deeper: source.deeper - depth, ..source }, variable))
+    };
+    sources(ranges, value).into_iter().flat_map(into_each).collect()
 }
 
 /// Returns the value D if `expr` is `D + W` in a column of type `min`, or `D - W` in one of type `max`. The rule must

@@ -60,6 +60,7 @@ use integers::IntegerColumns;
 use observers::{Role, Roles};
 use promises::Promises;
 use relations::Drafts;
+use rustc_hash::FxHashSet;
 use suggest::Suggestions;
 pub use suggest::nearest;
 pub use unlocated::ambiguous;
@@ -139,73 +140,56 @@ fn checked(
     let constants = Constants::collect(trees, given.iter().flatten().filter_map(TermKind::symbol).chain(more));
     let mut own = UserTypes::collect(trees, &constants, diagnostics);
     let mut drafts = Drafts::collect(trees, &constants, &mut own, diagnostics);
-    let mut suggestions = Suggestions::default();
-    declarations::events(&mut drafts, &mut suggestions, diagnostics);
-
-    let mut environment = environment::read(&drafts, of_rules, &mut suggestions, diagnostics);
-    let (mut places, symbols) = (location::locate(&mut drafts, diagnostics), &constants.symbols);
-    let roles = observers::assign(&mut drafts, &places, (&environment, symbols), options.synchronous, diagnostics);
-    unlocated::assign(&mut drafts, &mut places, (&roles, symbols), &mut environment, diagnostics);
+    let suggestions = &mut Suggestions::default();
+    declarations::events(&mut drafts, suggestions, diagnostics);
+    let mut environment = environment::read(&drafts, of_rules, suggestions, diagnostics);
+    let (places, roles) = place_rules(&mut drafts, &mut environment, &constants, options, diagnostics);
     let context = body::Context { constants: &constants, functions: &own.functions, spelling: drafts.spelling };
     own.define(&context, diagnostics);
     let mut rules = rules(&mut drafts, &places, &roles, &context, diagnostics);
-
     let normalised = persistence::normalised(&drafts, &rules.operational);
     rules.operational.retain(|rule| !normalised[rule.head.relation.0 as usize]);
     let relations = relations(&drafts, &roles, &normalised, environment.restarted);
 
     let integers = IntegerColumns::infer(&relations, &rules);
-    let Rules { mut operational, mut observers, mut synchronous } = rules;
     let seen = premises::seen(&drafts, generated);
-    for (rules, skip) in [(&mut operational, 0), (&mut observers, 1), (&mut synchronous, 1)] {
-        rules.iter_mut().for_each(|rule| check_values(rule, skip, &relations, &seen, &integers, diagnostics));
-    }
-    operational.iter_mut().for_each(|rule| environment::finish_rule(&environment, rule));
-    let strata = strata::strata(&drafts.relations, operational.iter().chain(&synchronous), diagnostics);
-    let observer_strata = strata::strata(&drafts.relations, &observers, diagnostics);
-
-    let senders = network::Senders {
-        operational: &operational,
-        synchronous: &synchronous,
-        observers: &observers,
-        history: &environment.history,
-    };
-    let replaced = options.nodes.is_some();
-    let network::Network { nodes, inferred } =
-        network::network(&drafts, given.as_deref(), replaced, senders, &constants, diagnostics);
+    rules.finish(&relations, &seen, &integers, &environment, diagnostics);
+    let strata = strata::strata(&drafts.relations, rules.operational.iter().chain(&rules.synchronous), diagnostics);
+    let observer_strata = strata::strata(&drafts.relations, &rules.observers, diagnostics);
+    let senders = rules.senders(&environment.history);
+    let network =
+        network::network(&drafts, given.as_deref(), options.nodes.is_some(), senders, &constants, diagnostics);
     diagnostics.extend(network::replaced_roles(&drafts, given.as_deref(), &definitions, &constants));
-    let (spelling, in_rounds) = (drafts.spelling, options.synchronous);
+    let (nodes, spelling, in_rounds) = (network.nodes, drafts.spelling, options.synchronous);
     let instance = facts::Instance { nodes: &nodes, relations: &relations, integers: &integers, spelling, in_rounds };
     let (facts, written) = facts::facts(&drafts, &instance, &constants, diagnostics);
-    underived(&drafts, &normalised, &environment, &mut suggestions, diagnostics);
-    let mut declared =
-        declarations::read(&drafts, &relations, (options.outputs.as_deref(), &helpers), &mut suggestions, diagnostics);
+    underived(&drafts, &normalised, &environment, suggestions, diagnostics);
+    let outputs = options.outputs.as_deref();
+    let mut declared = declarations::read(&drafts, &relations, (outputs, &helpers), suggestions, diagnostics);
     lattices::outputs(&relations, &mut declared, diagnostics);
-    let (promised, keys) = promises.properties(&drafts, &relations, &operational, diagnostics);
+    let (promised, keys) = promises.properties(&drafts, &relations, &rules.operational, diagnostics);
     declared.properties.extend(promised);
-    let restricted = deliveries::read(&drafts, &nodes, &constants, options, &mut suggestions, diagnostics);
+    let restricted = deliveries::read(&drafts, &nodes, &constants, options, suggestions, diagnostics);
     let faults = deliveries::limits(&options.faults, &nodes, &constants, &definitions, diagnostics);
 
-    let helpers = (0..relations.len() as u32).map(RelationId).filter(|id| helpers.contains(drafts.entry(*id).name));
-    let helpers = helpers.collect();
     let mut program = Program {
         files: sources.files().map(|(_, file)| file.name.clone()).collect(),
         spelling,
         symbols: constants.symbols.clone(),
         constant_names: definitions.names().map(str::to_string).collect(),
         given_constants: definitions.given,
+        helpers: relations_named(&drafts, &helpers),
         computed_facts: facts::computed(trees, &drafts, &relations),
         relations,
-        rules: operational,
-        observers,
-        synchronous,
+        rules: rules.operational,
+        observers: rules.observers,
+        synchronous: rules.synchronous,
         nodes,
-        nodes_inferred: inferred,
+        nodes_inferred: network.inferred,
         order: restricted.order,
         delivery: restricted.delivery,
         durable: restricted.durable,
         environment,
-        helpers,
         faults,
         facts,
         outputs: declared.outputs,
@@ -219,30 +203,32 @@ fn checked(
         integers: integers.columns(),
     };
     premises::read(&mut program, &drafts, (generated, &definitions.roles), &constants, diagnostics);
-    diagnostics.extend(ambiguous(&program, &[]));
     check_whole(&program, &drafts, options, diagnostics);
     program
 }
 
-/// Checks how a rule computes with its values. `skip` is 1 if the first term of each atom is its location.
-fn check_values(
-    rule: &mut Rule,
-    skip: usize,
-    relations: &[Relation],
-    seen: &[(RelationId, RelationId)],
-    integers: &IntegerColumns,
+/// Finds out where the body of each rule is evaluated, and whether a node or an observer does that.
+fn place_rules<'a>(
+    drafts: &mut Drafts<'a>,
+    environment: &mut Environment,
+    Constants { symbols, .. }: &Constants<'_>,
+    options: &Options,
     diagnostics: &mut Vec<Diagnostic>,
-) {
-    lattices::check(rule, relations, seen, diagnostics);
-    integers.mark(rule, skip);
-    // A value can have another type than the column into which it is merged.
-    let merged = &relations[rule.head.relation.0 as usize].lattice;
-    rule.can_err |= merged.as_ref().is_some_and(|lattice| *lattice != Lattice::Max && *lattice != Lattice::Min);
-    projection::warn(rule, diagnostics);
+) -> (Vec<location::BodyLocation<'a>>, Roles) {
+    let mut places = location::locate(drafts, diagnostics);
+    let roles = observers::assign(drafts, &places, (environment, symbols), options.synchronous, diagnostics);
+    unlocated::assign(drafts, &mut places, (&roles, symbols), environment, diagnostics);
+    (places, roles)
+}
+
+fn relations_named(drafts: &Drafts<'_>, names: &FxHashSet<&str>) -> Vec<RelationId> {
+    let all = (0..drafts.relations.len() as u32).map(RelationId);
+    all.filter(|id| names.contains(drafts.entry(*id).name)).collect()
 }
 
 /// Runs the checks that need the whole program.
 fn check_whole(program: &Program, drafts: &Drafts<'_>, options: &Options, diagnostics: &mut Vec<Diagnostic>) {
+    diagnostics.extend(ambiguous(program, &[]));
     if !options.synchronous {
         diagnostics.extend(observers::unknown_to_searches(program, observers::crash(drafts)));
     }
@@ -266,6 +252,36 @@ struct Rules {
     operational: Vec<Rule>,
     observers: Vec<Rule>,
     synchronous: Vec<Rule>,
+}
+
+impl Rules {
+    /// Checks how the rules compute with their values, and marks those that can raise a runtime error.
+    fn finish(
+        &mut self,
+        relations: &[Relation],
+        seen: &[(RelationId, RelationId)],
+        integers: &IntegerColumns,
+        environment: &Environment,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) {
+        // The number is 1 if the first term of each atom is its location.
+        for (rules, skip) in [(&mut self.operational, 0), (&mut self.observers, 1), (&mut self.synchronous, 1)] {
+            for rule in rules {
+                lattices::check(rule, relations, seen, diagnostics);
+                integers.mark(rule, skip);
+                // A value can have another type than the column into which it is merged.
+                let merged = &relations[rule.head.relation.0 as usize].lattice;
+                rule.can_err |= merged.as_ref().is_some_and(|lattice| !matches!(lattice, Lattice::Max | Lattice::Min));
+                projection::warn(rule, diagnostics);
+            }
+        }
+        self.operational.iter_mut().for_each(|rule| environment::finish_rule(environment, rule));
+    }
+
+    fn senders<'r>(&'r self, history: &'r [RelationId]) -> network::Senders<'r> {
+        let Rules { operational, observers, synchronous } = self;
+        network::Senders { operational, synchronous, observers, history }
+    }
 }
 
 fn rules<'a>(

@@ -272,6 +272,20 @@ impl Generator {
         Some(old)
     }
 
+    /// Gives each of these nodes exactly one role, unless the rules name it.
+    fn assign_roles(&self, nodes: &[Value], inputs: &mut BTreeSet<Input>) {
+        let unnamed = nodes.iter().filter(|node| !self.roles.is_empty() && !self.named.contains(node));
+        for (at, &node) in unnamed.enumerate() {
+            let keeps = |role: &&(RelationId, _)| {
+                inputs.iter().any(|input| input.2 == single(role.0, node)) && self.program.node_of(node).is_some()
+            };
+            let kept = self.roles.iter().find(|role| keeps(role) && role.1.contains(&node));
+            let role = kept.unwrap_or(&self.roles[at % self.roles.len()]).0;
+            inputs.retain(|input| self.roles.iter().all(|other| input.2 != single(other.0, node)));
+            inputs.insert((node, When::Always, single(role, node)));
+        }
+    }
+
     /// Changes inputs until they satisfy the assumptions.
     fn repair(
         &self,
@@ -282,21 +296,7 @@ impl Generator {
         let assumptions = || self.program.premises.assumptions.iter().map(|(premise, _)| premise);
         let mut order: Vec<Value> = nodes.iter().copied().collect();
         order.shuffle(random);
-        let single = |relation: RelationId, value: Value| Fact { relation, values: [value].into() };
-        for (at, &node) in order.iter().filter(|node| !self.roles.is_empty() && !self.named.contains(node)).enumerate()
-        {
-            let has = |role: &&(RelationId, _)| {
-                inputs.iter().any(|input| input.2 == single(role.0, node)) && self.program.node_of(node).is_some()
-            };
-            let role = self
-                .roles
-                .iter()
-                .find(|role| has(role) && role.1.contains(&node))
-                .unwrap_or(&self.roles[at % self.roles.len()])
-                .0;
-            inputs.retain(|input| self.roles.iter().all(|other| input.2 != single(other.0, node)));
-            inputs.insert((node, When::Always, single(role, node)));
-        }
+        self.assign_roles(&order, &mut inputs);
         for premise in assumptions() {
             if let Premise::Ring(ring) = *premise {
                 inputs.retain(|input| input.2.relation != ring);
@@ -510,4 +510,8 @@ fn is_match(rule: &Rule, head: &Fact, atom: &dedalus::program::Atom, (node, _, f
     };
     fact.relation == atom.relation
         && atom.terms.iter().zip(std::iter::once(node).chain(&fact.values)).skip(is_shared.into()).all(fits)
+}
+
+fn single(relation: RelationId, value: Value) -> Fact {
+    Fact { relation, values: [value].into() }
 }
