@@ -37,6 +37,7 @@ mod samples;
 mod sorts;
 mod states;
 mod story;
+mod trace;
 mod translate;
 
 pub use report::{Coverage, Proof};

@@ -10,13 +10,13 @@
 
 mod clauses;
 mod schemas;
-mod trace;
 
 pub use schemas::check_run;
 
 use super::claims::Prover;
 use super::instances::Generator;
 use super::rules::Rules;
+use super::trace::{MAX_ROUNDS, Trace, agree, facts_of};
 use super::{Limits, Task};
 use crate::terms::Theory;
 use analysis::Polarity;
@@ -29,12 +29,14 @@ use semantics::StepRecord;
 use semantics::budget::Budget;
 use semantics::snapshot::contradicts;
 use std::collections::BTreeSet;
-use trace::{Located, MAX_ROUNDS, Trace, facts_of};
 
 /// The number of instances that are examined. Those that raise a runtime error do not count.
 const INSTANCES: usize = 20;
 
-/// After this much work, runs no longer wait for a relation that is still growing.
+/// A run ends once it has evaluated this many rules and facts, unless a relation is still growing.
+const MAX_RUN_WORK: usize = 1_500;
+
+/// After this much work in all, runs no longer wait for a relation that is still growing.
 const MAX_WORK: usize = 1 << 17;
 
 /// What a proof takes for granted about a relation.
@@ -146,7 +148,7 @@ impl Examination<'_> {
         // With larger integers, a bounded counter may well need more rounds than we wait.
         let may_wait = self.work < MAX_WORK && has_small_integers(instance);
         let is_watched = |relation| may_wait && self.conditions.contains(&(relation, Condition::Finite));
-        let mut run = |haste| Trace::simulate(instance, haste, &is_watched, random, self.budget);
+        let mut run = |haste| Trace::simulate(instance, haste, MAX_RUN_WORK, &is_watched, random, self.budget);
         let traces = [run(0.9)?, run(0.2)?];
         self.work += traces[0].work + traces[1].work;
         Some(traces)
@@ -220,10 +222,6 @@ impl Condition {
             })
         };
         let mut successive = traces.iter().flat_map(Trace::successive_steps);
-        let agree = |summary: fn(&Trace, RelationId) -> Option<Located<'_>>| {
-            let both = summary(&traces[0], relation).zip(summary(&traces[1], relation));
-            both.is_none_or(|(one, other)| one == other)
-        };
         match self {
             Condition::Grows => successive.all(|(earlier, later)| is_below(earlier, later)),
             Condition::Shrinks => successive.all(|(earlier, later)| is_below(later, earlier)),
@@ -231,8 +229,8 @@ impl Condition {
                 let mut pairs = traces[0].steps_of(node).zip(traces[1].steps_of(node));
                 pairs.all(|(one, other)| facts_of(one, relation).eq(facts_of(other, relation)))
             }),
-            Condition::Occurs => agree(Trace::occurring),
-            Condition::Settles => agree(Trace::ultimate),
+            Condition::Occurs => agree(traces, relation, Trace::occurring),
+            Condition::Settles => agree(traces, relation, Trace::ultimate),
             Condition::Ends => {
                 let mut repeated = traces.iter().filter_map(Trace::repeated).flatten();
                 repeated.all(|record| facts_of(record, relation).next().is_none())

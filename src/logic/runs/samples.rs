@@ -3,7 +3,8 @@
 
 use super::instances::Generator;
 use super::rules::Rules;
-use dedalus::program::{Fact, Fault, Feature, InitialFact, NodeId, Order, Program, PropertyKind, Value, When};
+use super::trace::{Trace, agree};
+use dedalus::program::{Fact, Fault, Feature, NodeId, Order, Program, PropertyKind, RelationId, Value, When};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -18,8 +19,8 @@ const RUNS: u64 = 4;
 /// The number of steps of a run, for each node.
 const STEPS: usize = 14;
 
-/// The number of steps of each node after which a fair run must have come to rest.
-const MAX_ROUNDS: usize = 64;
+/// A fair run must repeat itself before it has evaluated this many rules and facts.
+const MAX_FAIR_WORK: usize = 1 << 13;
 
 /// No further run starts after this many facts were derived, or this many distinct states were met.
 const MAX_FACTS: u64 = 1 << 21;
@@ -230,73 +231,46 @@ fn state(simulation: &Simulation<'_>, rules: &Rules, mut state: Facts) -> Facts 
 pub struct Doubts {
     /// Two runs differ in the facts that hold at some time.
     pub ever: BTreeSet<usize>,
-    /// Two runs differ in their last steps.
+    /// Two runs differ in the facts that become permanently true.
     pub late: BTreeSet<usize>,
     /// A run loses a fact for good.
     pub stays: BTreeSet<usize>,
     pub work: u64,
 }
 
-type Located = BTreeSet<(NodeId, Fact)>;
-
 impl Doubts {
     pub fn simulate(program: &Program, rules: &Rules, budget: &Budget) -> Doubts {
-        let (generator, mut doubts) = (Generator::with_rules(program, rules), Doubts::default());
-        let budget = Budget { max_facts: budget.max_facts.min(1 << 12), ..budget.clone() };
-        let relations = |one: &Located, other: &Located| -> Vec<usize> {
-            one.symmetric_difference(other).map(|(_, fact)| fact.relation.0 as usize).collect()
-        };
-        // Runs with other inputs or choices may differ.
-        let are_comparable = program.choices.is_empty() && !program.compares_inputs();
+        let generator = Generator::with_rules(program, rules);
+        let mut doubts = Doubts::default();
         for seed in 0..INSTANCES / 4 {
-            let Some(instance) =
-                generator.instance(seed).filter(|_| doubts.work < MAX_FACTS / 16 && budget.check().is_ok())
-            else {
-                continue;
-            };
-            let instance = Program { order: Order::Any, ..instance.program };
-            let (mut simulation, mut first) = (Simulation::remembering(&instance, &budget), None);
-            for run in 0..RUNS {
-                simulation.restart();
-                let Some((ever, late)) = doubts.run(&mut simulation, &mut ChaCha8Rng::seed_from_u64(seed << 8 | run))
-                else {
-                    break;
-                };
-                doubts.stays.extend(relations(&ever, &late));
-                match &first {
-                    Some((known, last)) if are_comparable => {
-                        doubts.ever.extend(relations(known, &ever));
-                        doubts.late.extend(relations(last, &late));
-                    }
-                    _ => first = Some((ever, late)),
-                }
+            if doubts.work >= MAX_FACTS / 16 || budget.check().is_err() {
+                break;
             }
+            let Some(instance) = generator.instance(seed) else { continue };
+            let instance = Program { order: Order::Any, ..instance.program };
+            let random = &mut ChaCha8Rng::seed_from_u64(seed);
+            let run = |haste| Trace::simulate(&instance, haste, MAX_FAIR_WORK, &|_| false, random, budget);
+            let traces: Vec<Trace> = [0.9, 0.2, 0.5, 0.5].into_iter().map_while(run).collect();
+            doubts.work += 4 * traces.iter().map(|trace| trace.work as u64).sum::<u64>();
+            doubts.compare(&instance, &traces);
         }
         doubts
     }
 
-    /// Returns all facts of a run, and those of its last steps, if no new facts come after a while.
-    fn run(&mut self, simulation: &mut Simulation<'_>, random: &mut ChaCha8Rng) -> Option<(Located, Located)> {
-        let (program, mut ever, mut quiet) = (simulation.program(), Located::new(), 0);
-        let is_ahead = |simulation: &Simulation<'_>, given: &InitialFact| matches!(given.when, When::Step(step) if step >= simulation.steps_taken(given.node));
-        for round in 0..MAX_ROUNDS {
-            let (known, is_early) = (ever.len(), round < STEPS / 2);
-            for node in program.node_ids().filter(|_| !is_early || random.random_bool(0.6)).collect::<Vec<_>>() {
-                let step = random_step(simulation, node, if is_early { 0.4 } else { 1.0 }, random);
-                let derived = simulation.deliver(&step).ok()?.derived;
-                self.work += 4 * derived.len() as u64;
-                ever.extend(derived.into_iter().map(|fact| (node, fact)));
+    fn compare(&mut self, instance: &Program, traces: &[Trace]) {
+        // Runs with other inputs or choices may differ.
+        let are_comparable = instance.choices.is_empty() && !instance.compares_inputs();
+        for at in 0..instance.relations.len() {
+            let relation = RelationId(at as u32);
+            if traces.iter().any(|trace| trace.occurring(relation) != trace.ultimate(relation)) {
+                self.stays.insert(at);
             }
-            let is_busy =
-                is_early || ever.len() > known || program.facts.iter().any(|given| is_ahead(simulation, given));
-            quiet = if is_busy { 0 } else { quiet + 1 };
-            if quiet >= if simulation.buffer().is_empty() && program.environment.inputs.is_empty() { 2 } else { STEPS }
-            {
-                let latest =
-                    |node: NodeId| simulation.latest(node).into_iter().flatten().map(move |fact| (node, fact.clone()));
-                return Some((ever, program.node_ids().flat_map(latest).collect()));
+            if are_comparable && !agree(traces, relation, Trace::occurring) {
+                self.ever.insert(at);
+            }
+            if are_comparable && !agree(traces, relation, Trace::ultimate) {
+                self.late.insert(at);
             }
         }
-        None
     }
 }

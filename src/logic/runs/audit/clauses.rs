@@ -5,8 +5,8 @@
 //! of each relation must give the facts of the run. Terms are evaluated as the solver reads them. What cannot be evaluated,
 //! such as a predicate about which the axioms know nothing, is `None`, and whatever reads it is not compared.
 
-use super::trace::{Trace, facts_of};
 use crate::runs::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Summary, Time};
+use crate::runs::trace::{Trace, facts_of};
 use crate::terms::{Head, Operator, Term};
 use dedalus::function::members;
 use dedalus::program::{Fact, Fault, NodeId, Program, RelationId, RuleKind, Value};

@@ -1,11 +1,12 @@
 //! Asks the solver whether the schemas of the theory contradict a real run. This is too slow for each proof, so tests do it.
 
-use super::trace::{RANDOM_STEPS, Trace};
+use super::MAX_RUN_WORK;
 use crate::refute::{Effort, Refuted};
 use crate::runs::axioms::{Run, integer, late};
 use crate::runs::claims::{Prover, complete};
 use crate::runs::rules::{Atom, Role, Time};
 use crate::runs::sorts::overloaded;
+use crate::runs::trace::{RANDOM_STEPS, Trace};
 use crate::runs::{Limits, Task, covers_fair_runs};
 use crate::solver::ground::afresh;
 use crate::terms::{Axiom, Sort, Term, Theory, Trigger};
@@ -21,7 +22,7 @@ const MAX_FACTS: usize = 600;
 
 /// Returns a fair run that ends with an idle step of each node, or else the beginning of a run.
 fn simulate(program: &Program, random: &mut ChaCha8Rng, budget: &Budget) -> Option<Trace> {
-    let mut trace = Trace::simulate(program, 0.6, &|_| false, random, budget)?;
+    let mut trace = Trace::simulate(program, 0.6, MAX_RUN_WORK, &|_| false, random, budget)?;
     let is_idle = |record: &StepRecord| record.delivered.is_empty() && record.sent.is_empty();
     let rests = trace.repeated().is_some_and(|steps| steps.len() == program.nodes.len() && steps.iter().all(is_idle));
     if !(rests && covers_fair_runs(program) && program.environment.inputs.is_empty() && random.random_bool(0.5)) {

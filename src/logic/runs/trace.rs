@@ -1,6 +1,7 @@
 //! A random run that continues fairly, until it repeats itself.
+#![expect(clippy::disallowed_fields, clippy::disallowed_methods, reason = "this module runs single instances")]
 
-use crate::runs::samples::random_step;
+use super::samples::random_step;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use rand::RngExt as _;
@@ -18,9 +19,8 @@ pub const MAX_ROUNDS: usize = 200;
 /// A relation that got no new value in this many rounds has stopped growing.
 const QUIET_ROUNDS: usize = 6;
 
-/// A run ends once its steps have evaluated this many rules and facts, unless a relation is growing. Then it gets the second
-/// number.
-const MAX_WORK: [usize; 2] = [1_500, 1 << 17];
+/// As long as a watched relation is growing, a run may evaluate this many rules and facts.
+const MAX_WORK_WHILE_GROWING: usize = 1 << 17;
 
 /// The maximum number of facts in a step.
 const MAX_FACTS: usize = 800;
@@ -43,17 +43,19 @@ pub struct Trace {
 
 impl Trace {
     /// Takes random steps, in which a message arrives with the probability `haste`, and then rounds in which each node receives
-    /// all its messages. Returns `None` if a rule fails or a limit is reached.
+    /// all its messages, until the run repeats itself or has evaluated `max_work` rules and facts. Returns `None` if a rule fails or
+    /// a limit is reached.
     pub fn simulate(
         program: &Program,
         haste: f64,
+        max_work: usize,
         is_watched: &dyn Fn(RelationId) -> bool,
         random: &mut ChaCha8Rng,
         budget: &Budget,
     ) -> Option<Trace> {
         let mut simulation = Simulation::remembering(program, &Budget { max_facts: MAX_FACTS, ..budget.clone() });
         let mut trace = Trace::default();
-        while trace.steps.len() < RANDOM_STEPS * program.nodes.len() && trace.work < MAX_WORK[0] / 2 {
+        while trace.steps.len() < RANDOM_STEPS * program.nodes.len() && trace.work < max_work / 2 {
             let node = NodeId(random.random_range(..program.nodes.len() as u32));
             let step = random_step(&mut simulation, node, haste, random);
             trace.take(&mut simulation, &step)?;
@@ -65,10 +67,11 @@ impl Trace {
             let start = trace.steps.len();
             trace.cycle = simulation.settled().and_then(|state| states.insert(state, start));
             let is_growing = latest_growth.is_some_and(|(at, _)| round <= at + QUIET_ROUNDS);
-            if trace.cycle.is_some() || trace.work > MAX_WORK[usize::from(is_growing)] {
+            let max_work = if is_growing { MAX_WORK_WHILE_GROWING } else { max_work };
+            if trace.cycle.is_some() || trace.work > max_work {
                 return Some(trace);
             }
-            if !trace.take_round(&mut simulation, MAX_WORK[usize::from(is_growing)])? {
+            if !trace.take_round(&mut simulation, max_work)? {
                 return Some(trace);
             }
             // Finitely many values make finitely many facts. Those of the instance appear early, and are no sign of growth.
@@ -153,6 +156,12 @@ impl Trace {
         };
         Some(located(repeated, relation).filter(stays).collect())
     }
+}
+
+/// Whether all fair runs among `traces` have the same `summary` of a relation.
+pub fn agree(traces: &[Trace], relation: RelationId, summary: fn(&Trace, RelationId) -> Option<Located<'_>>) -> bool {
+    let summaries: Vec<_> = traces.iter().filter_map(|trace| summary(trace, relation)).collect();
+    summaries.windows(2).all(|pair| pair[0] == pair[1])
 }
 
 /// Iterates over the facts of a relation in a step.
