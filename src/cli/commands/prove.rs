@@ -81,7 +81,6 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     let found = question::prove(program, &loaded.analysis, bare.as_ref(), &budget, options, update);
     drop(watch);
     let found = found.map_or_else(|error| super::check::reject_failing_rule(&loaded, &error, session), Some)?;
-    session.report_without_span(found.own.withdrawal().as_slice());
     if let Some((refuting, _)) = found.refuting() {
         described.reading.instance = Some(refuting.text.clone());
     }
@@ -94,6 +93,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         analysis: &loaded.analysis,
         found: &found,
     };
+    session.report(&loaded.sources, &proof.warnings(&budget));
     if let Some((path, file)) = arguments.witness.as_ref().and_then(|path| Some((path, witness_file(&proof.case())?))) {
         session.write_file(path, &WitnessFile { valuation: described.reading.valuation, ..file }.to_json());
     }

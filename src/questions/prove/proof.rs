@@ -1,13 +1,17 @@
 //! The result of `prove`, as the text and the JSON output need it.
 
 use crate::check::Case;
+use crate::check::vacuous::examine;
+use crate::check::warnings::warnings;
 use crate::prove::question::Found;
 use crate::prove::reached::Sought;
 use analysis::Analysis;
+use dedalus::diagnostic::Diagnostic;
 use dedalus::program::{Program, PropertyKind};
 use dedalus::source::SourceMap;
+use engine::reduce::Reductions;
 use logic::joining::Attempt;
-use semantics::budget::Bound;
+use semantics::budget::{Bound, Budget};
 use verify::family::{self, readable};
 use verify::instance::figures::SearchStatistics;
 use verify::knowledge::Reason;
@@ -66,6 +70,17 @@ impl<'a> Proof<'a> {
             (_, Ruling::Fails) => Ruling::Fails,
             _ => Ruling::Open,
         }
+    }
+
+    /// Returns the warnings about the answer. A proof can be as vacuous as a search, so the runs of the program's own instance
+    /// are examined as they are for `check`.
+    pub fn warnings(&self, budget: &Budget) -> Vec<Diagnostic> {
+        if !matches!(self.verdict(), Verdict::Confluent | Verdict::Holds) {
+            return self.found.own.withdrawal().into_iter().collect();
+        }
+        let case = self.case();
+        let vacuity = examine(&case, Reductions::ALL, false, budget);
+        warnings(&Case { vacuity: Some(&vacuity), ..case }, &[])
     }
 
     /// Returns whether the program's own instance is confluent. Returns `None` if a search did not decide that.
