@@ -70,6 +70,8 @@ pub struct Session {
     output: Arc<Mutex<Output>>,
     /// Whether a file could not be written. The answer is still printed, but with the exit code of an error.
     failed_to_write: bool,
+    /// The codes that the programs so far allow. This silences warnings without a position, which come without sources.
+    allowed: Vec<Code>,
 }
 
 /// A valid program with its sources and its analysis.
@@ -113,6 +115,7 @@ impl Session {
             gap: None,
             failing_schedule: None,
             failed_to_write: false,
+            allowed: Vec::new(),
             outputs: Vec::new(),
             diagnostics: Vec::new(),
             started: Instant::now(),
@@ -151,7 +154,13 @@ impl Session {
     /// Prints the diagnostics that no comment allows on standard error, and saves them for the report. With `--quiet`,
     /// prints only errors, denied warnings, and the warnings that question the answer.
     pub fn report(&mut self, sources: &SourceMap, diagnostics: &[Diagnostic]) {
-        let diagnostics = || diagnostics.iter().filter(|finding| !sources.silences(finding));
+        self.allowed.extend(sources.allowed_codes());
+        let is_allowed = |finding: &Diagnostic| match finding.primary {
+            Some(_) => sources.silences(finding),
+            None => self.allowed.contains(&finding.code),
+        };
+        let diagnostics: Vec<&Diagnostic> = diagnostics.iter().filter(|finding| !is_allowed(finding)).collect();
+        let diagnostics = || diagnostics.iter().copied();
         let is_printed = |finding: &&Diagnostic| {
             self.verbosity > Verbosity::Quiet || finding.code.questions_answer() || self.request.denies(finding.code)
         };
@@ -166,9 +175,9 @@ impl Session {
         self.diagnostics.extend(objects);
         if let Some(Code(code)) = diagnostics().map(|finding| finding.code).find(|&code| self.request.denies(code)) {
             let error = Diagnostic::new(codes::DENIED, format!("`--deny` turns the warning {code} into a failure"));
-            self.report_without_span(&[
-                error.help(format!("fix its cause, or write `// allow: {code}` above the rule"))
-            ]);
+            let help =
+                format!("fix its cause; if it is about a rule, you can write `// allow: {code}` above that rule");
+            self.report_without_span(&[error.help(help)]);
         }
     }
 

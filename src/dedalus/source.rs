@@ -143,8 +143,13 @@ impl SourceMap {
     pub fn silences(&self, finding: &Diagnostic) -> bool {
         match &finding.primary {
             Some(first) => finding.secondary.iter().chain([first]).any(|label| self.allows(finding.code, label.span)),
-            None => self.allowed.iter().any(|&(code, _)| code == finding.code),
+            None => self.allowed_codes().any(|code| code == finding.code),
         }
+    }
+
+    /// Iterates over the codes in all comments `// allow:`.
+    pub fn allowed_codes(&self) -> impl Iterator<Item = Code> {
+        self.allowed.iter().map(|&(code, _)| code)
     }
 
     /// Returns the position of a span as `file:line`.

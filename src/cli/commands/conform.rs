@@ -67,10 +67,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     let loaded = session.load_instance(&options)?;
     let program = &loaded.program;
     let steps = log.steps(program).map_err(|wrong| session.report(&log.sources, &wrong)).ok()?;
-    if steps.is_empty() {
-        let finding = Diagnostic::new(codes::EMPTY_LOG, "the log is empty, so every program explains it");
-        session.report_without_span(&[finding.help("check that your system writes its log to this file")]);
-    }
+    session.report_without_span(log.emptiness().as_slice());
     let which = Options {
         ordered: arguments.ordered,
         complete: arguments.complete,

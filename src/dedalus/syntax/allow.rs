@@ -34,8 +34,11 @@ fn comments(item: &Item) -> impl Iterator<Item = &Comment> {
 
 /// Returns the words after `allow:`. The list ends at the first word that does not look like a code, where a reason starts.
 fn listed(comment: &Comment) -> Vec<&str> {
-    let Some(list) = comment.text.trim_matches(['/', '*', ' ']).strip_prefix("allow:") else { return Vec::new() };
-    let mut words = list.split([',', ' ', '\t', '\n']).filter(|word| !word.is_empty());
+    let text = comment.text.trim_matches(|c: char| c == '/' || c == '*' || c.is_whitespace());
+    let Some((_, list)) = text.split_once(':').filter(|(word, _)| word.eq_ignore_ascii_case("allow")) else {
+        return Vec::new();
+    };
+    let mut words = list.split([',', ';', ' ', '\t', '\r', '\n']).filter(|word| !word.is_empty());
     let is_code = |word: &&str| word.get(1..).is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()));
     let first = words.next().unwrap_or_default();
     std::iter::once(first).chain(words.take_while(is_code)).map(|word| word.trim_end_matches(['.', ':'])).collect()

@@ -284,15 +284,16 @@ fn false_literal(
 }
 
 /// Returns a rule whose body is one atom of `rule`. It is an observer rule only if the atom needs that, because snapshots
-/// make a search larger.
+/// make a search larger. A merged column does: before the first step of a node, observers may see a value that no step has.
 fn alone(program: &Program, rule: &Rule, atom: &Atom) -> Rule {
     let relation = program.relation(atom.relation);
     let mut atom = Atom { exact: relation.lattice.is_some(), ..atom.clone() };
     let mut body = Rule { kind: RuleKind::Deductive, conditions: Vec::new(), negative: Vec::new(), ..rule.clone() };
-    if program.relation(rule.head.relation).observer {
-        body.location = (!relation.observer).then(|| atom.terms.remove(0));
+    let is_observed = program.relation(rule.head.relation).observer;
+    if is_observed && !relation.observer && relation.lattice.is_none() {
+        body.location = Some(atom.terms.remove(0));
+        body.head.relation = atom.relation;
     }
-    body.head.relation = atom.relation;
     Rule { positive: vec![atom], can_err: false, ..body }
 }
 

@@ -134,6 +134,17 @@ impl Log {
         symbols.into_iter().collect()
     }
 
+    /// Returns a warning if the log says nothing that a program could contradict.
+    pub fn emptiness(&self) -> Option<Diagnostic> {
+        let is_blank = |line: &Line| line.facts.iter().all(Option::is_none) && line.ending.is_none();
+        let (problem, help) = match self.lines.len() {
+            0 => ("the log is empty", "check that your system writes its log to this file"),
+            _ => ("no line of the log has facts", "put them into the fields `input`, `received`, `sent` and `holds`"),
+        };
+        let warning = Diagnostic::new(codes::EMPTY_LOG, format!("{problem}, so every program explains it")).help(help);
+        self.lines.iter().all(is_blank).then_some(warning)
+    }
+
     /// Returns whether the log has inputs. They replace the events of the program.
     pub fn has_inputs(&self) -> bool {
         self.lines.iter().any(|line| line.facts[0].is_some())

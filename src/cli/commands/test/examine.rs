@@ -113,13 +113,7 @@ pub fn examine(
         failures.extend(message.map(|message| Failure { message, span: Some(*span) }));
     }
     failures.extend(unexpected(&own.read.sources, &own.read.diagnostics, &expectations));
-    let mut warnings = Vec::new();
-    for finding in [&own].into_iter().chain(others.values()).flat_map(|checked| &checked.read.diagnostics) {
-        let is_new = finding.severity() == Severity::Warning && !warnings.contains(finding);
-        if is_new && !is_expected(&own.read.sources, finding, &expectations) {
-            warnings.push(finding.clone());
-        }
-    }
+    let warnings = unexpected_warnings(&own, &others, &expectations);
     let searched = own.answer.as_ref().map(|answer| answer.known.figures).filter(|figures| figures.searches > 0);
     Examined {
         file: path.display().to_string(),
@@ -340,6 +334,28 @@ fn unexpected(sources: &SourceMap, diagnostics: &[Diagnostic], expectations: &[(
             span: diagnostic.primary.as_ref().map(|label| label.span),
         })
         .collect()
+}
+
+/// Returns the warnings that no comment expects. One that the program gets only with other options names them.
+fn unexpected_warnings(
+    own: &Checked<'_>,
+    others: &BTreeMap<&str, Checked<'_>>,
+    expectations: &[(Expectation, Span)],
+) -> Vec<Diagnostic> {
+    let mut seen = Vec::new();
+    let mut warnings = Vec::new();
+    for (options, checked) in [(&"", own)].into_iter().chain(others) {
+        for finding in checked.read.diagnostics.iter().filter(|finding| finding.severity() == Severity::Warning) {
+            if seen.contains(&finding) || is_expected(&own.read.sources, finding, expectations) {
+                continue;
+            }
+            seen.push(finding);
+            let mut warning = finding.clone();
+            warning.help.extend((!options.is_empty()).then(|| format!("this is about `expect[{options}]`")));
+            warnings.push(warning);
+        }
+    }
+    warnings
 }
 
 fn is_expected(sources: &SourceMap, diagnostic: &Diagnostic, expectations: &[(Expectation, Span)]) -> bool {

@@ -76,7 +76,8 @@ table! {
     CANNOT_FAIL = "W0709", "a property that holds because one literal of its rule is never true",
         "A property usually forbids a combination of facts, each of which does occur. Here, one atom matches no fact of any\n\
          run, or a comparison is false for all values that its columns ever have. Look for a wrong constant, swapped\n\
-         columns, or an instance that is too small.\n\n\
+         columns, or an instance that is too small. Only rules with several positive atoms are examined, because a single\n\
+         atom is usually meant to be false.\n\n\
          unsure: never two;   two() :- leader(#A), leader(#B), A != A;\n\
          sure:   never two;   two() :- leader(#A), leader(#B), A != B;";
     ORDERS_SETS = "W0211", "a comparison that sorts sets, and does not test inclusion",

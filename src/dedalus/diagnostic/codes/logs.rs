@@ -19,9 +19,9 @@ table! {
          known one, its line says less than you think, and more runs explain it.\n\n\
          wrong: {\"node\": \"s1\", \"recieved\": \"put(#s1, x)\"}\n\
          right: {\"node\": \"s1\", \"received\": \"put(#s1, x)\"}";
-    EMPTY_LOG = "W1904", "a log without lines",
+    EMPTY_LOG = "W1904", "a log without facts",
         "Every program explains an empty log, so `accepted` says nothing about the system. The system may have written\n\
-         its log to another file.\n\n\
+         its log to another file, or its facts into fields that `conform` ignores.\n\n\
          wrong: watershed conform program.ded /dev/null\n\
          right: watershed conform program.ded log.ndjson";
     ORDER_VIOLATES = "W1905", "a log whose order of lines violates an invariant",

@@ -77,7 +77,9 @@ pub fn false_literal(
     for (variable, values) in values.iter().flatten() {
         let values: Vec<String> = values.iter().map(|&value| format!("`{}`", case.program.show_value(value))).collect();
         let name = &rule.variables[variable.0 as usize];
-        finding = finding.help(format!("in all runs, `{name}` is only ever {}", listed(&values, MAX_RULES)));
+        // An expression inside an atom is compared with a generated variable.
+        let name = if case.sources.text(rule.span).contains(name) { format!("`{name}`") } else { "this column".into() };
+        finding = finding.help(format!("in all runs, {name} is only ever {}", listed(&values, MAX_RULES)));
     }
     finding
         .help("check the constants, the variables and the order of columns; if this is intended, add `// allow: W0709`")
