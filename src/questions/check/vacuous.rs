@@ -15,6 +15,7 @@ use dedalus::program::{
 use dedalus::source::Span;
 use dedalus::syntax::ready_made::is_ready_made;
 use engine::reduce::Reductions;
+use logic::runs::instances::Generator;
 use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use verify::probe::{Probed, Prober, SMALL, Truth, Values};
@@ -22,6 +23,9 @@ use verify::{Answer, Goal, Ruling, Verdict};
 
 /// A comparison with more combinations of values is not examined.
 const MAX_COMBINATIONS: usize = 1 << 12;
+
+/// The number of random instances in which a warning about a proof must be true as well.
+const INSTANCES: u64 = 16;
 
 /// A rule that applies in no step of any run.
 #[derive(Debug, Clone, Copy)]
@@ -115,15 +119,12 @@ pub fn examine<'p>(case: &Case<'p>, reductions: Reductions, is_verbose: bool, bu
     if doubtful.is_empty() {
         return found;
     }
-    // If the program is written for restarts and none is allowed, what is seen to happen after one is no mistake.
-    let is_prepared = program.environment.restarted.is_some() || !program.durable.is_empty();
-    let restarting = (is_prepared && program.faults.restarts == 0)
-        .then(|| Program { faults: FaultLimits { restarts: 1, ..program.faults.clone() }, ..program.clone() });
+    let variants = variants(case);
     let transitions = prober.transitions.min(SMALL / 4);
-    let recovery = restarting.as_ref().map(|program| Prober { program, transitions, ..prober });
+    let others: Vec<Prober<'_>> = variants.iter().map(|program| Prober { program, transitions, ..prober }).collect();
     dead.retain(|dead| !is_allowed(dead.rule));
-    if let Some(recovery) = &recovery {
-        let mut truths = recovery.probe(&bodies(dead.iter().map(|dead| dead.rule))).into_iter();
+    for other in &others {
+        let mut truths = other.probe(&bodies(dead.iter().map(|dead| dead.rule))).into_iter();
         dead.retain(|_| !matches!(truths.next(), Some(Truth::Sometimes(_))));
     }
     let starved: BTreeSet<RelationId> = dead.iter().map(|dead| dead.rule.head.relation).collect();
@@ -131,7 +132,7 @@ pub fn examine<'p>(case: &Case<'p>, reductions: Reductions, is_verbose: bool, bu
     found.dead = dead;
     for (property, rule) in joins(program, &doubtful) {
         if !sources.allows(codes::CANNOT_FAIL, rule.span) {
-            let literal = false_literal(&prober, recovery.as_ref(), rule, &starved);
+            let literal = false_literal(&prober, &others, rule, &starved);
             found.false_literals.extend(literal.map(|(literal, values)| FalseLiteral {
                 property,
                 rule,
@@ -145,6 +146,22 @@ pub fn examine<'p>(case: &Case<'p>, reductions: Reductions, is_verbose: bool, bu
         found.limits.retain(|&limit| !sources.allows(codes::LIMIT_ENDS_RUN, limit));
     }
     found
+}
+
+/// Returns variants of the program in which a literal may be true as well, without that being a mistake. One allows a restart,
+/// if the program is written for restarts and none is allowed. The others are further instances, which a proof also covers.
+fn variants(case: &Case<'_>) -> Vec<Program> {
+    let program = case.program;
+    let mut variants = Vec::new();
+    let is_prepared = program.environment.restarted.is_some() || !program.durable.is_empty();
+    if is_prepared && program.faults.restarts == 0 {
+        variants.push(Program { faults: FaultLimits { restarts: 1, ..program.faults.clone() }, ..program.clone() });
+    }
+    if case.command == "prove" {
+        let generator = Generator::new(program);
+        variants.extend((1..=INSTANCES).filter_map(|seed| Some(generator.instance(seed)?.program)));
+    }
+    variants
 }
 
 fn bodies<'p>(rules: impl Iterator<Item = &'p Rule>) -> Vec<Rule> {
@@ -251,20 +268,20 @@ fn dead_rules<'p>(prober: &Prober<'_>, rules: &[&'p Rule], counts: bool) -> (Pro
 /// Returns the first atom of a rule that matches no fact of any run. If there is none, returns the first comparison that is
 /// false for all values that its columns take in any runs, with these values.
 ///
-/// Returns `None` if the literal can be true with `recovery`, or if the atom depends on a `starved` relation, whose dead
+/// Returns `None` if the literal can be true in one of the `others`, or if the atom depends on a `starved` relation, whose dead
 /// rules are the better explanation.
 fn false_literal(
     prober: &Prober<'_>,
-    recovery: Option<&Prober<'_>>,
+    others: &[Prober<'_>],
     rule: &Rule,
     starved: &BTreeSet<RelationId>,
 ) -> Option<(Span, Option<Values>)> {
     let atoms: Vec<Rule> = rule.positive.iter().map(|atom| alone(prober.program, rule, atom)).collect();
     if let Some(at) = prober.probe(&atoms).iter().position(|&truth| truth == Truth::Never) {
-        let recovers = |recovery: &Prober<'_>| matches!(recovery.probe(&atoms[at..=at])[0], Truth::Sometimes(_));
+        let is_true = |other: &Prober<'_>| matches!(other.probe(&atoms[at..=at])[0], Truth::Sometimes(_));
         let atom = &rule.positive[at];
         let is_effect = way_to(prober.program, atom.relation).iter().any(|rule| starved.contains(&rule.head.relation));
-        return (!is_effect && !recovery.is_some_and(recovers)).then_some((atom.span, None));
+        return (!is_effect && !others.iter().any(is_true)).then_some((atom.span, None));
     }
     rule.conditions.iter().find_map(|condition| {
         let Condition::Compare { left, right, span, .. } = condition else { return None };
@@ -278,8 +295,8 @@ fn false_literal(
         }
         let is_enough = |values: &Values| may_hold(condition, values);
         let values = prober.values(&columns, is_enough).filter(|values| !is_enough(values))?;
-        let recovered = recovery.and_then(|recovery| recovery.values(&columns, is_enough));
-        (!recovered.as_ref().is_some_and(is_enough)).then_some((*span, Some(values)))
+        let is_true = |other: &Prober<'_>| other.values(&columns, is_enough).as_ref().is_some_and(is_enough);
+        (!others.iter().any(is_true)).then_some((*span, Some(values)))
     })
 }
 
