@@ -10,7 +10,6 @@ use semantics::budget::Budget;
 use std::path::Path;
 use verify::instance::Options;
 use verify::instance::figures::SearchStatistics;
-use verify::instance::recheck::Rechecked;
 use watershed::commands::test::examine::{Examined, examine};
 use watershed::commands::test::walk;
 
@@ -26,15 +25,11 @@ fn every_program_is_answered_as_it_expects() {
     let heading = ["program", "class", "verdict", "states", "transitions", "reduced", "to"];
     let mut rows = vec![heading.map(str::to_string)];
     let mut failures = Vec::new();
-    let mut rechecked = Rechecked::default();
     for one in compared {
         rows.push(one.row);
         failures.extend(one.failures);
-        one.rechecked.into_iter().for_each(|done| rechecked.add(done));
     }
     print!("{}", aligned(&rows));
-    println!("{rechecked:?}");
-    assert!(rechecked.to_the_end * 2 > rechecked.choices, "too few choices are rechecked to the end: {rechecked:?}");
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
@@ -42,7 +37,6 @@ fn every_program_is_answered_as_it_expects() {
 struct Compared {
     row: [String; 7],
     failures: Vec<String>,
-    rechecked: Option<Rechecked>,
 }
 
 fn compare(root: &Path, file: &Path) -> Compared {
@@ -51,8 +45,7 @@ fn compare(root: &Path, file: &Path) -> Compared {
     let mut failures = Vec::new();
     let whole = Options { reductions: Reductions::NONE, ..Options::default() };
     let explored = examine(file, &[], &budget, whole, false);
-    // Each choice that a reduction leaves out is tested. If one is necessary, the test panics.
-    let reduced = examine(file, &[], &budget, Options { recheck: true, ..Options::default() }, false);
+    let reduced = examine(file, &[], &budget, Options::default(), false);
     let answered = examine(file, &[], &budget, Options::default(), true);
     for Examined { expectations, failures: found, broken, .. } in [&explored, &reduced, &answered] {
         if *expectations < 1 || !broken.is_empty() {
@@ -74,8 +67,7 @@ fn compare(root: &Path, file: &Path) -> Compared {
     let [states, transitions]: [fn(&SearchStatistics) -> usize; 2] = [|f| f.states, |f| f.transitions];
     let sizes = [(&explored, states), (&explored, transitions), (&reduced, states), (&reduced, transitions)];
     let [states, transitions, fewer, to] = sizes.map(|(examined, of)| count(examined, of));
-    let rechecked = reduced.figures.and_then(|figures| figures.rechecked);
-    Compared { row: [name, class, verdict, states, transitions, fewer, to], failures, rechecked }
+    Compared { row: [name, class, verdict, states, transitions, fewer, to], failures }
 }
 
 fn aligned(rows: &[[String; 7]]) -> String {

@@ -1,12 +1,12 @@
 //! Tests reductions on small programs, where eager messages and the size of the search can be computed by hand.
 
+use crate::unreduced::{Verified, compare};
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::load::{Input, load};
 use engine::reduce::{Mutation, Reductions};
 use semantics::budget::Budget;
 use verify::Knowledge;
 use verify::instance::{Options, explore_instance};
-use verify::unreduced::{Verified, compare};
 
 fn program(text: &str) -> Program {
     let loaded = load(&[Input::Text { name: "test.ded".to_string(), text: text.to_string() }]);

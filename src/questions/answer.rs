@@ -63,7 +63,6 @@ use semantics::budget::Bound;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use verify::instance::figures::SearchStatistics;
-use verify::instance::recheck::Rechecked;
 use verify::{Basis, Goal, Ruling, Verdict};
 use witness::file::restrictions::FaultLimitsObject;
 use witness::file::{InvariantObject, WitnessObject};
@@ -230,25 +229,6 @@ pub struct ReductionObject {
     pub joint_states: usize,
     /// The number of transitions in these searches.
     pub joint_transitions: usize,
-    /// The test of the choices that reductions left out. `null` without `--verify-reduction`.
-    pub rechecked: Option<RecheckedObject>,
-}
-
-/// The test of the choices that reductions left out. A choice that fails the test is an internal error.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct RecheckedObject {
-    /// The number of choices that were tested. Choices with the same test count once.
-    pub choices: usize,
-    /// The number of choices that were tested completely. The others were tested up to a limit.
-    pub to_the_end: usize,
-    /// The number of states whose choices were not tested, because a limit on time, memory or work was reached.
-    pub states_left: usize,
-}
-
-impl From<Rechecked> for RecheckedObject {
-    fn from(Rechecked { choices, to_the_end, states_left }: Rechecked) -> Self {
-        RecheckedObject { choices, to_the_end, states_left }
-    }
 }
 
 impl ReductionObject {
@@ -262,7 +242,6 @@ impl ReductionObject {
             searched_slices: figures.searched_slices,
             joint_states: figures.joint_states,
             joint_transitions: figures.joint_transitions,
-            rechecked: figures.rechecked.map(RecheckedObject::from),
         }
     }
 }

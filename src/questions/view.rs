@@ -14,7 +14,6 @@ use report::document::{Block, Part, Row, Text};
 use report::terminal::NEXT;
 use report::words::{counted, listed, size};
 use verify::instance::figures::SearchStatistics;
-use verify::instance::recheck::Rechecked;
 use verify::instances::Searched;
 
 /// The maximum length of a schedule that is printed as part of a command. A longer schedule needs a file.
@@ -193,17 +192,6 @@ pub fn search(statistics: &Statistics, figures: &SearchStatistics) -> Vec<Row> {
     }
     if !reductions.is_empty() {
         rows.push(Row::new("reduced by", reductions.join("; ")));
-    }
-    if let Some(Rechecked { choices, to_the_end, states_left }) = figures.rechecked {
-        let left = match states_left {
-            0 => String::new(),
-            left => format!("; {} not verified", counted(left as u64, "state")),
-        };
-        let tested = counted(choices as u64, "left-out choice");
-        rows.push(Row::new(
-            "verified",
-            format!("{tested}: {to_the_end} completely, {} up to a limit{left}", choices - to_the_end),
-        ));
     }
     rows
 }

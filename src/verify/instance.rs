@@ -17,7 +17,6 @@ pub mod figures;
 mod judge;
 mod orbits;
 pub(crate) mod part;
-pub mod recheck;
 mod recount;
 pub mod searcher;
 #[cfg(feature = "timely")]
@@ -68,8 +67,6 @@ pub struct Options {
     /// together is given up when it gets much larger than their separate searches. Such a search only finds the models
     /// that the slices have together.
     pub every_model: bool,
-    /// Whether to test the choices that reductions leave out ([`recheck`], `--verify-reduction`).
-    pub recheck: bool,
     /// The number of transitions that a search seems to have at its start. With it, tests get the attempts that only large
     /// searches have beside them.
     pub head_start: usize,
@@ -78,7 +75,7 @@ pub struct Options {
 impl Options {
     /// The options of a command line without options.
     pub const DEFAULT: Options =
-        Options { max_models: 1000, reductions: Reductions::ALL, every_model: false, recheck: false, head_start: 0 };
+        Options { max_models: 1000, reductions: Reductions::ALL, every_model: false, head_start: 0 };
 }
 
 impl Default for Options {
@@ -192,12 +189,7 @@ fn count_copies(part: &Part<'_>, solver: &mut Solver<'_>, on_pumped: &mut dyn Fn
         let cap = if searches.counting.is_exact() { 0 } else { searches.counting.cap };
         let figures = searches.figures.with_search(&system, &found, cap);
         let budget_to_judge = budget.after_interrupt();
-        let mut judge = Judge { part, budget: &budget_to_judge, options, system, found, figures };
-        let best = best.insert(judge.knowledge());
-        if options.recheck {
-            best.figures.rechecked.get_or_insert_default().add(judge.recheck());
-        }
-        drop(judge);
+        let best = best.insert(Judge { part, budget: &budget_to_judge, options, system, found, figures }.knowledge());
         searches.figures = best.figures;
         let is_undecided =
             !best.undecided.is_empty() || best.bound() == Some(Bound::Copies) && best.contested.is_empty();

@@ -30,7 +30,6 @@ pub mod probe;
 pub mod problem;
 pub mod read;
 pub mod simplify;
-pub mod unreduced;
 pub mod valuations;
 
 pub use answer::{Answer, Basis, Ruling, RuntimeFailure, Scope, Verdict};

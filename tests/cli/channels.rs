@@ -18,7 +18,7 @@ fn the_network_decides_the_verdict_and_is_named() {
             assert_eq!((&output.json()["verdict"], &output.json()["network"]), (&verdict.into(), &network.into()));
         }
     }
-    let output = watershed(&["check", &corpus(SHIPPING), "--network", "fifo", "--verify-reduction"]);
+    let output = watershed(&["check", &corpus(SHIPPING), "--network", "fifo"]);
     assert!(output.code == Some(0) && output.stdout.contains("in the order in which they were sent"), "{output:#?}");
     assert_eq!(watershed(&["check", &corpus(SHIPPING), "--network", "lifo"]).code, Some(2));
 }

@@ -27,12 +27,11 @@ const COMMANDS: [&str; 11] = [
 ];
 
 /// Further commands. Each program gets one of them in turn.
-const FURTHER: [&str; 8] = [
+const FURTHER: &[&str] = &[
     "check F --why --points --max-states 50 --timeout 0.1",
     "check F --shrink --max-states 50 --timeout 0.1",
     "check F --up-to nodes<=1,values<=1,facts<=1 --max-states 50 --timeout 0.1",
     "check F --network fifo --max-states 50 --timeout 0.1",
-    "explore F --verify-reduction --max-states 50 --timeout 0.1",
     "run F --semantics stratified",
     "equiv F --up-to nodes<=1,values<=1,facts<=1 --max-states 50 --timeout 0.1 -- F",
     "coordinate F --full --max-states 50 --timeout 0.1",

@@ -98,7 +98,7 @@ fn shrinking_removes_facts_until_all_are_needed() {
 fn the_instance_that_is_found_is_explained_too() {
     let output = watershed(&["check", &corpus("papers/marriage.ded"), "--up-to", "nodes<=1, facts<=2", "--why"]);
     assert!(output.code == Some(1) && output.stdout.contains("Why runaway("), "{output:#?}");
-    for option in ["--shrink", "--verify-reduction", "--checkpoint=c", "--workers=2"] {
+    for option in ["--shrink", "--checkpoint=c", "--workers=2"] {
         let output = watershed(&["check", &corpus("papers/marriage.ded"), "--up-to", "nodes<=1", option]);
         assert_eq!(output.code, Some(2), "{option} would have no effect: {output:#?}");
     }

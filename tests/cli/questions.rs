@@ -70,7 +70,7 @@ fn crashed_nodes_do_not_count_beside_a_choice() {
         own(#b); ack()@async :- own(); ack()@next :- ack();";
     let output = with_input(&["check", "-", "--crashes", "1"], text);
     assert_eq!(output.code, Some(0), "{output:#?}");
-    for option in ["--why", "--points", "--verify-reduction"] {
+    for option in ["--why", "--points"] {
         let output = with_input(&["check", "-", "--crashes", "1", option], text);
         assert_eq!(output.code, Some(0), "{option}: {output:#?}");
     }
@@ -79,21 +79,6 @@ fn crashed_nodes_do_not_count_beside_a_choice() {
     assert_eq!(with_input(&["check", "-"], text).code, Some(0));
     let output = with_input(&["check", "-", "--crashes", "1", "--faulty", "a"], text);
     assert!(output.code == Some(1) && output.stdout.starts_with("diffluent"), "{output:#?}");
-}
-
-#[test]
-fn reductions_are_verified_for_the_questions_that_are_asked() {
-    let text = "nodes a; never x; e(#a); p() :- e(); x() :- e(), notin p();";
-    assert_eq!(with_input(&["check", "-", "--verify-reduction"], text).code, Some(0));
-}
-
-/// The test of the reductions follows the steps of other nodes. It stops at steps that can have faults.
-#[test]
-fn steps_with_faults_are_left_out_when_reductions_are_verified() {
-    let text = "nodes n1, n2, n3; finally m1; up(#n1); up(#n2); up(#n3); go(#n3, a)@2; go(#n3, b)@2;
-        m(#n1, X)@async :- go(#L, X); m1(#n1) :- up(#n1), m(#n1, c);";
-    let output = with_input(&["explore", "-", "--duplications", "1", "--verify-reduction"], text);
-    assert_eq!(output.code, Some(1), "{output:#?}");
 }
 
 /// Independent slices do not show which of their outcomes occur in the same run.

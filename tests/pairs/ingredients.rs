@@ -120,7 +120,6 @@ pub const INGREDIENTS: &[Ingredient] = &[
     option("--why", Role::Visible),
     option("--shrink", Role::Visible),
     option("--witness=witness.json", Role::Visible),
-    option("--verify-reduction", Role::Visible),
     option("--no-reduction", Role::Visible),
     option("--reduce=symmetry", Role::Visible),
     option("--no-theorems", Role::Visible).after(&["output"]),

@@ -3,6 +3,7 @@
 use super::campaign::Tally;
 use super::library;
 use super::model::Model;
+use crate::unreduced::{Verified, compare};
 use dedalus::program::Program;
 use engine::reduce::{Mutation, Reductions};
 use semantics::replay::check_claim;
@@ -11,7 +12,6 @@ use verify::Knowledge;
 use verify::instance;
 use verify::instance::explore_instance;
 use verify::knowledge::Status;
-use verify::unreduced::{Verified, compare};
 
 /// Searches a program with these reductions.
 pub fn explore(program: &Program, reductions: Reductions) -> Knowledge {
@@ -20,15 +20,6 @@ pub fn explore(program: &Program, reductions: Reductions) -> Knowledge {
 
 fn options(reductions: Reductions) -> instance::Options {
     instance::Options { max_models: 64, reductions, every_model: true, ..instance::Options::DEFAULT }
-}
-
-/// Like [`explore`], but also tests every choice that the reductions leave out. Returns an error if a necessary choice
-/// is left out.
-fn rechecked(program: &Program, reductions: Reductions) -> Result<Knowledge, String> {
-    let options = instance::Options { recheck: true, ..options(reductions) };
-    let search = || explore_instance(program, &library::budget(), options, &mut |_| ());
-    std::panic::catch_unwind(search)
-        .map_err(|said| said.downcast::<String>().map_or_else(|_| "a panic".to_string(), |said| *said))
 }
 
 /// Returns the reductions to test, with their names.
@@ -53,13 +44,7 @@ pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Res
     tally.count_if(!whole.contested.is_empty(), "diffluent");
     tally.count_if(whole.invariants.iter().any(|i| i.1 == Some(false)), "violated");
     for (name, reductions) in tried() {
-        // The test of left-out choices takes longest, so only a third of the programs have it.
-        let is_rechecked = name == "all" && program.facts.len().is_multiple_of(3);
-        let found = if is_rechecked { rechecked(program, reductions)? } else { explore(program, reductions) };
-        if let Some(rechecked) = found.figures.rechecked {
-            tally.count_by(rechecked.choices as u64, "left-out choices rechecked");
-            tally.count_by(rechecked.to_the_end as u64, "left-out choices rechecked to the end");
-        }
+        let found = explore(program, reductions);
         let Some(reduced) = library::answer(program, &found) else {
             return Err(format!("{name}: cut by {:?}", found.cut));
         };

@@ -129,7 +129,6 @@ fn compare_somehow(program: &Program, rng: &mut ChaCha8Rng, tally: &mut Tally) -
         max_models: *[1, 2, 64].choose(rng).expect("not empty"),
         reductions: *reductions.choose(rng).expect("not empty"),
         every_model: rng.random(),
-        recheck: false,
     };
     compare(program, &budget, options, rng.random(), tally)
 }

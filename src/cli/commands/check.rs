@@ -25,8 +25,7 @@ use verify::decision::{Context, decide_by_rules, decide_in};
 use verify::instance::searcher::{Alone, Searcher as _};
 use verify::methods::Turn;
 use verify::plan::Until;
-use verify::unreduced::{Verified, verify};
-use verify::{Answer, Plan, Problem, RuntimeFailure, instance};
+use verify::{Answer, Plan, Problem, RuntimeFailure};
 
 /// The arguments of `watershed check`.
 #[derive(Debug, clap::Args)]
@@ -54,7 +53,7 @@ pub struct Arguments {
         help_heading = None,
         value_name = "BOUNDS",
         conflicts_with_all = [
-            "instance", "nodes", "shrink", "verify_reduction", "checkpoint", "workers", "processes", "rank",
+            "instance", "nodes", "shrink", "checkpoint", "workers", "processes", "rank",
             "hostfile", "secret_file", "faulty",
         ],
     )]
@@ -72,9 +71,6 @@ pub struct QuestionOptions {
     limits: LimitOptions,
     #[command(flatten)]
     cluster: ClusterOptions,
-    /// Verify the reductions: test each choice that they leave out, and compare the answer with a search without them
-    #[arg(long, help_heading = "Search")]
-    verify_reduction: bool,
     #[command(flatten)]
     checkpoint: CheckpointOptions,
     /// Explain why a property is violated, or why two runs differ
@@ -102,7 +98,7 @@ impl QuestionOptions {
 
     /// Returns whether an option is set that works for a single instance only.
     pub(super) fn needs_one_instance(&self) -> bool {
-        self.shrink || self.verify_reduction || self.checkpoint.is_asked() || !matches!(self.cluster.shape(), Ok(None))
+        self.shrink || self.checkpoint.is_asked() || !matches!(self.cluster.shape(), Ok(None))
     }
 }
 
@@ -149,7 +145,7 @@ impl<'a> Asking<'a> {
             session.request.denied.clear();
         }
         session.gap = question.points.then_some(&gap::POINTS);
-        let plan = plan.searching(instance::Options { recheck: question.verify_reduction, ..limits.instance() });
+        let plan = plan.searching(limits.instance());
         Some(Asking { command, program, question, plan, budget: limits.budget(session), selected: &[], shape })
     }
 
@@ -252,29 +248,7 @@ impl<'a> Asking<'a> {
                 question.checkpoint.close(checkpoints).map_err(|wrong| session.report_without_span(&[*wrong]));
             session.report_without_span(warning.ok()?.as_slice());
         }
-        if let Ok(answer) = &answer
-            && question.verify_reduction
-            && answer.known.figures.searches > 0
-        {
-            report_verified(verify(problem, plan, &answer.known, budget, watch), session);
-        }
         Some(answer)
-    }
-}
-
-/// Reports the result of `--verify-reduction`.
-///
-/// # Panics
-/// Panics if the reductions change the answer. This is an internal error, which is better than a wrong verdict.
-fn report_verified(verified: Verified, session: &mut Session) {
-    match verified {
-        Verified::Same => {}
-        Verified::AsFarAsDecided => session.report_without_span(&[Diagnostic::new(
-            codes::REDUCTION_NOT_VERIFIED,
-            "the reductions are verified only for the part that both searches explored",
-        )
-        .help("a search reached a limit or left facts undecided: allow more states, time or memory")]),
-        Verified::Different(what) => panic!("internal error: the reductions change the answer: {what}"),
     }
 }
 

@@ -14,7 +14,6 @@ mod outcomes;
 pub(crate) mod parts;
 mod persistent;
 mod portable;
-pub mod probe;
 mod pumping;
 mod reduced;
 pub(crate) mod snapshots;
@@ -31,14 +30,14 @@ use crate::network::traffic::{Lanes, Traffic};
 use crate::network::{Buffers, Delivery, EMPTY, MAX_DELIVERIES, Pairs};
 use crate::reduce::Reductions;
 use batches::Needed;
-use dedalus::program::{Fact, LocatedFact, NodeId, Order, Program, RelationId};
+use dedalus::program::{Fact, LocatedFact, NodeId, Order, Program, PropertyKind, RelationId};
 use history::Histories;
 use ledger::Ledger;
 pub use pumping::Counting;
 use reduced::Reduced;
 use rustc_hash::FxHashSet;
 use search::checkpoint::{Reader, Writer};
-use search::system::{Choice, Counted as _, Explorable, Message, MessageKey, Output, Stop, Stored, System};
+use search::system::{Choice, Counted as _, Explorable, Message, MessageKey, Output, OutputSet, Stop, Stored, System};
 use search::words::equal;
 use semantics::budget::Budget;
 use snapshots::Contradictions;
@@ -270,6 +269,41 @@ impl<'p> Asynchronous<'p> {
         }
         self.next = next;
         Ok(None)
+    }
+
+    /// Returns the `never` relations of a node that hold in a step, as indices.
+    pub(crate) fn own_violated_invariants(
+        &mut self,
+        node: u32,
+        local: u32,
+        delivered: &[u32],
+    ) -> Result<Vec<u32>, Stop> {
+        let derived = self.steps.derived(node, local, delivered)?;
+        let holds = |relation| derived.iter().any(|&id| self.steps.fact(id).relation == relation);
+        Ok((0u32..)
+            .zip(&self.program.properties)
+            .filter(|(_, property)| property.kind == PropertyKind::Never)
+            .filter(|(_, property)| !self.program.relation(property.relation).observer && holds(property.relation))
+            .map(|(index, _)| index)
+            .collect())
+    }
+
+    /// Returns the number of a node's local state.
+    pub fn local_state(&self, state: &[u32], node: u32) -> u32 {
+        local(state, node)
+    }
+
+    /// Returns the output facts that hold in an idle step from a local state.
+    ///
+    /// # Errors
+    /// Returns an error if the step fails.
+    pub fn idle_outputs(&mut self, node: u32, local: u32) -> Result<OutputSet, Stop> {
+        self.steps.outputs(node, local, &[])
+    }
+
+    /// Whether copies from one sender arrive in the order sent.
+    pub fn is_ordered(&self) -> bool {
+        matches!(self.traffic, Traffic::Fifo(..))
     }
 }
 

@@ -95,7 +95,7 @@ fn explored(program: &Program, stored: &[RelationId], budget: &Budget) -> Option
             (0..system.nodes() as u32).map(|node| (node, system.local_state(words, node))).collect();
         for &(node, local) in &nodes {
             if let Entry::Vacant(new) = known.entry((node, local)) {
-                let outputs = system.probe(node, local, &[]).ok()?.outputs;
+                let outputs = system.idle_outputs(node, local).ok()?;
                 let mut facts = Vec::new();
                 system.members(node, outputs, &mut facts);
                 let relations = facts.into_iter().map(|fact| system.output(fact).fact.relation);

@@ -155,11 +155,7 @@ impl<'p> Coarse<'p> {
         // Two models are enough to refute confluence, unless they differ only by crashes.
         let needs_all = options.every_model || part.program().has(Feature::Crashes);
         let options = Options { max_models: options.max_models.min(if needs_all { usize::MAX } else { 2 }), ..options };
-        let mut judge = Judge { part, budget, options, system, found, figures };
-        let mut known = judge.knowledge();
-        if options.recheck {
-            known.figures.rechecked = Some(judge.recheck());
-        }
+        let known = Judge { part, budget, options, system, found, figures }.knowledge();
         if matches!(known.cut, None | Some(StopReason::Dismissed)) { Ok(known) } else { Err(Attempt::Useless) }
     }
 

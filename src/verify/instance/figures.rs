@@ -1,6 +1,5 @@
 //! Search statistics: how much work an answer took.
 
-use crate::instance::recheck::Rechecked;
 use dedalus::program::NodeId;
 use engine::reduce::Reductions;
 use engine::system::asynchronous::Asynchronous;
@@ -53,8 +52,6 @@ pub struct SearchStatistics {
     pub tables: Option<Savings>,
     /// The number of calls of a solver.
     pub solver_calls: u64,
-    /// The tests of choices that reductions left out. `None` if they were not tested.
-    pub rechecked: Option<Rechecked>,
 }
 
 impl SearchStatistics {
@@ -85,9 +82,6 @@ impl SearchStatistics {
         self.components += other.components;
         self.searches += other.searches;
         self.solver_calls += other.solver_calls;
-        if let Some(rechecked) = other.rechecked {
-            self.rechecked.get_or_insert_default().add(rechecked);
-        }
     }
 
     /// Returns the statistics of this work and of later work on the same instance. What is about the last search is

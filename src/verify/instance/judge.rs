@@ -4,7 +4,6 @@ use crate::instance::Options;
 use crate::instance::figures::SearchStatistics;
 use crate::instance::orbits;
 use crate::instance::part::Part;
-use crate::instance::recheck::{Rechecked, recheck, scheduled};
 use crate::knowledge::{Divergence, Ending, Knowledge, Model, Status, StopReason};
 use crate::methods::LARGE;
 use bitvec::vec::BitVec;
@@ -158,31 +157,6 @@ impl Judge<'_> {
             inputs: models.inputs(model).map(|number| self.system.inputs_of(number)).unwrap_or_default(),
             model: models.facts(&mut self.system, model).into_iter().map(|output| self.output(output)).collect(),
         }
-    }
-
-    /// Tests the choices that reductions left out.
-    ///
-    /// # Panics
-    /// Panics if a choice must not be left out. That is an internal error, and better than a wrong verdict.
-    pub fn recheck(&mut self) -> Rechecked {
-        let graph = &self.found.graph;
-        let wrong = match recheck(&mut self.system, graph, self.budget) {
-            Ok(rechecked) => return rechecked,
-            Err(wrong) => wrong,
-        };
-        let path = lasso::path_to(graph, &mut self.system, |state| graph.parent(state), wrong.state);
-        let schedule = self.schedule(&path, &[], None).unwrap_or_default();
-        let program = self.part.program();
-        let mut show =
-            |choice| scheduled(&mut self.system, self.found.graph.states.get(wrong.state), choice).show(program);
-        panic!(
-            "internal error: the reduction `{}` leaves out a necessary choice. After \"{}\", it leaves out {} and keeps {}: {}",
-            wrong.reduction,
-            schedule.show(self.part.whole_program()),
-            show(wrong.left_out),
-            show(wrong.kept),
-            wrong.why
-        );
     }
 
     fn output(&self, output: Output) -> LocatedFact {

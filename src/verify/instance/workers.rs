@@ -59,7 +59,7 @@ impl Searcher for Workers {
             self.searched_alone = true;
             return explore_until(system, budget, None, supervisor);
         };
-        let wanted = Wanted { models: options.max_models, everything: options.recheck || !counting.is_exact() };
+        let wanted = Wanted { models: options.max_models, everything: !counting.is_exact() };
         self.searched_together = true;
         self.cluster.explore((bytes, system), wanted, budget, supervisor)
     }

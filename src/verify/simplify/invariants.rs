@@ -43,7 +43,7 @@ fn helps(program: &Program) -> bool {
 fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     let (program, options) = (subject.program, solver.options);
     let has_tables = options.reductions.tables && UNREDUCED.iter().any(|&feature| program.has(feature));
-    if !has_tables || options.recheck || !helps(program) {
+    if !has_tables || !helps(program) {
         return None;
     }
     let (eventual, nevers) = (0..program.properties.len()).partition(|&at| program.properties[at].kind.is_eventual());

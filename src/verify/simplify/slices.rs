@@ -175,9 +175,6 @@ impl Searches<'_> {
         sum.duplicates += more.duplicates;
         sum.local_steps += more.local_steps;
         sum.searches += more.searches;
-        if let Some(more) = more.rechecked {
-            sum.rechecked.get_or_insert_default().add(more);
-        }
     }
 
     fn keep(&mut self, piece: Piece, known: Knowledge) -> usize {

@@ -42,7 +42,7 @@ const GROUNDED: Pace = Pace { first: 1 << 16, growth: 4, allowance: |work| work 
 
 fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     let (program, options) = (subject.program, solver.options);
-    let is_wanted = options.reductions.tables && !options.recheck && !program.properties.is_empty();
+    let is_wanted = options.reductions.tables && !program.properties.is_empty();
     if !is_wanted || program.nodes.is_empty() {
         return None;
     }

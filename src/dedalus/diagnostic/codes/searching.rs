@@ -31,10 +31,4 @@ table! {
          the rule.\n\n\
          infinite: clock(N + 1)@next :- clock(N);\n\
          finite: clock(N + 1)@next :- clock(N), N < 100;";
-    REDUCTION_NOT_VERIFIED = "W0705", "reductions that are only partly verified",
-        "`--verify-reduction` explores a second time without reductions, and compares the two answers. One of the\n\
-         searches reached a limit or left facts undecided, so only the facts that both decided were compared. They\n\
-         are the same.\n\n\
-         wrong: watershed check --verify-reduction --max-states 10 p.ded\n\
-         right: watershed check --verify-reduction p.ded";
 }

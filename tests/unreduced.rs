@@ -1,16 +1,8 @@
-//! Compares the answer of a search with reductions to the answer without (`--verify-reduction`). [`crate::instance::recheck`]
-//! tests single choices.
+//! Compares the answer of a search with reductions to the answer without.
 
-use crate::decision::decide;
-use crate::instance::Options;
-use crate::knowledge::Knowledge;
-use crate::plan::{Plan, Until};
-use crate::problem::{Goal, Problem};
 use dedalus::program::{LocatedFact, Program};
-use engine::reduce::Reductions;
-use search::explore::Progress;
-use semantics::budget::Budget;
 use std::collections::BTreeSet;
+use verify::{Goal, Knowledge};
 
 /// The result of a comparison.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,23 +13,6 @@ pub enum Verified {
     AsFarAsDecided,
     /// The answers differ. The text says in what.
     Different(String),
-}
-
-/// Decides a problem without reductions, and compares the result with `reduced`, which `plan` has found.
-pub fn verify(
-    problem: &Problem<'_>,
-    plan: Plan,
-    reduced: &Knowledge,
-    budget: &Budget,
-    watch: &mut dyn FnMut(Progress),
-) -> Verified {
-    let search = Options { reductions: Reductions::NONE, recheck: false, ..plan.search };
-    let until = if reduced.cut.is_none() { Until::AllContested } else { plan.until };
-    match decide(problem, Plan { methods: &[], until, search, ..plan }, budget, watch) {
-        Ok(whole) => compare(&problem.program, &whole.known, reduced),
-        Err(_) if reduced.cut.is_some() => Verified::AsFarAsDecided,
-        Err(_) => Verified::Different("a rule fails with a runtime error only without reductions".to_string()),
-    }
 }
 
 /// Compares the results of two searches of the same instance.
