@@ -347,9 +347,6 @@ fn reductions_keep_every_answer_of_programs_in_parts() {
     let tally = campaign(320, apart::program, reductions::reductions_change_nothing);
     let all = tally.programs();
     assert!(tally.of("cut without reductions") * 2 <= all, "too few programs can be compared");
-    assert!(tally.of("several slices, diffluent") * 5 >= all, "too few programs have slices that are diffluent");
-    assert!(tally.of("slices alike") * 10 >= all, "too few programs have slices that are alike");
-    assert!(tally.of("slices searched together") > 0, "no slices are searched together");
 }
 
 #[test]
@@ -456,15 +453,7 @@ fn a_planted_mistake_in_a_reduction_is_caught() {
     use reduce::Mutation;
     // Each mutation has the seed of a program that reveals it. The other programs are tried only if this one no longer
     // does.
-    let plain = [
-        (Mutation::Latches, 124),
-        (Mutation::Shown, 67),
-        (Mutation::Senders, 149),
-        (Mutation::Seen, 1192),
-        (Mutation::Forbidden, 2),
-        (Mutation::Sent, 0),
-        (Mutation::Entangled, 45),
-    ];
+    let plain = [(Mutation::Latches, 124), (Mutation::Shown, 67), (Mutation::Senders, 149), (Mutation::Seen, 1192)];
     let renaming = [(Mutation::Aggregated, 44), (Mutation::Unrenamed, 14)];
     type Made<'f> = (fn(u64) -> Model, &'f [(Mutation, u64)]);
     let made: [Made; 4] = [

@@ -70,8 +70,8 @@ fn searches(problem: &Problem<'_>, seed: u64, mutation: Option<Mutation>) -> Vec
     let all = Reductions { mutation, ..Reductions::ALL };
     let mut searches = vec![(problem.goals.clone(), all)];
     for &index in &problem.goals.properties {
-        let slices = !(seed + index as u64).is_multiple_of(3);
-        searches.push((Goals { outcome: false, properties: vec![index] }, Reductions { slices, ..all }));
+        let persistent = !(seed + index as u64).is_multiple_of(3);
+        searches.push((Goals { outcome: false, properties: vec![index] }, Reductions { persistent, ..all }));
     }
     searches.extend(problem.goals.outcome.then(|| (Goals { outcome: true, properties: Vec::new() }, all)));
     searches

@@ -124,14 +124,11 @@ fn a_message_that_is_carried_for_one_step_is_delivered() {
     let text = "nodes x, y; output s; go(#y)@1; go2(#y)@2;
         a(#x)@async :- go(#y); b()@next :- a();
         m(#y)@async :- go(#y); s()@next :- m(), go2(); s()@next :- s();";
-    let instance = Options { reductions: Reductions { slices: false, ..Reductions::ALL }, ..Options::default() };
-    let found = explored_with(text, instance);
+    let found = explored(text);
     assert_eq!((found.contested.len(), found.figures.eager_messages), (1, 1));
-    // No output depends on the message, so no slice contains it. But the run delivers it.
-    assert_eq!(explored(text).figures.eager_messages, 0);
     let program = program(text);
     let analysis = analysis::analyse(&program);
-    let options = verify::Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested).searching(instance);
+    let options = verify::Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested);
     let answer = verify::decide(&verify::Problem::new(&program, &analysis), options, &Budget::default(), &mut |_| ());
     assert!(answer.expect("no rule errs").witness.is_some());
 }
@@ -206,7 +203,7 @@ fn batches_of_messages_that_commute_are_not_tried() {
         let options = Options { reductions, ..Options::default() };
         explore_instance(&program, &Budget::default(), options, &mut |_| ()).figures.transitions
     };
-    let whole = Reductions { slices: false, ..Reductions::ALL };
+    let whole = Reductions::ALL;
     let (with, without) = (transitions(whole), transitions(Reductions { batches: false, ..whole }));
     assert!(with * 2 < without, "{with} transitions instead of {without}");
 }
@@ -229,7 +226,7 @@ fn states_that_recur_are_not_renamed() {
     let text = "output quiet; peer(#a, b); peer(#b, a); start(#a)@1; start(#b)@1;
         token(#Y)@async :- start(#X), peer(#X, Y); token(#Y)@async :- token(#X), peer(#X, Y);
         quiet(#X) :- peer(#X, Y), notin token(#X);";
-    let options = Options { reductions: Reductions { slices: false, ..Reductions::ALL }, ..Options::default() };
+    let options = Options::default();
     let found = explored_with(text, options);
     assert!(found.contested.is_empty() && found.figures.searches == 2, "{found:?}");
     let mutated =
@@ -269,46 +266,23 @@ fn races(n: usize) -> String {
     )
 }
 
-/// If slices share only a node without messages, their models are combined without a further search.
 #[test]
-fn independent_races_are_explored_apart() {
+fn independent_races_have_all_combinations_of_outcomes() {
     for n in 1..=3 {
         let found = explored(&races(n));
-        assert_eq!((found.contested.len(), found.models_found), (n, 1 << n));
-        assert!(found.models_complete && found.figures.joint_states == 0);
+        assert_eq!((found.contested.len(), found.models_found, found.models_complete), (n, 1 << n, true));
     }
-    let found = reduced(&races(40));
-    assert_eq!((found.contested.len(), found.models_found), (40, 1 << 40));
-    assert_eq!((found.figures.slices, found.figures.searched_slices), (40, 1));
-    assert!(found.figures.transitions <= 160 && found.models.len() == 1000 && !found.models_complete);
 }
 
 /// Each of two nodes sends in its second step, and a message can arrive in its first. Either of these arrivals is
 /// possible, but not both: each node would have to be ahead of the other.
 #[test]
-fn slices_with_two_nodes_in_common_are_searched_together() {
+fn two_nodes_cannot_both_be_ahead() {
     let text = "nodes a, b; output x, y; go(#a)@2; go(#b)@2; one(#a)@1; one(#b)@1;
         m(#b)@async :- go(#a); x()@next :- m(), one(); x()@next :- x();
         k(#a)@async :- go(#b); y()@next :- k(), one(); y()@next :- y();";
     let found = explored(text);
-    assert_eq!((found.figures.slices, found.models_found, found.models_complete), (2, 3, true));
-    assert!(found.figures.joint_states > 0);
-}
-
-/// Clients that only send messages do not connect the runs of the replicas.
-#[test]
-fn replicas_of_common_clients_are_independent() {
-    let store = |replicas: &str, roles: &str| {
-        format!(
-            "nodes c, d, {replicas}; output value; mine(#c, v)@1; mine(#d, w)@1; {roles}
-            put(#R, V)@async :- mine(V), replica(R); value(V)@next :- put(V);
-            value(V)@next :- value(V), notin put(_);"
-        )
-    };
-    let found = explored(&store("r, s", "replica(r); replica(s);"));
-    assert_eq!((found.models_found, found.models_complete, found.figures.joint_states), (9, true, 0));
-    let found = reduced(&store("r, s, t, u, x", "replica(r); replica(s); replica(t); replica(u); replica(x);"));
-    assert_eq!((found.models_found, found.models_complete, found.figures.joint_states), (243, true, 0));
+    assert_eq!((found.models_found, found.models_complete), (3, true));
 }
 
 fn order_recording(n: usize) -> String {
@@ -318,65 +292,9 @@ fn order_recording(n: usize) -> String {
     one_shots(n, false, &format!("{rules}{all}"))
 }
 
-/// Each pair of messages decides one fact, and all pairs are symmetric. Several pairs are searched together if this
-/// takes not much more work. The renamings of the models are listed, up to `--max-models`.
+/// Each pair of messages decides one fact. All pairs are symmetric, so most models are listed as renamings.
 #[test]
 fn pairs_of_messages_decide_their_order() {
-    let small = explored(&order_recording(3));
-    assert_eq!((small.contested.len(), small.models_found, small.models_complete), (6, 13, true));
-    let large = reduced(&order_recording(7));
-    assert_eq!((large.figures.slices, large.figures.searched_slices), (21, 1));
-    assert_eq!((large.contested.len(), large.models.len(), large.models_complete), (42, 1000, false));
-    assert!(large.figures.transitions < 30 && large.figures.joint_states <= 1 << 14);
-}
-
-/// The witness of a slice must be a run of the whole program. Here, other nodes count steps, and messages circulate.
-#[test]
-fn a_run_of_a_slice_goes_on_with_the_rest_of_the_program() {
-    let answered = |periods: &[usize]| {
-        let mut text = races(1);
-        text.push_str(
-            "start(#t)@1; ping(#s1)@async :- start(#t); ping(#t)@async :- ping(#s1); ping(#s1)@async :- ping(#t);",
-        );
-        text = text.replace("nodes c,", "nodes c, t,");
-        for period in periods {
-            text.push_str(&format!("p{period}x0()@next :- start(#t);"));
-            for i in 0..*period {
-                text.push_str(&format!("p{period}x{}()@next :- p{period}x{i}();", (i + 1) % period));
-            }
-        }
-        let program = program(&text);
-        let analysis = analysis::analyse(&program);
-        let options = verify::Plan::CHECK.without_theorems();
-        let answer =
-            verify::decide(&verify::Problem::new(&program, &analysis), options, &Budget::default(), &mut |_| ());
-        let answer = answer.expect("no rule errs");
-        assert!(answer.witness.is_some() && answer.known.contested.len() == 1);
-        answer.known.figures.slices
-    };
-    assert_eq!(answered(&[]), 1);
-    assert_eq!(answered(&[2, 3, 5]), 1);
-    // The run repeats itself only after too many rounds, so the whole program is searched.
-    assert_eq!(answered(&[4, 5, 7, 11]), 0);
-}
-
-/// If a limit cuts the search of a slice, only the facts of this slice remain undecided.
-#[test]
-fn a_slice_that_is_decided_is_decided() {
-    let sent: String = (1..=5).map(|i| format!("send(#d, x{i})@1;")).collect();
-    let text = format!(
-        "{} {sent} note(#e, X)@async :- send(#d, X); noted(X) :- note(X); noted(X)@next :- noted(X);
-        most(count<X>) :- noted(X); at(N)@next :- most(N), note(_); at(N)@next :- at(N); output at;",
-        races(1).replace("nodes c,", "nodes c, d, e,")
-    );
-    let program = program(&text);
-    let found = |max_states| {
-        let budget = Budget { max_states, ..Budget::default() };
-        explore_instance(&program, &budget, Options::default(), &mut |_| ())
-    };
-    let cut = found(20);
-    assert!(cut.cut.is_some() && cut.certain.is_none() && cut.outcome.fails());
-    assert_eq!((cut.contested.len(), cut.models.len(), cut.models_complete), (1, 2, false));
-    let whole = found(usize::MAX);
-    assert!(whole.cut.is_none() && whole.contested.len() > 1 && whole.models_complete);
+    let found = explored(&order_recording(3));
+    assert_eq!((found.contested.len(), found.models_found, found.models_complete), (6, 13, true));
 }

@@ -282,8 +282,8 @@ impl Session {
     /// Returns the search statistics, the time and the memory so far.
     pub fn statistics(&self, figures: &SearchStatistics) -> Statistics {
         Statistics {
-            states: figures.states + figures.joint_states,
-            transitions: figures.transitions + figures.joint_transitions,
+            states: figures.states,
+            transitions: figures.transitions,
             local_steps: figures.local_steps,
             schedules: figures.components,
             duplicates: figures.duplicates,

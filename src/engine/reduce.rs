@@ -48,7 +48,6 @@ pub mod names;
 pub mod observed;
 pub mod once;
 pub mod persistent;
-pub mod slices;
 pub mod symmetry;
 mod thresholds;
 
@@ -61,8 +60,6 @@ use std::fmt;
 /// The reductions that are switched on (`--reduce` and `--no-reduction`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Reductions {
-    /// Leave out what no output depends on, and explore independent parts separately ([`slices`]).
-    pub slices: bool,
     /// Deliver messages immediately if nothing remembers their order ([`eager`]), and drop messages that can no longer
     /// have an effect ([`dead`], [`once`], [`absorbed`]).
     pub eager: bool,
@@ -99,12 +96,6 @@ pub enum Mutation {
     Seen,
     /// The comparison of a delivery with a sequence of smaller ones ignores what is sent.
     Batches,
-    /// The cone of influence ignores negated atoms.
-    Forbidden,
-    /// The cone of influence ignores the rules that send a message.
-    Sent,
-    /// The ultimate models of slices are combined freely, even if the slices share messages.
-    Entangled,
     /// Messages that seemed dead are not tested again after the search.
     Unconfirmed,
     /// A message counts as dead although observers or properties notice it.
@@ -200,28 +191,13 @@ type Switch = fn(&mut Reductions) -> &mut bool;
 
 impl Reductions {
     /// All reductions.
-    pub const ALL: Reductions = Reductions {
-        slices: true,
-        eager: true,
-        persistent: true,
-        batches: true,
-        symmetry: true,
-        tables: true,
-        mutation: None,
-    };
+    pub const ALL: Reductions =
+        Reductions { eager: true, persistent: true, batches: true, symmetry: true, tables: true, mutation: None };
     /// No reductions: the system as semantics §2 defines it.
-    pub const NONE: Reductions = Reductions {
-        slices: false,
-        eager: false,
-        persistent: false,
-        batches: false,
-        symmetry: false,
-        tables: false,
-        mutation: None,
-    };
+    pub const NONE: Reductions =
+        Reductions { eager: false, persistent: false, batches: false, symmetry: false, tables: false, mutation: None };
     /// The switches with their names, in the order in which the reductions are applied.
-    const SWITCHES: [(&'static str, Switch); 6] = [
-        ("slices", |reductions| &mut reductions.slices),
+    const SWITCHES: [(&'static str, Switch); 5] = [
         ("eager", |reductions| &mut reductions.eager),
         ("persistent", |reductions| &mut reductions.persistent),
         ("batches", |reductions| &mut reductions.batches),

@@ -74,8 +74,7 @@ pub const SCHEMA: u32 = 1;
 #[derive(Debug, Clone, Copy, Default, Serialize, JsonSchema)]
 #[schemars(transform = schema::require_what_the_interface_fixes)]
 pub struct Statistics {
-    /// The number of distinct states. If the instance was divided into slices, this is the sum over all searches that
-    /// the answer is based on.
+    /// The number of distinct states. If there were several searches, this is the sum over those that the answer is based on.
     pub states: usize,
     /// The number of transitions in the same searches, including transitions from a state to itself.
     pub transitions: usize,
@@ -220,15 +219,6 @@ pub struct ReductionObject {
     /// The number of transitions to symmetric states: the search continued from a state in which equivalent values are
     /// exchanged.
     pub renamed: usize,
-    /// The number of slices that the instance was divided into. 0 if it was explored as a whole. If there are slices,
-    /// the other numbers are sums over those that were searched.
-    pub slices: usize,
-    /// The number of slices that were searched. Each other slice is equal to one of them, except for names.
-    pub searched_slices: usize,
-    /// The number of states in searches of several slices together, which find ultimate models.
-    pub joint_states: usize,
-    /// The number of transitions in these searches.
-    pub joint_transitions: usize,
 }
 
 impl ReductionObject {
@@ -238,10 +228,6 @@ impl ReductionObject {
             states_in_part: Reductions::OF_STATES.into_iter().zip(figures.in_part).collect(),
             expanded_again: figures.again,
             renamed: figures.mapped,
-            slices: figures.slices,
-            searched_slices: figures.searched_slices,
-            joint_states: figures.joint_states,
-            joint_transitions: figures.joint_transitions,
         }
     }
 }

@@ -165,12 +165,6 @@ pub fn search(statistics: &Statistics, figures: &SearchStatistics) -> Vec<Row> {
         ),
     )];
     let mut reductions = Vec::new();
-    if figures.slices > 0 {
-        reductions.push(format!("{} independent parts, {} of them searched", figures.slices, figures.searched_slices));
-    }
-    if figures.joint_states > 0 {
-        reductions.push(format!("{} of several parts together", counted(figures.joint_states as u64, "state")));
-    }
     if figures.eager_messages > 0 {
         reductions.push(format!("{} delivered at once", counted(figures.eager_messages as u64, "message")));
     }

@@ -12,13 +12,12 @@
 //! search, its exactly counted part still counts. Smaller searches are attempted beside it ([`coarse`]).
 
 pub mod coarse;
-mod extend;
 pub mod figures;
 mod judge;
 mod orbits;
-pub(crate) mod part;
 mod recount;
 pub mod searcher;
+pub(crate) mod target;
 #[cfg(feature = "timely")]
 pub mod workers;
 
@@ -26,8 +25,8 @@ use crate::attempts::with_attempts;
 use crate::instance::coarse::Coarse;
 use crate::instance::figures::SearchStatistics;
 use crate::instance::judge::Judge;
-use crate::instance::part::Part;
 use crate::instance::searcher::{Alone, Searcher, Task};
+use crate::instance::target::Target;
 use crate::knowledge::{Ending, Knowledge, Model, StopReason};
 use crate::simplify::{OF_RUNS, Solver, relaxation};
 use dedalus::program::{Feature, Program, RelationId};
@@ -63,9 +62,7 @@ pub struct Options {
     pub max_models: usize,
     /// Which reductions to use (`--reduce`, `--no-reduction`).
     pub reductions: Reductions,
-    /// Whether to search for all ultimate models, whatever it takes (`explore`). Otherwise, a search of several slices
-    /// together is given up when it gets much larger than their separate searches. Such a search only finds the models
-    /// that the slices have together.
+    /// Whether to search for all ultimate models, whatever it takes (`explore`). Otherwise, two different ones are enough.
     pub every_model: bool,
     /// The number of transitions that a search seems to have at its start. With it, tests get the attempts that only large
     /// searches have beside them.
@@ -114,7 +111,7 @@ fn only_watching(watch: &mut dyn FnMut(Progress)) -> impl FnMut(Progress) -> Con
     }
 }
 
-/// Returns a fair run of `program` with exactly this ultimate model. The search uses neither slices nor symmetry. The run
+/// Returns a fair run of `program` with exactly this ultimate model. The search does not use symmetry. The run
 /// has not been replayed yet.
 ///
 /// # Errors
@@ -138,38 +135,38 @@ pub(crate) fn run_ending_with(
     ending: Option<&Ending>,
     solver: &mut Solver<'_>,
 ) -> Result<Schedule, Option<StopReason>> {
-    let mut part = Part::whole(program, Ground::new(program, solver.budget));
-    (part.wants_divergence, part.wants_run, part.wants_ending) = (false, Some(model.clone()), ending.cloned());
+    let ground = Ground::new(program, solver.budget);
+    let target = Target { program, ground, wants_run: Some(model), wants_ending: ending };
     let options = Options { reductions: Reductions { symmetry: false, ..solver.options.reductions }, ..solver.options };
     // An earlier search may be complete, and the last one may have ended at this time.
     let end = solver.budget.search_share().deadline;
-    let found = explore_part(&part, &mut Solver { options, searcher: &mut Alone::default(), ..solver.reborrow() });
+    let found = explore_target(&target, &mut Solver { options, searcher: &mut Alone::default(), ..solver.reborrow() });
     found
         .run
         .ok_or_else(|| found.cut.or(end.filter(|&end| Instant::now() >= end).map(|_| StopReason::Bound(Bound::Time))))
 }
 
-/// Searches the runs of a part of an instance. The result contains facts and runs of the whole program.
-pub(crate) fn explore_part(part: &Part<'_>, solver: &mut Solver<'_>) -> Knowledge {
-    let program = part.program();
+/// Searches the runs of an instance, with a coarse search beside it if that may help.
+pub(crate) fn explore_target(target: &Target<'_>, solver: &mut Solver<'_>) -> Knowledge {
+    let program = target.program;
     let is_about_fair_runs = program.has(Feature::Outcome) || program.has(Feature::Finally);
-    let is_wanted = is_about_fair_runs && part.wants_run.is_none() && solver.options.reductions != Reductions::NONE;
+    let is_wanted = is_about_fair_runs && target.wants_run.is_none() && solver.options.reductions != Reductions::NONE;
     if !is_wanted || !program.is_within(coarse::supports) {
-        return count_copies(part, solver, &mut |_| ());
+        return count_copies(target, solver, &mut |_| ());
     }
-    let (pumped, mut coarse) = (RefCell::new(BTreeSet::new()), Coarse::new(part, solver.options.reductions));
+    let (pumped, mut coarse) = (RefCell::new(BTreeSet::new()), Coarse::new(target, solver.options.reductions));
     with_attempts(
         solver,
         coarse.pace(),
         |solver, work| coarse.attempt(&pumped.borrow(), solver, work),
-        |solver| count_copies(part, solver, &mut |relation| _ = pumped.borrow_mut().insert(relation)),
+        |solver| count_copies(target, solver, &mut |relation| _ = pumped.borrow_mut().insert(relation)),
     )
 }
 
 /// Searches with growing caps. `on_pumped` gets the relation of each pumped message.
-fn count_copies(part: &Part<'_>, solver: &mut Solver<'_>, on_pumped: &mut dyn FnMut(RelationId)) -> Knowledge {
+fn count_copies(target: &Target<'_>, solver: &mut Solver<'_>, on_pumped: &mut dyn FnMut(RelationId)) -> Knowledge {
     let (budget, options) = (solver.budget, solver.options);
-    let mut searches = Searches::new(part, options.reductions);
+    let mut searches = Searches::new(target, options.reductions);
     let mut best: Option<Knowledge> = None;
     loop {
         let (system, found) = searches.next(solver, best.as_ref().is_some_and(Knowledge::has_violation), on_pumped);
@@ -180,7 +177,7 @@ fn count_copies(part: &Part<'_>, solver: &mut Solver<'_>, on_pumped: &mut dyn Fn
                 solver.searcher.note_limit();
             }
             let figures = SearchStatistics { searches: searches.figures.searches, ..best.figures };
-            let more = Judge { part, budget, options, system, found, figures }.knowledge();
+            let more = Judge { target, budget, options, system, found, figures }.knowledge();
             best.merge(Knowledge { cut: None, ..more });
             best.figures = figures;
             best.limit_models(options.max_models);
@@ -189,31 +186,31 @@ fn count_copies(part: &Part<'_>, solver: &mut Solver<'_>, on_pumped: &mut dyn Fn
         let cap = if searches.counting.is_exact() { 0 } else { searches.counting.cap };
         let figures = searches.figures.with_search(&system, &found, cap);
         let budget_to_judge = budget.after_interrupt();
-        let best = best.insert(Judge { part, budget: &budget_to_judge, options, system, found, figures }.knowledge());
+        let best = best.insert(Judge { target, budget: &budget_to_judge, options, system, found, figures }.knowledge());
         searches.figures = best.figures;
         let is_undecided =
             !best.undecided.is_empty() || best.bound() == Some(Bound::Copies) && best.contested.is_empty();
         let is_open = is_undecided || best.has_open_property() && best.cut.is_none();
         let cap = &mut searches.counting.cap;
-        if !is_open || *cap >= max_copies(part.program(), &best.figures) {
+        if !is_open || *cap >= max_copies(target.program, &best.figures) {
             break;
         }
-        if *cap == 1 && is_undecided && best.contested.is_empty() && relax(part, solver, best) {
+        if *cap == 1 && is_undecided && best.contested.is_empty() && relax(target, solver, best) {
             break;
         }
         *cap += if *cap < MAX_COPIES { 1 } else { *cap };
     }
     let mut best = best.expect("internal error: a search that was never judged");
     if options.reductions != Reductions::NONE && best.has_violation() {
-        shorten_violations(part, budget, options, &mut best);
+        shorten_violations(target, budget, options, &mut best);
     }
     best
 }
 
 /// Adds what holds without the restrictions of the program. Returns whether nothing is open any more.
-fn relax(part: &Part<'_>, solver: &mut Solver<'_>, known: &mut Knowledge) -> bool {
+fn relax(target: &Target<'_>, solver: &mut Solver<'_>, known: &mut Knowledge) -> bool {
     let is_complete = matches!(known.cut, None | Some(StopReason::Bound(Bound::Copies)));
-    let relaxed = is_complete.then(|| relaxation::solve_afterwards(part.program(), solver));
+    let relaxed = is_complete.then(|| relaxation::solve_afterwards(target.program, solver));
     let Some(found) = relaxed.flatten() else { return false };
     let searches = known.figures.searches + found.figures.searches;
     if found.outcome.holds() {
@@ -225,19 +222,18 @@ fn relax(part: &Part<'_>, solver: &mut Solver<'_>, known: &mut Knowledge) -> boo
     known.outcome.holds() && !known.has_open_property()
 }
 
-/// The searches of one part. Each of them learns from those before it how to count messages, and which reductions fail.
+/// The searches of one program. Each of them learns from those before it how to count messages, and which reductions fail.
 struct Searches<'p> {
-    part: &'p Part<'p>,
+    target: &'p Target<'p>,
     counting: Counting,
     reductions: Reductions,
     figures: SearchStatistics,
 }
 
 impl<'p> Searches<'p> {
-    fn new(part: &'p Part<'p>, reductions: Reductions) -> Self {
+    fn new(target: &'p Target<'p>, reductions: Reductions) -> Self {
         let counting = Counting { cap: 1, forgets_steps: reductions != Reductions::NONE, ..Counting::default() };
-        let reductions = Reductions { slices: false, ..reductions };
-        Searches { part, counting, reductions, figures: SearchStatistics::default() }
+        Searches { target, counting, reductions, figures: SearchStatistics::default() }
     }
 
     /// Searches with the current cap, and starts over as long as a search cannot be judged. `violates_invariant` says that an earlier
@@ -249,10 +245,10 @@ impl<'p> Searches<'p> {
         on_pumped: &mut dyn FnMut(RelationId),
     ) -> (Asynchronous<'p>, Exploration) {
         loop {
-            let (part, counting, reductions) = (self.part, &self.counting, self.reductions);
-            let mut system = part.system(solver.budget, counting, reductions);
+            let (target, counting, reductions) = (self.target, &self.counting, self.reductions);
+            let mut system = target.system(solver.budget, counting, reductions);
             let options = Options { reductions, ..solver.options };
-            let task = Task { program: part.program(), ground: part.ground(), counting, options };
+            let task = Task { program: target.program, ground: target.ground.as_ref(), counting, options };
             let mut supervisor = |now: Progress| {
                 (solver.supervisor)(Progress {
                     violates_invariant: violates_invariant || now.violates_invariant,
@@ -312,7 +308,7 @@ const SHORTENING_STATES: usize = 1 << 12;
 
 /// Replaces violating runs by shorter ones. A reduction may leave out the shortest run to a violation. So this searches
 /// the whole system, up to a limit that depends on the size of the reduced system if that is complete.
-pub(crate) fn shorten_violations(part: &Part<'_>, budget: &Budget, options: Options, known: &mut Knowledge) {
+pub(crate) fn shorten_violations(target: &Target<'_>, budget: &Budget, options: Options, known: &mut Knowledge) {
     let reduced = if known.cut.is_none() { known.figures.states } else { 0 };
     let states = (WHOLE_TO_REDUCED * reduced).max(SHORTENING_STATES);
     let short = Budget {
@@ -321,13 +317,13 @@ pub(crate) fn shorten_violations(part: &Part<'_>, budget: &Budget, options: Opti
         ..budget.half()
     };
     let counting = Counting { cap: 1, ..Counting::default() };
-    let mut system = part.system(&short, &counting, Reductions::NONE);
+    let mut system = target.system(&short, &counting, Reductions::NONE);
     let is_single = known.properties.iter().filter(|status| !status.holds()).count() == 1;
     let mut supervisor = |now: Progress| {
         if now.violates_invariant && is_single { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     };
     let found = explore_until(&mut system, &short, None, &mut supervisor);
-    let mut judge = Judge { part, budget, options, system, found, figures: known.figures };
+    let mut judge = Judge { target, budget, options, system, found, figures: known.figures };
     let exact = judge.exact_part();
     // Properties with `finally` stay as they are, because this search does not look for fair runs.
     for (status, shorter) in known.properties.iter_mut().zip(judge.nevers(exact.as_ref(), false)) {

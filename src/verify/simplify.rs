@@ -10,12 +10,11 @@ pub mod losses;
 pub mod needed_faults;
 pub mod relaxation;
 pub mod relevant;
-pub mod slices;
 pub mod tables;
 
-use crate::instance::part::Part;
 use crate::instance::searcher::Searcher;
-use crate::instance::{Options, explore_part};
+use crate::instance::target::Target;
+use crate::instance::{Options, explore_target};
 use crate::knowledge::Knowledge;
 use dedalus::program::Program;
 use dedalus::program::feature::Supports;
@@ -33,7 +32,6 @@ pub const ALL: &[Simplification] = &[
     choice::SIMPLIFICATION,
     bounded::SIMPLIFICATION,
     relaxation::SIMPLIFICATION,
-    slices::SIMPLIFICATION,
     losses::SIMPLIFICATION,
 ];
 
@@ -117,7 +115,7 @@ impl<'s> Solver<'s> {
             }
         }
         subject.ground(self.budget);
-        explore_part(&Part::whole(subject.program, subject.ground.into_inner().flatten()), self)
+        explore_target(&Target::new(subject.program, subject.ground.into_inner().flatten()), self)
     }
 
     /// Returns a copy that can have other settings.

@@ -81,7 +81,6 @@ fn crashed_nodes_do_not_count_beside_a_choice() {
     assert!(output.code == Some(1) && output.stdout.starts_with("diffluent"), "{output:#?}");
 }
 
-/// Independent slices do not show which of their outcomes occur in the same run.
 #[test]
 fn a_choice_is_compared_in_whole_runs() {
     let text = "nodes a, b; choice ack; log(#a, x)@2; log(#a, y)@1; log(P)@next :- log(P); peer(#a, b);

@@ -25,8 +25,6 @@ pub fn program(seed: u64) -> Model {
         parts.push(part(Some(whole.hash)));
     }
     whole.declared = true;
-    // A program with a property of global snapshots is not sliced.
-    parts.iter_mut().chain([&mut whole]).for_each(|part| part.finally.clear());
     with_suffix(&mut whole, "a");
     for (mut part, letter) in parts.into_iter().zip(["b", "c"]) {
         with_suffix(&mut part, letter);

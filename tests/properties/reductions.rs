@@ -55,7 +55,6 @@ pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Res
         }
         replayed(program, &found).map_err(|why| format!("{name}: {why}"))?;
         let less = match &name[..] {
-            "slices" => "slices leave out transitions",
             "eager" => "eager leaves out transitions",
             "persistent" => "persistent leaves out transitions",
             "batches" => "batches leaves out transitions",
@@ -70,13 +69,6 @@ pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Res
                 "states renamed, with aggregates",
             );
             tally.count_if(!whole.contested.is_empty(), "symmetry, diffluent");
-        }
-        if name == "slices" {
-            tally.count_if(found.figures.slices > 1, "several slices");
-            tally.count_if(found.figures.searched_slices < found.figures.slices, "slices alike");
-            tally.count_if(found.figures.joint_states > 0, "slices searched together");
-            tally.count_if(found.figures.slices > 1 && !whole.contested.is_empty(), "several slices, diffluent");
-            tally.count_if(whole.models.is_some() && reduced.models.is_none(), "models known only without slices");
         }
         tally.count_if(reduced.transitions * 2 < whole.transitions, "by half or more");
         let undecided = !reduced.undecided.is_empty() && whole.undecided.is_empty();

@@ -123,7 +123,7 @@ fn compare_somehow(program: &Program, rng: &mut ChaCha8Rng, tally: &mut Tally) -
         3 => (budget.max_states, budget.max_transitions) = (4_000, 16_000),
         _ => {}
     }
-    let reductions = [Reductions::NONE, Reductions::ALL, Reductions { slices: false, ..Reductions::ALL }];
+    let reductions = [Reductions::NONE, Reductions::ALL];
     let options = Options {
         head_start: 0,
         max_models: *[1, 2, 64].choose(rng).expect("not empty"),

@@ -16,7 +16,6 @@
 mod aggregates;
 mod circuit;
 mod instances;
-mod restrict;
 mod runs;
 mod simplify;
 

@@ -37,7 +37,7 @@ pub fn meaning_of(program: &Program, bound: Bound, figures: &SearchStatistics) -
             format!("{messages} messages are in flight to `{node}` at once, which allow too many deliveries to list")
         }
         // Sums over several searches have no frontier. The limit also applies to the places in tables.
-        (Bound::States, _) if figures.frontier > 0 && figures.slices == 0 && figures.tables.is_none() => {
+        (Bound::States, _) if figures.frontier > 0 && figures.tables.is_none() => {
             format!("the search reached its limit of {} states", figures.states)
         }
         _ => meaning(bound).to_string(),

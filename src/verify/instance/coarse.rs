@@ -19,7 +19,7 @@ use super::figures::SearchStatistics;
 use super::judge::Judge;
 use super::recount::deliver_leftovers;
 use super::searcher::Task;
-use super::{Options, Part};
+use super::{Options, Target};
 use crate::attempts::{Attempt, Pace};
 use crate::knowledge::{Knowledge, Status, StopReason};
 use crate::methods::LARGE;
@@ -56,7 +56,7 @@ pub fn supports(feature: Feature) -> bool {
 
 /// What earlier attempts have found out.
 pub(super) struct Coarse<'p> {
-    part: &'p Part<'p>,
+    target: &'p Target<'p>,
     counting: Counting,
     /// Whether dead messages are dropped.
     drops: bool,
@@ -69,17 +69,17 @@ pub(super) struct Coarse<'p> {
 }
 
 impl<'p> Coarse<'p> {
-    pub fn new(part: &'p Part<'p>, reductions: Reductions) -> Self {
+    pub fn new(target: &'p Target<'p>, reductions: Reductions) -> Self {
         let ends_at_cap = reductions.mutation == Some(Mutation::Capped);
         let counting = Counting { ends_at_cap, forgets_steps: true, ..Counting::default() };
-        let drops = reductions.eager && part.program().node_ids().all(|node| part.program().is_serial(node));
-        Coarse { part, counting, drops, system: None, figures: SearchStatistics::default(), known: None }
+        let drops = reductions.eager && target.program.node_ids().all(|node| target.program.is_serial(node));
+        Coarse { target, counting, drops, system: None, figures: SearchStatistics::default(), known: None }
     }
 
     /// Returns when attempts take place. Without `serial`, other reductions deal with most resent messages, and a search for
     /// outcomes that is not large lists more than these do.
     pub fn pace(&self) -> Pace {
-        if !self.drops && self.part.program().has(Feature::Outcome) { Pace { first: LARGE, ..PACE } } else { PACE }
+        if !self.drops && self.target.program.has(Feature::Outcome) { Pace { first: LARGE, ..PACE } } else { PACE }
     }
 
     /// Makes an attempt. The main search has taken `work` transitions, and has found the relations `pumped`.
@@ -92,10 +92,10 @@ impl<'p> Coarse<'p> {
     }
 
     fn advance(&mut self, solver: &mut Solver<'_>, work: usize) -> Result<Knowledge, Attempt> {
-        let (has_outputs, every_model) = (self.part.program().has(Feature::Outcome), solver.options.every_model);
+        let (has_outputs, every_model) = (self.target.program.has(Feature::Outcome), solver.options.every_model);
         if self.known.is_none() {
             let found = self.search(solver, work)?;
-            let has_models = found.models_complete || !every_model && self.part.is_whole();
+            let has_models = found.models_complete || !every_model;
             if found.properties.iter().all(Status::holds) && (!has_outputs || found.outcome.holds() && has_models) {
                 return Ok(found);
             }
@@ -120,7 +120,7 @@ impl<'p> Coarse<'p> {
 
     /// Returns the properties that hold, and the counterexamples that are runs of the program.
     fn real_part(&self, mut found: Knowledge, budget: &Budget) -> Knowledge {
-        let (program, proved) = (self.part.whole_program(), found.properties.clone());
+        let (program, proved) = (self.target.program, found.properties.clone());
         if self.drops {
             let violations = found.properties.iter_mut().filter_map(|status| match status {
                 Status::Fails(run) => Some(run),
@@ -138,11 +138,11 @@ impl<'p> Coarse<'p> {
 
     /// Searches and judges. Returns an error unless the search ends, and no `never` relation holds in it.
     fn search(&mut self, solver: &mut Solver<'_>, work: usize) -> Result<Knowledge, Attempt> {
-        let (part, budget, options) = (self.part, solver.budget, solver.options);
+        let (target, budget, options) = (self.target, solver.budget, solver.options);
         let mut system = self.system.take().unwrap_or_else(|| {
             let eager = options.reductions.eager && !self.drops;
-            let reductions = Reductions { symmetry: false, slices: false, eager, ..options.reductions };
-            let system = part.system(budget, &self.counting, reductions);
+            let reductions = Reductions { symmetry: false, eager, ..options.reductions };
+            let system = target.system(budget, &self.counting, reductions);
             if self.drops { system.dropping_dead_messages(budget) } else { system }
         });
         let Some(mut found) = self.explore(&mut system, solver, work)? else {
@@ -153,9 +153,9 @@ impl<'p> Coarse<'p> {
         found.stopped = (self.counting.cap > 0).then_some(Stopped::Dismissed);
         let figures = self.figures.with_search(&system, &found, u32::from(!self.counting.is_exact()));
         // Two models are enough to refute confluence, unless they differ only by crashes.
-        let needs_all = options.every_model || part.program().has(Feature::Crashes);
+        let needs_all = options.every_model || target.program.has(Feature::Crashes);
         let options = Options { max_models: options.max_models.min(if needs_all { usize::MAX } else { 2 }), ..options };
-        let known = Judge { part, budget, options, system, found, figures }.knowledge();
+        let known = Judge { target, budget, options, system, found, figures }.knowledge();
         if matches!(known.cut, None | Some(StopReason::Dismissed)) { Ok(known) } else { Err(Attempt::Useless) }
     }
 
@@ -172,7 +172,7 @@ impl<'p> Coarse<'p> {
             let allowance = if is_trial { work / TRIAL_FRACTION } else { solver.budget.max_transitions };
             let Some(max_transitions) = allowance.checked_sub(spent).filter(|&left| left > 0) else { return Ok(None) };
             system.start_search(&self.counting.relations);
-            let (program, ground) = (self.part.program(), self.part.ground());
+            let (program, ground) = (self.target.program, self.target.ground.as_ref());
             let task = Task { program, ground, counting: &self.counting, options: solver.options };
             let budget = Budget { max_transitions, ..solver.budget.search_share() };
             let found = solver.searcher.explore(system, task, &budget, solver.supervisor);

@@ -30,7 +30,7 @@ pub struct SearchStatistics {
     /// The cap on copies of pumped messages in the last search. It is 0 if all messages were counted exactly. It is
     /// also 1 if the search only told none from some copies.
     pub cap: u32,
-    /// The number of eager messages in the last search, or in all slices.
+    /// The number of eager messages in the last search.
     pub eager_messages: usize,
     /// The number of partially expanded states in the last search, for each of [`Reductions::OF_STATES`].
     pub in_part: [usize; Reductions::OF_STATES.len()],
@@ -38,16 +38,6 @@ pub struct SearchStatistics {
     pub again: usize,
     /// The number of transitions of the last search to states that were replaced by symmetric ones.
     pub mapped: usize,
-    /// The number of slices of the instance. It is 0 if the instance was searched as a whole. Otherwise, all statistics
-    /// are sums over the searched slices.
-    pub slices: usize,
-    /// The number of slices that were searched. The others differ from them only in names.
-    pub searched_slices: usize,
-    /// The number of states in searches of several slices together, which find the models that they have together.
-    /// `states` does not include them.
-    pub joint_states: usize,
-    /// The number of transitions in these searches. `transitions` does not include them.
-    pub joint_transitions: usize,
     /// What the last search has left out, if it was a search on tables of local steps.
     pub tables: Option<Savings>,
     /// The number of calls of a solver.
@@ -95,7 +85,7 @@ impl SearchStatistics {
 
     /// Returns these searches as the progress from which further searches start.
     pub fn progress(&self, violates_invariant: bool) -> Progress {
-        let (states, transitions) = (self.states + self.joint_states, self.transitions + self.joint_transitions);
+        let SearchStatistics { states, transitions, .. } = *self;
         Progress { states, expanded: states, transitions, violates_invariant, ..Progress::default() }
     }
 }

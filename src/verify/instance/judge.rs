@@ -3,7 +3,8 @@
 use crate::instance::Options;
 use crate::instance::figures::SearchStatistics;
 use crate::instance::orbits;
-use crate::instance::part::Part;
+use crate::instance::recount::completed;
+use crate::instance::target::Target;
 use crate::knowledge::{Divergence, Ending, Knowledge, Model, Status, StopReason};
 use crate::methods::LARGE;
 use bitvec::vec::BitVec;
@@ -25,7 +26,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A finished search, and what is needed to evaluate it.
 pub(super) struct Judge<'p> {
-    pub part: &'p Part<'p>,
+    pub target: &'p Target<'p>,
     pub budget: &'p Budget,
     pub options: Options,
     pub system: Asynchronous<'p>,
@@ -37,7 +38,7 @@ impl Judge<'_> {
     /// Returns what the search has found.
     pub fn knowledge(&mut self) -> Knowledge {
         let cut = self.cut();
-        let mut known = Knowledge { cut, figures: self.figures, ..Knowledge::open(self.part.program()) };
+        let mut known = Knowledge { cut, figures: self.figures, ..Knowledge::open(self.target.program) };
         let (exact, complete) = (self.exact_part(), known.cut.is_none());
         known.properties = self.nevers(exact.as_ref(), complete);
         known.variety = (known.is_too_large() && !known.has_violation()).then(|| self.variety()).flatten();
@@ -67,24 +68,22 @@ impl Judge<'_> {
         known.figures.components = whole.components + self.found.omitted.components;
         self.eventual(&mut known.properties, exact.as_ref(), [&under, whole], known.cut.is_none());
         self.add_outcomes(&mut known, &under, over.as_ref());
-        if let Some(model) = &self.part.wants_run {
+        if let Some(model) = self.target.wants_run {
             known.run = self.run_of(&under, exact.as_ref(), model).ok().flatten();
         }
-        let wanted = self.part.wants_divergence;
+        let wanted = self.target.wants_run.is_none();
         known.with_divergence(if wanted { self.divergence(&under, exact.as_ref()).ok().flatten() } else { None })
     }
 
     /// Returns what varies most in the states, unless the graph is only an excerpt of a distributed search.
     fn variety(&mut self) -> Option<Box<Variety>> {
         let states = Some(&self.found.graph.states).filter(|states| states.len() == self.found.statistics.states)?;
-        let mut variety = self.system.variety(states.len(), &|state| states.get(state as u32));
-        variety.nodes.iter_mut().for_each(|(node, _)| *node = self.part.node(*node));
-        Some(Box::new(variety))
+        Some(Box::new(self.system.variety(states.len(), &|state| states.get(state as u32))))
     }
 
     /// Cuts the answer if `timely` leaves no fair run after some state. Then nothing is known about all fair runs.
     fn find_trap(&mut self, known: &mut Knowledge) -> Result<(), Stop> {
-        if known.cut.is_some() || !self.part.program().is_timely() {
+        if known.cut.is_some() || !self.target.program.is_timely() {
             return Ok(());
         }
         let (graph, mut choices) = (&self.found.graph, Vec::new());
@@ -120,7 +119,7 @@ impl Judge<'_> {
         for model in 0..listed.len().min(self.options.max_models) {
             let facts = listed.facts(&mut self.system, model);
             models.push(facts.into_iter().map(|output| self.system.output(output)).collect());
-            if self.part.program().faults.crashes > 0 || self.part.program().compares_inputs() {
+            if self.target.program.faults.crashes > 0 || self.target.program.compares_inputs() {
                 known.endings.insert(self.ending(listed, model));
             }
         }
@@ -130,7 +129,7 @@ impl Judge<'_> {
             known.models_complete &= whole;
             models = images.into_iter().collect();
         }
-        known.models = models.into_iter().map(|model| self.located(model).into_iter().collect()).collect();
+        known.models = models;
         known.models.sort();
         // Models that differ only in their inputs, or in which nodes have crashed, have the same facts.
         let count = known.models.len();
@@ -147,31 +146,20 @@ impl Judge<'_> {
         let always = orbits::kept(symmetric, &plain(&reading.certain));
         let mut possible = orbits::images(symmetric, &plain(&reading.possible));
         possible.retain(|fact| always.binary_search(fact).is_err());
-        (self.located(always), self.located(possible))
+        (always, possible)
     }
 
     /// Returns how the runs with a model end.
     fn ending(&mut self, models: &Models, model: usize) -> Ending {
         Ending {
-            crashed: self.part.program().node_ids().filter(|node| models.has_stopped(model, node.0)).collect(),
+            crashed: self.target.program.node_ids().filter(|node| models.has_stopped(model, node.0)).collect(),
             inputs: models.inputs(model).map(|number| self.system.inputs_of(number)).unwrap_or_default(),
-            model: models.facts(&mut self.system, model).into_iter().map(|output| self.output(output)).collect(),
+            model: models.facts(&mut self.system, model).into_iter().map(|output| self.system.output(output)).collect(),
         }
     }
 
-    fn output(&self, output: Output) -> LocatedFact {
-        self.part.located(self.system.output(output))
-    }
-
-    /// Converts facts of the searched part to facts of the whole program, sorted.
-    fn located(&self, facts: impl IntoIterator<Item = LocatedFact>) -> Vec<LocatedFact> {
-        let mut facts: Vec<LocatedFact> = facts.into_iter().map(|fact| self.part.located(fact)).collect();
-        facts.sort();
-        facts
-    }
-
     fn facts(&self, outputs: &[Output]) -> Vec<LocatedFact> {
-        let mut facts: Vec<LocatedFact> = outputs.iter().map(|&output| self.output(output)).collect();
+        let mut facts: Vec<LocatedFact> = outputs.iter().map(|&output| self.system.output(output)).collect();
         facts.sort();
         facts
     }
@@ -206,7 +194,7 @@ impl Judge<'_> {
                 path.extend(choices.into_iter().find(fails).map(|choice| (state, choice)));
                 let schedule = self.schedule(&path, &[], None).unwrap_or_default();
                 // If the path has approximated message counts, the error may not occur in any real run.
-                let real = failing_step(self.part.program(), &schedule).is_some();
+                let real = failing_step(self.target.program, &schedule).is_some();
                 Some(if real {
                     StopReason::RuntimeError { error: stop, schedule }
                 } else {
@@ -246,7 +234,7 @@ impl Judge<'_> {
 
     /// Decides the `never` properties. The others stay open.
     pub fn nevers(&mut self, exact: Option<&BitVec>, complete: bool) -> Vec<Status<Schedule>> {
-        let properties = self.part.program().properties.clone();
+        let properties = self.target.program.properties.clone();
         let is_decided = |property: &Property| complete && property.kind == PropertyKind::Never;
         if !self.found.statistics.violates_invariant {
             let kept = |property| if is_decided(property) { Status::EXPLORED } else { Status::Open };
@@ -280,7 +268,7 @@ impl Judge<'_> {
         complete: bool,
     ) {
         for (index, invariant) in (0u32..).zip(invariants) {
-            if !self.part.program().properties[index as usize].kind.is_eventual() {
+            if !self.target.program.properties[index as usize].kind.is_eventual() {
                 continue;
             }
             let found = under.contradicted.get(&index);
@@ -310,8 +298,8 @@ impl Judge<'_> {
     /// Returns a shortest path to a violation for each `never` property, if one is found. Also returns whether the
     /// search for violations was complete.
     fn violations(&mut self, exact: Option<&BitVec>) -> (Vec<Option<Path>>, bool) {
-        let mut found: Vec<Option<Path>> = vec![None; self.part.program().properties.len()];
-        let nevers = self.part.program().nevers().count();
+        let mut found: Vec<Option<Path>> = vec![None; self.target.program.properties.len()];
+        let nevers = self.target.program.nevers().count();
         let graph = &self.found.graph;
         // Without `exact`, the search has already found the shortest paths, and numbered the states in this order.
         let reached = exact.map(|exact| lasso::reach(graph, |state| exact[state as usize]));
@@ -365,7 +353,7 @@ impl Judge<'_> {
         };
         // If a column merges, the loop of a lasso may have a greater value for a cell than either model. So these runs
         // must have exactly the two models.
-        let merges = self.part.whole_program().relation(fact.fact.relation).lattice.is_some();
+        let merges = self.target.program.relation(fact.fact.relation).lattice.is_some();
         let (holds, lacks) = if merges {
             (self.run_to(under, exact, holds)?, self.run_to(under, exact, lacks)?)
         } else {
@@ -390,7 +378,7 @@ impl Judge<'_> {
                 b.binary_search(fact).is_err() && !under.models.has_stopped(without, self.system.output_node(**fact))
             };
             let only: Vec<Output> = a.iter().filter(is_missing).copied().collect();
-            only.into_iter().map(|output| (self.output(output), output)).min()
+            only.into_iter().map(|output| (self.system.output(output), output)).min()
         };
         let found = differs(&one, &other, second).map(|(fact, output)| (fact, output, first, second));
         found.or_else(|| differs(&other, &one, first).map(|(fact, output)| (fact, output, second, first)))
@@ -415,7 +403,6 @@ impl Judge<'_> {
         let state = under.models.first_state(0);
         let holds = self.lasso(exact, state, Some(output), Claim::Holds, None)?;
         let lacks = self.lasso(exact, state, None, Claim::Lacks(lacked), Some(at))?;
-        let fact = self.part.located(fact);
         Ok(holds.zip(lacks).map(|(holds, lacks)| Divergence { fact, holds, lacks }))
     }
 
@@ -428,7 +415,7 @@ impl Judge<'_> {
     ) -> Result<Option<Schedule>, Stop> {
         for found in 0..under.models.len() {
             let ending = self.ending(&under.models, found);
-            if ending.model == *model && self.part.wants_ending.as_ref().is_none_or(|wanted| *wanted == ending) {
+            if ending.model == *model && self.target.wants_ending.is_none_or(|wanted| *wanted == ending) {
                 return self.run_to(under, exact, found);
             }
         }
@@ -484,14 +471,14 @@ impl Judge<'_> {
     /// returns the image of the run under the swap.
     fn schedule(&mut self, stem: &[(u32, Choice)], cycle: &[(u32, Choice)], swap: Option<usize>) -> Option<Schedule> {
         let found = Schedule { stem: self.steps(stem, swap)?, cycle: self.steps(cycle, swap)? };
-        self.part.schedule(found, &self.system, self.budget)
+        Some(completed(self.target.program, &self.system, found))
     }
 
     /// Converts a path of the search to the steps of a run. If there are symmetries, a state of the path stands for all
     /// its renamings. Then the steps are renamed so that the run leads to the last state of the path, or to its image
     /// under `swap`.
     fn steps(&mut self, path: &[(u32, Choice)], swap: Option<usize>) -> Option<Vec<ScheduledStep>> {
-        let (graph, system, program) = (&self.found.graph, &mut self.system, self.part.program());
+        let (graph, system, program) = (&self.found.graph, &mut self.system, self.target.program);
         let mut renamings = system.renamings(path, |state| graph.states.get(state), swap).ok()?;
         if self.options.reductions.mutation == Some(Mutation::Unrenamed) {
             renamings.iter_mut().for_each(BTreeMap::clear);

@@ -7,13 +7,14 @@
 
 use dedalus::program::{Fact, LocatedFact, NodeId, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
+use engine::system::asynchronous::Asynchronous;
 use semantics::budget::Budget;
 use semantics::simulate::{Buffer, Impossible, Simulation};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// When the copies of a message are delivered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Timing {
+enum Timing {
     /// As the schedule says.
     Scheduled,
     /// All copies at the next step of the addressee.
@@ -27,12 +28,12 @@ pub enum Timing {
 }
 
 /// What each node carries, and messages in flight.
-pub type Rest = (Vec<BTreeSet<Fact>>, Buffer);
+type Rest = (Vec<BTreeSet<Fact>>, Buffer);
 
 /// A simulation that adds the open deliveries to each step.
-pub struct Completion<'p, F> {
+struct Completion<'p, F> {
     /// The simulated run.
-    pub simulation: Simulation<'p>,
+    simulation: Simulation<'p>,
     timing: F,
     /// The messages with [`Timing::OnceScheduled`] that were delivered.
     delivered: BTreeSet<LocatedFact>,
@@ -40,12 +41,12 @@ pub struct Completion<'p, F> {
 
 impl<'p, F: Fn(NodeId, &Fact) -> Timing> Completion<'p, F> {
     /// Starts at the initial state.
-    pub fn new(simulation: Simulation<'p>, timing: F) -> Self {
+    fn new(simulation: Simulation<'p>, timing: F) -> Self {
         Completion { simulation, timing, delivered: BTreeSet::new() }
     }
 
     /// Whether the schedule says when the next copy of a message is delivered.
-    pub fn is_scheduled(&self, node: NodeId, fact: &Fact) -> bool {
+    fn is_scheduled(&self, node: NodeId, fact: &Fact) -> bool {
         match (self.timing)(node, fact) {
             Timing::Scheduled => true,
             Timing::Immediate => false,
@@ -58,7 +59,7 @@ impl<'p, F: Fn(NodeId, &Fact) -> Timing> Completion<'p, F> {
     }
 
     /// Returns what each node carries, and the open copies in flight.
-    pub fn rest(&self) -> Rest {
+    fn rest(&self) -> Rest {
         let carried = self.simulation.program().node_ids().map(|node| self.simulation.carried(node).clone()).collect();
         let in_flight = self.simulation.buffer().iter();
         let open = in_flight.filter(|(message, _)| !self.is_scheduled(message.node, &message.fact));
@@ -69,7 +70,7 @@ impl<'p, F: Fn(NodeId, &Fact) -> Timing> Completion<'p, F> {
     ///
     /// # Errors
     /// Returns an error if the step is not possible.
-    pub fn take(&mut self, step: &ScheduledStep) -> Result<ScheduledStep, Impossible> {
+    fn take(&mut self, step: &ScheduledStep) -> Result<ScheduledStep, Impossible> {
         let node = step.node;
         let scheduled: Vec<_> =
             step.deliver.iter().filter(|copies| self.is_scheduled(node, &copies.fact)).cloned().collect();
@@ -93,6 +94,26 @@ impl<'p, F: Fn(NodeId, &Fact) -> Timing> Completion<'p, F> {
 /// The maximum number of rounds until the open copies repeat.
 const MAX_ROUNDS: usize = 64;
 
+/// Converts a run of `system` to a run of the program, with the copies that the program really delivers.
+pub fn completed(program: &Program, system: &Asynchronous<'_>, found: Schedule) -> Schedule {
+    if !system.has_eager_messages() && !system.has_once_messages() && !system.absorbs() {
+        return found;
+    }
+    let timing = |node, fact: &Fact| {
+        if system.is_eager(node, fact) {
+            Timing::Immediate
+        } else if system.is_once(node, fact) {
+            Timing::OnceScheduled
+        } else if system.is_kept(node, fact) {
+            Timing::UntilAbsorbed
+        } else {
+            Timing::Scheduled
+        }
+    };
+    // If this fails, the schedule is not a run of the program. Then replaying it reports the error.
+    recount(program, &found, timing).unwrap_or(found)
+}
+
 /// Returns the schedule with its open deliveries.
 ///
 /// The copies that are open when a loop begins, and what follows from them, may take several rounds. The rounds before
@@ -102,7 +123,7 @@ const MAX_ROUNDS: usize = 64;
 ///
 /// # Errors
 /// Returns an error if this is no run of the program.
-pub fn recount(
+fn recount(
     program: &Program,
     schedule: &Schedule,
     timing: impl Fn(NodeId, &Fact) -> Timing,

@@ -1,6 +1,6 @@
 //! Runs searches on the workers of a timely dataflow, in this and other processes.
 //!
-//! The searched program is often a slice or a variant of the user's program. So the workers receive it for each search.
+//! The searched program is often a variant of the user's program. So the workers receive it for each search.
 
 use crate::instance::searcher::{Searcher, Task};
 use dedalus::program::{Feature, Program};

@@ -13,7 +13,6 @@ use super::{Simplification, Solver, Subject};
 use crate::instance::{Options, run_ending_with};
 use crate::knowledge::{Divergence, Ending, Knowledge, Model, Status, StopReason};
 use dedalus::program::{FaultLimits, Feature, LocatedFact, Program};
-use engine::reduce::Reductions;
 use semantics::budget::Bound;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,10 +66,8 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     if program.choices.is_empty() && !program.compares_inputs() {
         return None;
     }
-    // Slices do not say which of their models occur in the same run.
-    let reductions = Reductions { slices: false, ..solver.options.reductions };
     let max_models = solver.options.max_models.max(MAX_MODELS);
-    let options = Options { max_models, every_model: true, reductions, ..solver.options };
+    let options = Options { max_models, every_model: true, ..solver.options };
     let solver = &mut Solver { options, ..solver.reborrow() };
     let searched = compared(program);
     let mut known = solver.solve(&searched);

@@ -4,7 +4,8 @@
 //! search for violations leaves out all other rules and facts.
 //!
 //! **Why the answer is the same.** The relations that remain contain everything that their rules read. So they evolve
-//! by themselves ([`engine::reduce::slices`]). A run of the program, without the messages that are left out, is a run
+//! by themselves: in each step, the stratified fixpoint of their rules depends only on their own facts, and so does what they carry
+//! and send. A run of the program, without the messages that are left out, is a run
 //! of the part, and shows the same facts of `never` relations. Conversely, a finite run of the part is a run of the
 //! program in which the other messages are still in flight. For this, a message in flight must not hold up others, as
 //! it would on an ordered channel. A fault of the part is a fault of the program. An omission that loses only messages

@@ -12,7 +12,7 @@
 use super::{Simplification, Solver, Subject, relaxation};
 use crate::attempts::{Attempt, Pace, with_attempts};
 use crate::instance::figures::SearchStatistics;
-use crate::instance::part::Part;
+use crate::instance::target::Target;
 use crate::instance::{Options, shorten_violations};
 use crate::knowledge::{Knowledge, Status, StopReason};
 use dedalus::program::{Feature, Program};
@@ -46,7 +46,7 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     if !is_wanted || program.nodes.is_empty() {
         return None;
     }
-    let is_reduced = options.reductions.slices && !UNREDUCED.iter().any(|&feature| program.has(feature));
+    let is_reduced = options.reductions.persistent && !UNREDUCED.iter().any(|&feature| program.has(feature));
     let general = |solver: &mut Solver<'_>| solver.solve_subject(subject.with_network(program));
     if is_reduced && subject.ground(solver.budget).is_some() {
         return Some(with_attempts(solver, GROUNDED, |solver, _| attempt(program, true, solver), general));
@@ -92,7 +92,7 @@ fn search(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
     known.variety = (known.is_too_large() && !known.has_violation()).then(|| search.variety().map(Box::new)).flatten();
     drop(search);
     if known.has_violation() {
-        shorten_violations(&Part::whole(program, None), solver.budget, options, &mut known);
+        shorten_violations(&Target::new(program, None), solver.budget, options, &mut known);
     }
     Some(known)
 }
@@ -119,7 +119,7 @@ fn judge(program: &Program, search: &mut TableSearch<'_>, end: End, budget: &Bud
                 Err(ImpossibleStep { why, .. }) => {
                     known.cut = StopReason::worse(known.cut.take(), Some(StopReason::Bound(why.bound()?)))
                 }
-                Ok(part) => known.properties[index] = Status::Fails(part?),
+                Ok(target) => known.properties[index] = Status::Fails(target?),
             },
             (Ok(Some(mut schedule)), None) => {
                 let step = failing_step(program, &schedule).filter(|step| step.why.bound().is_none())?;
