@@ -3,21 +3,21 @@
 //!
 //! The solver is clingo, which `make setup` installs into `.venv`. Without it, these tests are skipped with a message.
 
+mod asp;
 mod cases;
-mod datalog;
 mod mutants;
 mod pool;
 mod refused;
 mod solver;
 mod walk;
 
+use crate::answer_sets::asp::to_asp;
 use crate::properties::generator;
 use dedalus::diagnostic::{any_error, render};
 use dedalus::program::Program;
 use dedalus::program::resolve::{Options, resolve};
 use dedalus::syntax::load::{Input, load};
 use generator::Fragment;
-use questions::export::asp::to_asp;
 use solver::Solver;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -9,7 +9,6 @@ mod coordination;
 mod corpus_schemas;
 mod equivalence;
 mod explanations;
-mod export;
 mod faults;
 mod file_errors;
 mod files;

@@ -87,7 +87,7 @@ const USES: [(Construct, &str); 8] = [
 
 #[test]
 fn each_command_refuses_exactly_its_gaps() {
-    let commands: [(&str, &str, &[&Gap]); 17] = [
+    let commands: &[(&str, &str, &[&Gap])] = &[
         ("check P", "", &[]),
         ("explore P", "", &[]),
         ("prove P", "", &[]),
@@ -101,7 +101,6 @@ fn each_command_refuses_exactly_its_gaps() {
         ("reclaim P", "", &[&gap::RECLAIM]),
         ("equiv P -- P", "", &[&gap::EQUIV]),
         ("flow GRAPH", "", &[&gap::FLOW]),
-        ("export --to dot P", "", &[&gap::EXPORT]),
         ("run P --semantics stratified", "", &[&gap::STRATIFIED]),
         ("check P --points", "", &[&gap::POINTS]),
         ("check P", "go(#a, ?v)@1;", &[&gap::UNKNOWN_INPUTS, &gap::UNKNOWN_CONSTANTS]),

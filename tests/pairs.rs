@@ -98,7 +98,7 @@ impl Campaign {
         let case = self.case(members);
         let execution = self.command.run(&case, &self.replay)?;
         let is_accepted = execution.output.code != Some(2);
-        if is_accepted && meaning(&case) != case && !matches!(self.command.name(), "classify" | "expand" | "export") {
+        if is_accepted && meaning(&case) != case && !matches!(self.command.name(), "classify" | "expand") {
             let reference = self.reference(meaning(&case))?;
             let (mut given, right) = (answers(&execution), answers(&reference));
             if ingredients(&case).any(|ingredient| ingredient.flag() == Some("--property")) {
@@ -288,5 +288,4 @@ commands! {
     reclaim "reclaim --max-states=100" 8
     faults "faults --async --max-states=500" 8
     conform "conform" 8
-    export "export --to=asp" 8
 }

@@ -2,8 +2,12 @@
 #![cfg(feature = "z3")]
 
 use logic::solver::smt::{Answer, WORK, satisfiable};
-use logic::theory::{INTEGERS, SEMILATTICE, SETS, STEPS, VALUES, assertions};
+use logic::theory::{INTEGERS, VALUES, assertions};
 use semantics::budget::Budget;
+
+const SETS: &str = include_str!("../theories/sets.smt2");
+const STEPS: &str = include_str!("../theories/steps.smt2");
+const SEMILATTICE: &str = include_str!("../theories/semilattice.smt2");
 
 fn ask(theories: &[&str], more: &[&str]) -> Answer {
     let mut text = theories.join("\n");

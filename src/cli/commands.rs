@@ -15,7 +15,6 @@ pub mod equiv;
 pub mod expand;
 pub mod explain;
 pub mod explore;
-pub mod export;
 pub mod faults;
 pub mod flow;
 pub mod fmt;
@@ -106,8 +105,6 @@ pub enum Command {
     Test(test::Arguments),
     /// Compare published results with the results of this tool
     Reproduce(reproduce::Arguments),
-    /// Translate the program for another solver or tool
-    Export(export::Arguments),
     /// Format Dedalus files
     Fmt(fmt::Arguments),
     /// Print the plain program that shorthands such as `table` stand for
@@ -149,7 +146,6 @@ impl Command {
             Command::Faults(arguments) => faults::run(arguments, session),
             Command::Conform(arguments) => conform::run(arguments, session),
             Command::Flow(arguments) => flow::run(arguments, session),
-            Command::Export(arguments) => export::run(arguments, session),
             Command::Reproduce(arguments) => reproduce::run(arguments, session),
             Command::Test(arguments) => test::run(arguments, session),
             Command::Fmt(arguments) => Some(fmt::run(arguments, session)),
@@ -219,7 +215,7 @@ pub struct Meter {
 const GROUPS: [(&str, &[&str]); 5] = [
     ("Start here", &["check", "prove", "run", "replay", "test"]),
     ("Other questions", &["explore", "faults", "conform", "equiv", "classify", "flow"]),
-    ("Rewrite a program", &["coordinate", "reclaim", "expand", "export", "fmt"]),
+    ("Rewrite a program", &["coordinate", "reclaim", "expand", "fmt"]),
     ("Edit and learn", &["serve", "lsp", "explain", "reproduce"]),
     ("Install", &["completions", "man", "help"]),
 ];

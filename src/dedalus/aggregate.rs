@@ -1,7 +1,7 @@
 //! The aggregate functions (semantics §1, *Aggregates*).
 //!
 //! To add one, define it here: its name, its [`Behavior`] and, if it is arithmetic, its fold. The parser, all
-//! evaluators, the analyses and the searches follow from that. The exports and the questions about unknown values know
+//! evaluators, the analyses and the searches follow from that. The questions about unknown values know
 //! only the arithmetic function `sum`, and say so for others.
 
 use serde::{Deserialize, Serialize};

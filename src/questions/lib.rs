@@ -8,7 +8,6 @@ pub mod check;
 pub mod conform;
 pub mod coordinate;
 pub mod equiv;
-pub mod export;
 pub mod faults;
 pub mod flow;
 pub mod prove;

@@ -4,7 +4,7 @@
 use super::program;
 use super::solver::Solver;
 use super::walk::Trace;
-use questions::export::asp::{THEORY, to_asp};
+use crate::answer_sets::asp::{THEORY, to_asp};
 use std::collections::BTreeSet;
 
 const HORIZON: usize = 4;

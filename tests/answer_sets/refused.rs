@@ -3,9 +3,9 @@
 
 use super::solver::Solver;
 use super::{Trace, program};
+use crate::answer_sets::asp::{Unsupported, to_asp};
 use dedalus::program::resolve::{Options, resolve};
 use dedalus::syntax::load::{Input, load};
-use questions::export::asp::{Unsupported, to_asp};
 use std::collections::BTreeSet;
 
 fn refusal(text: &str) -> Unsupported {

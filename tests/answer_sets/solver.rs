@@ -1,7 +1,7 @@
 //! Runs clingo in one process, through `theories/solve.py`.
 
 use super::walk::Trace;
-use questions::export::asp::THEORY;
+use crate::answer_sets::asp::THEORY;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Write};

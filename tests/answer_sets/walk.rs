@@ -1,10 +1,10 @@
 //! Lists all runs with a given number of transitions, as sets of the atoms that an answer set shows. One function uses
 //! exact buffers and the naive evaluator, and the other one the transition system that Watershed searches.
 
+use crate::answer_sets::asp::{fact_term, value_term};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, When};
 use engine::reduce::Reductions;
 use engine::system::asynchronous::{Asynchronous, Counting};
-use questions::export::asp::{fact_term, value_term};
 use search::system::{Effect, Outcomes as _, System};
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;

@@ -281,7 +281,6 @@ fn output_has_no_hidden_characters() {
     check(&["classify", NAME, "--format", "dot"]);
     check(&["equiv", NAME, "--", NAME]);
     check(&["fmt", "--check", NAME]);
-    check(&["export", "--to", "datalog", NAME]);
     check(&["check", "no\u{1b}[2Jfile"]);
     check(&["check", "--no\u{1b}[2J\n\u{202e}option"]);
     check(&["check", NAME, "-o", &format!("out{NAME}")]);

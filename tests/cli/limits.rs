@@ -62,7 +62,7 @@ fn reading_ends_with_an_answer_in_each_format() {
     let (code, sarif) = ended(waiting(&["check", "-", "--timeout", "0.1", "--format", "sarif"]));
     let sarif: Value = serde_json::from_str(&sarif).expect("one object");
     assert_eq!((code, &sarif["runs"][0]["results"][0]["ruleId"]), (Some(3), &"inconclusive".into()));
-    for command in [&["fmt", "-"][..], &["export", "-", "--to", "dot"], &["check", "-", "--format", "svg"]] {
+    for command in [&["fmt", "-"][..], &["check", "-", "--format", "svg"]] {
         let (code, stdout) = ended(waiting(&[command, &["--timeout", "0.1"]].concat()));
         assert_eq!((code, stdout.as_str()), (Some(3), ""), "{command:?}: standard output is for a document");
     }
@@ -85,7 +85,7 @@ fn a_signal_ends_a_command_that_waits_for_input() {
 fn a_signal_ends_a_proof() {
     let directory = directory();
     let program = file(directory.path(), "hard.ded", HARD_TO_PROVE);
-    let child = waiting(&["export", "--to", "smt2", program.to_str().expect("UTF-8")]);
+    let child = waiting(&["prove", program.to_str().expect("UTF-8")]);
     signal_after(&child, "-INT", Duration::from_millis(500));
     assert_eq!(ended(child).0, Some(130));
 }
@@ -139,11 +139,11 @@ fn rounds_with_faults_are_limited() {
 
 #[cfg(feature = "z3")]
 #[test]
-fn export_is_limited() {
-    let output = with_input(&["export", "-", "--to", "smt2", "--timeout", "1"], HARD_TO_PROVE);
-    assert_eq!(output.code, Some(3), "{output:#?}");
-    let at_once = with_input(&["export", "-", "--to", "smt2", "--timeout", "0"], HARD_TO_PROVE);
-    assert_eq!((at_once.code, at_once.stdout.as_str()), (Some(3), ""), "{at_once:#?}");
+fn proofs_are_limited() {
+    for seconds in ["0", "1"] {
+        let output = with_input(&["prove", "-", "--timeout", seconds], HARD_TO_PROVE);
+        assert_eq!(output.code, Some(3), "{output:#?}");
+    }
 }
 
 #[test]

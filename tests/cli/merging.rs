@@ -1,6 +1,6 @@
 //! Commands on programs whose columns merge. Where possible, they are compared with the same program in plain Dedalus.
 
-use super::invocation::{Output, binary, corpus, directory, file, watershed};
+use super::invocation::{Output, corpus, directory, file, watershed};
 use serde_json::Value;
 use std::fs;
 
@@ -126,13 +126,6 @@ fn a_proved_join_allows_theorems() {
     let output = watershed(&["check", "--quiet", &corpus("lattices/newest-values.ded")]);
     assert!(output.stdout.contains("for every network and every input"), "{output:#?}");
     assert_eq!(output.stderr, "");
-}
-
-#[test]
-fn translations_refuse_columns_that_merge() {
-    let output = binary().args(["export", "--to", "asp", &corpus("lattices/gossip.ded")]).output().expect("it runs");
-    assert_eq!(output.status.code(), Some(2));
-    assert!(String::from_utf8_lossy(&output.stderr).contains("E1709"));
 }
 
 /// Three replicas send their whole state again and again. Without the reduction for messages that the addressee already

@@ -45,7 +45,6 @@ fn commands_about_one_instance_need_values() {
         &["run", &file][..],
         &["prove", &file],
         &["replay", &file, "--schedule", "a"],
-        &["export", "--to", "asp", &file],
         &["faults", &file, "--eot", "3"],
         &["check", &file, "--up-to", "nodes<=2"],
         &["check", &file, "--instance", "nodes a;"],

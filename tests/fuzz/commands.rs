@@ -24,7 +24,7 @@ const LARGEST: u64 = 330_000_000;
 const MAX_BYTES: usize = 64 << 10;
 
 /// The commands. `P` stands for the program, and `W` for the witness file that `check` wrote.
-const COMMANDS: [&str; 9] = [
+const COMMANDS: [&str; 8] = [
     "check P --witness W",
     "replay P --schedule W",
     "prove P",
@@ -32,7 +32,6 @@ const COMMANDS: [&str; 9] = [
     "equiv P -- P",
     "faults P --eot 6 --eff 3 --crashes 1",
     "flow P",
-    "export P --to smt2",
     "run P",
 ];
 
@@ -103,10 +102,7 @@ fn put(binary: &Path, command: &'static str, [program, witness]: [&PathBuf; 2], 
     let mut words = command.split(' ');
     let mut started = Command::new(binary);
     // The limits come before the other words, because everything after `--` is a file.
-    started
-        .args(words.next())
-        .args(LIMITS)
-        .args(["--format", "json"].iter().filter(|_| !command.starts_with("export")));
+    started.args(words.next()).args(LIMITS).args(["--format", "json"]);
     for word in words {
         match word {
             "P" => started.arg(program),

@@ -169,8 +169,7 @@ impl Watchdog {
     fn answer(&self, bound: Bound, Output { diagnostics, headline, fallback, .. }: &Output) -> Option<Exit> {
         let Request { command, files, format, output_file, is_silent, .. } = &self.request;
         // Standard output is for a picture or a program then, and not for the verdict.
-        let draws =
-            ["export", "fmt"].contains(&&**command) || !matches!(format, Format::Text | Format::Json | Format::Sarif);
+        let draws = command == "fmt" || !matches!(format, Format::Text | Format::Json | Format::Sarif);
         let format = if draws || output_file.is_some() { Format::Text } else { *format };
         if std::io::stderr().is_terminal() {
             // Remove the line that shows the progress of the search.

@@ -4,7 +4,7 @@
 //!
 //! - `01` text and syntax, `02` names, columns and types, `03` locations, `04` safety, time and stratification
 //! - `05` facts and network, `06` usage and files, `07` schedules and witnesses, `08` runtime errors
-//! - `09` fault injection, `10` component graphs, `11` export, `12` unknown inputs
+//! - `09` fault injection, `10` component graphs, `12` unknown inputs
 //! - `13` points of order, `14` coordination, `15` artifacts, `16` pictures, `17` lattices, `18` shorthands
 //! - `19` logs, `20` the page in the browser, `21` timers, inputs, history and roles, `22` assumptions and lemmas
 
@@ -88,7 +88,6 @@ macro_rules! table {
 mod artifacts;
 mod coordination;
 mod environment;
-mod export;
 mod faults;
 mod files;
 mod flow;
@@ -107,9 +106,9 @@ mod table;
 mod unknowns;
 
 pub use {
-    artifacts::*, coordination::*, environment::*, export::*, faults::*, files::*, flow::*, large_searches::*,
-    lattices::*, lints::*, logs::*, pictures::*, points::*, premises::*, roles::*, searching::*, serving::*,
-    shorthands::*, table::Entry, table::TABLE, unknowns::*,
+    artifacts::*, coordination::*, environment::*, faults::*, files::*, flow::*, large_searches::*, lattices::*,
+    lints::*, logs::*, pictures::*, points::*, premises::*, roles::*, searching::*, serving::*, shorthands::*,
+    table::Entry, table::TABLE, unknowns::*,
 };
 
 table! {

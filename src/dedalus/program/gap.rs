@@ -124,16 +124,6 @@ pub const FLOW: Gap = Gap {
     instead: "annotate the components in the YAML file, or use `check`",
 };
 
-/// `export`.
-pub const EXPORT: Gap = Gap {
-    subject: "`export`",
-    lacks: &[
-        (&[Construct::Compounds], "the other languages have only integers and symbols"),
-        (WORDS, "the translations describe runs with fixed inputs, without timers and faults"),
-    ],
-    instead: "`explore` accepts every program, and `prove --certificate` writes a proof in SMT-LIB",
-};
-
 /// `run --semantics stratified`.
 pub const STRATIFIED: Gap = Gap {
     subject: "`run --semantics stratified`",
@@ -163,14 +153,13 @@ pub const UNKNOWN_CONSTANTS: Gap = Gap {
 };
 
 /// All gaps. The other commands support every construct.
-pub const ALL: [&Gap; 11] = [
+pub const ALL: &[&Gap] = &[
     &ROUNDS,
     &ASYNCHRONOUS_FAULTS,
     &COORDINATE,
     &RECLAIM,
     &EQUIV,
     &FLOW,
-    &EXPORT,
     &STRATIFIED,
     &POINTS,
     &UNKNOWN_INPUTS,

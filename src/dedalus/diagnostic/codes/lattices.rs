@@ -45,10 +45,10 @@ table! {
          wrong: lattice votes(Who: set);         votes(n1, {ann});\n\
          right: lattice votes(Node, Who: set);   votes(n1, {ann});";
     NO_LATTICES = "E1709", "a command that does not support columns that merge",
-        "`export` cannot translate columns that merge, tuples, sets and maps, because other tools do not have them. The same \
-         is true of a program with unknown inputs. All other commands support them.\n\n\
-         wrong: watershed export --to asp votes.ded\n\
-         right: watershed explore votes.ded";
+        "A search with unknown inputs (`?x`) supports neither columns that merge nor tuples, sets and maps, because its solver\n\
+         has only integers and symbols.\n\n\
+         wrong: watershed check votes.ded\n\
+         right: watershed check --valuation '?x == 1' votes.ded";
     WRONG_VALUE = "E0804", "a value that is not the expected set or map",
         "In a reachable step, a rule reads the elements of a value that is neither a set nor a map, merges a value into a\n\
          column of another type, adds up a set with a negative element, or gives two values to one key of a map. The\n\

@@ -32,7 +32,7 @@ table! {
         "A fact with a body stands for one fact for each way in which the body is true at the node of the head. This one\n\
          stands for none. Check the names in the body, and that the location of the head is a node.";
     FACTS_DEPEND_ON_INSTANCE = "E2128", "a question about all instances, with facts that depend on the instance",
-        "`flow`, `--up-to` and the export of proof obligations take the facts of derived relations as fixed. If such a fact\n\
+        "`flow` and `--up-to` take the facts of derived relations as fixed. If such a fact\n\
          has a body, each instance has other ones. Use `prove`, or try other sizes with `--const`. Or let a rule give the first\n\
          state: `start()@1; term(0) :- start();`. After a restart, this rule needs a twin that reads `restarted()`.";
 }
