@@ -71,8 +71,6 @@ fn pages_in_a_browser() {
     page(&directory, "violated.html", &["check", "benchmarks/programs/paxos/mutant-no-promise-check.ded"], 1);
     let kafka = "benchmarks/programs/faults/kafka.ded";
     page(&directory, "faults.html", &["faults", kafka, "--eot", "6", "--eff", "4", "--crashes", "1"], 1);
-    let register = "benchmarks/programs/faults/register.ded";
-    page(&directory, "async.html", &["faults", register, "--async", "--omissions", "0"], 1);
     let takeover = "benchmarks/programs/paxos/takeover.ded";
     page(&directory, "explored.html", &["explore", "benchmarks/programs/kvs/diverging.ded"], 1);
     page(&directory, "bound.html", &["explore", takeover, "--no-reduction", "--max-states", "300"], 3);

@@ -97,7 +97,6 @@ fn each_command_refuses_exactly_its_gaps() {
         ("coordinate P", "", &[&gap::COORDINATE]),
         ("conform P LOG", "", &[]),
         ("faults P", "", &[&gap::ROUNDS]),
-        ("faults P --async", "", &[&gap::ASYNCHRONOUS_FAULTS]),
         ("reclaim P", "", &[&gap::RECLAIM]),
         ("equiv P -- P", "", &[&gap::EQUIV]),
         ("flow GRAPH", "", &[&gap::FLOW]),

@@ -286,6 +286,6 @@ commands! {
     equiv "equiv" 8
     coordinate "coordinate --max-states=50" 12
     reclaim "reclaim --max-states=100" 8
-    faults "faults --async --max-states=500" 8
+    faults "faults --eot=4 --max-states=500" 8
     conform "conform" 8
 }

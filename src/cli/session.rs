@@ -218,7 +218,7 @@ impl Session {
         let (inputs, resolving) = (options.inputs(), self.resolving(&options.reading));
         match &options.reading.instance {
             None => self.loaded(valued(read(&inputs, &resolving), options)),
-            Some(instance) => self.loaded(read_given(&inputs, &resolving, instance).0),
+            Some(instance) => self.loaded(read_given(&inputs, &resolving, instance)),
         }
     }
 

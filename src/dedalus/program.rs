@@ -27,7 +27,7 @@ pub use crate::value::{Constant, SymbolId, Symbols, Value};
 pub use delivery::Delivery;
 pub use environment::Environment;
 pub use fact::{Fact, InitialFact, LocatedFact, NodeId, When};
-pub use faults::{Affected, Fault, FaultKind, FaultLimits, FaultSite};
+pub use faults::{Affected, Fault, FaultKind, FaultLimits};
 pub use feature::Feature;
 pub use order::Order;
 pub use premises::{Premise, Premises, WrittenFact};

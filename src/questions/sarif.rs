@@ -23,7 +23,6 @@ use dedalus::diagnostic::{Code, Diagnostic};
 use dedalus::escape::uri;
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
-use report::document::Headline;
 use semantics::budget::Bound;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -148,21 +147,13 @@ fn of_points(case: &Case<'_>) -> Vec<Finding> {
 
 /// Returns the findings of `faults`.
 pub fn of_faults(program: &Program, question: &Question, answer: &faults::Answer) -> Vec<Finding> {
-    of_fault_verdict(answer.verdict, &faults::view::headline(program, question, answer))
-}
-
-/// Returns the findings of `faults --async`.
-pub fn of_asynchronous_faults(answer: &faults::asynchronous::Answer) -> Vec<Finding> {
-    of_fault_verdict(answer.verdict, &faults::view::asynchronous::headline(answer))
-}
-
-fn of_fault_verdict(verdict: faults::Verdict, headline: &Headline) -> Vec<Finding> {
-    let (rule, title, level) = match verdict {
+    let (rule, title, level) = match answer.verdict {
         faults::Verdict::Certified => return Vec::new(),
         faults::Verdict::Inconclusive(bound) => return vec![of_bound(bound)],
         faults::Verdict::Counterexample => ("counterexample", "a run with faults violates the specification", "error"),
         faults::Verdict::Vacuous => ("vacuous", "the run without faults has nothing to check", "warning"),
     };
+    let headline = faults::view::headline(program, question, answer);
     let message = format!("{}: {}", headline.verdict, headline.meaning);
     vec![Finding { rule, title: title.to_string(), level, message, places: Vec::new() }]
 }

@@ -9,7 +9,6 @@ pub mod channels;
 pub mod divergence;
 pub mod eval;
 pub mod log;
-pub mod outcome;
 pub mod replay;
 pub mod simulate;
 pub mod snapshot;

@@ -60,16 +60,16 @@ pub fn read_bare(inputs: &[Input], options: &resolve::Options) -> (Read, Option<
     (read, bare)
 }
 
-/// Like [`read_trees`], but replaces the network and the input facts by an instance that a user wrote.
-pub fn read_given(inputs: &[Input], options: &resolve::Options, instance: &str) -> (Read, Vec<Ast>) {
+/// Like [`read()`], but replaces the network and the input facts by an instance that a user wrote.
+pub fn read_given(inputs: &[Input], options: &resolve::Options, instance: &str) -> Read {
     let loaded = load(inputs);
     // The nodes that can fail are nodes of the instance.
     let faults = resolve::Faults { nodes: None, ..options.faults.clone() };
     let mut read = read_loaded(with_facts(loaded.clone(), options), &resolve::Options { faults, ..options.clone() });
-    let Some((program, _)) = &read.program else { return (read, Vec::new()) };
-    let (given, trees) = Bare::new(&loaded, program, options).with_given(instance);
+    let Some((program, _)) = &read.program else { return read };
+    let given = Bare::new(&loaded, program, options).with_given(instance);
     read.diagnostics.extend(given.diagnostics);
-    (Read { diagnostics: read.diagnostics, ..given }, trees)
+    Read { diagnostics: read.diagnostics, ..given }
 }
 
 /// Like [`read()`], but also returns the program with its unknown inputs. There may be none.

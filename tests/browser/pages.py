@@ -232,7 +232,7 @@ def sixty_steps_on_six_nodes(browser):
 
 
 def other_pages_open(browser):
-    for name in ["violated.html", "faults.html", "coordinate.html", "explored.html", "replayed.html", "async.html", "bound.html"]:
+    for name in ["violated.html", "faults.html", "coordinate.html", "explored.html", "replayed.html", "bound.html"]:
         page = Page(browser, name)
         assert page.page.locator("h1").count() == 1 and page.page.locator("main section").count() >= 2, name
         targets = page.page.eval_on_selector_all("a[href^='#']", "all => all.filter(one => !document.getElementById(one.getAttribute('href').slice(1))).map(one => one.outerHTML)")

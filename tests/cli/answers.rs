@@ -234,7 +234,6 @@ fn quiet_is_one_line_and_no_warning() {
         &["check", program, "--up-to", "nodes<=1, facts<=1"],
         &["replay", program, "--schedule", "a"],
         &["faults", program, "--eot", "3"],
-        &["faults", program, "--async"],
         &["equiv", program, "--", program],
         &["flow", &corpus("flow/ads-poor-rules.yaml")],
     ] {

@@ -38,11 +38,8 @@ const FURTHER: &[&str] = &[
 ];
 
 /// Further commands for programs with a fault specification.
-const FAULTS: [&str; 3] = [
-    "faults F --sweep --eot 3 --crashes 1 --timeout 0.2",
-    "faults F --eot 4 --eff 2 --crashes 1 --all --timeout 0.2",
-    "faults F --async --max-states 50 --timeout 0.1",
-];
+const FAULTS: [&str; 2] =
+    ["faults F --sweep --eot 3 --crashes 1 --timeout 0.2", "faults F --eot 4 --eff 2 --crashes 1 --all --timeout 0.2"];
 
 struct Seen {
     validators: BTreeMap<&'static str, Validator>,

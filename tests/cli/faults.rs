@@ -140,72 +140,17 @@ fn a_fact_is_explained_in_the_run_in_which_it_matters() {
 }
 
 #[test]
-fn delivery_orders_and_faults_together() {
-    let order = faults("register", &["--async", "--omissions", "0"]);
-    assert_eq!(order.code, Some(1), "{}", order.stderr);
-    assert!(order.stdout.starts_with("counterexample: post(r1, "), "{}", order.stdout);
-    assert!(order.stdout.contains("--async --omissions 0 --witness bad.json"), "{}", order.stdout);
-
-    let directory = tempfile::tempdir().expect("a directory");
-    let witness = directory.path().join("bad.json");
-    let [witness, program] =
-        [witness.clone(), witness.with_extension("faults.ded")].map(|path| path.display().to_string());
-    let lost = faults("retry", &["--async", "--crashes", "1", "--witness", &witness, "--format", "json"]);
-    let json = lost.json();
-    assert_eq!((lost.code, &json["verdict"], &json["basis"]), (Some(1), &"counterexample".into(), &"searched".into()));
-    let found = &json["counterexample"];
-    assert_eq!(["omissions", "crashes"].map(|kind| found[kind].as_array().map(Vec::len)), [Some(0), Some(1)]);
-    assert!(found["minimal"] == true && found["lost"][0].is_string(), "{found}");
-    let kept = std::fs::read_to_string(&program).expect("the program with its faults");
-    assert!(kept.ends_with(found["with_faults"].as_str().expect("a program")), "{kept}");
-    let replayed = watershed(&["replay", &program, "--schedule", &witness]);
-    assert_eq!(replayed.code, Some(0), "{}", replayed.stderr);
-    assert!(replayed.stdout.starts_with("reproduced: a run that violates `finally never lost`"), "{}", replayed.stdout);
-
-    // The claim of a witness file is checked: here, the run is the same, but the property is another.
-    std::fs::write(&program, kept.replace(", notin post(", ", notin pre(")).expect("a file");
-    let denied = watershed(&["replay", &program, "--schedule", &witness]);
-    assert_eq!(denied.code, Some(1), "{}", denied.stderr);
-    assert!(denied.stdout.starts_with("not-reproduced"), "{}", denied.stdout);
-
-    let certified = faults("redundant", &["--async", "--duplications", "1", "-q"]);
-    assert_eq!(
-        certified.stdout,
-        "certified: no run with at most 1 omission, 1 duplication violates the specification\n"
-    );
-    let sarif = faults("best-effort", &["--async", "--format", "sarif"]).json();
-    assert_eq!(sarif["runs"][0]["results"][0]["ruleId"], "counterexample");
-    let bound = faults("flux", &["--async", "--max-states", "500", "--format", "json"]);
-    assert_eq!((bound.code, &bound.json()["basis"]), (Some(3), &"bound:states".into()));
-}
-
-#[test]
-fn options_for_rounds_are_refused_with_async() {
-    let refused = |program: &str, options: &[&str], code: &str| {
-        let output = faults(program, &[&["--async"], options].concat());
-        assert_eq!(output.code, Some(2), "{options:?}: {}", output.stdout);
-        assert!(output.stderr.contains(code), "{options:?}: {}", output.stderr);
-    };
-    refused("retry", &["--eot", "4"], "cannot be used with");
-    refused("retry", &["--crash-effect", "sends"], "E0901");
-    refused("retry", &["--omissions", "few"], "E0607");
-    refused("retry", &["--faulty", "nobody"], "`--faulty` names `nobody`");
-    // These options have no effect on synchronous rounds, so they are refused there.
-    for option in [["--omissions", "1"], ["--restarts", "1"], ["--duplications", "1"], ["--faulty", "a"]] {
-        for rounds in [&[][..], &["--eot", "4"], &["--sweep"]] {
-            let output = faults("retry", &[&option[..], rounds].concat());
-            assert_eq!(output.code, Some(2), "{option:?} {rounds:?}");
-            assert!(output.stderr.contains("needs `--async`"), "{}", output.stderr);
-        }
+fn options_of_check_are_usage_errors() {
+    let of_runs = ["--omissions=1", "--restarts=1", "--duplications=1", "--faulty=a", "--witness=bad.json"];
+    let of_searches = ["--max-transitions=9", "--threads=1", "--no-reduction", "--reduce=eager"];
+    for option in of_runs.into_iter().chain(of_searches) {
+        let output = faults("retry", &[option]);
+        assert_eq!(output.code, Some(2), "{option}");
+        assert!(output.stderr.contains("unexpected argument"), "{option}: {}", output.stderr);
     }
-    let rounds = "nodes a, b; p(a)@1; q(N) :- p(N), q(b); q(b); s(X) :- p(a), q(b); r(N) :- s(N)@1; pre(a) :- p(a); post(a) :- p(a), notin r(a);";
-    let output = with_input(&["faults", "-", "--async"], rounds);
-    assert!(output.stderr.contains("error[E"), "{}", output.stderr);
-    let errs = "nodes a, b; p(a, 0)@1; m(b, V)@async :- p(a, V); q(N, V)@next :- m(N, V); q(N, V)@next :- q(N, V);
-        pre(V) :- q(_, V); post(V) :- q(_, W), V == 1 / W;";
-    let output = with_input(&["faults", "-", "--async"], errs);
-    assert_eq!(output.code, Some(2), "{}", output.stdout);
-    assert!(output.stderr.contains("divides by zero"), "{}", output.stderr);
+    let help = watershed(&["faults", "--help"]).stdout;
+    let words: Vec<&str> = help.split_whitespace().collect();
+    assert!(words.join(" ").contains("watershed check --omissions 1"), "{help}");
 }
 
 /// Without an explicit location, `pre` is at the client and `post` at a replica. So their tuples are never equal.
@@ -228,29 +173,10 @@ fn a_specification_at_two_nodes_is_explained() {
     assert_eq!((together.code, together.stderr.as_str()), (Some(0), ""));
 }
 
-/// After a restart, a node has its durable facts, and its `@1` facts hold again.
-#[test]
-fn restarted_nodes_keep_durable_facts() {
-    let text = "nodes a, b; write(#a, x)@1; copy(#b, X)@async :- write(X); copy(X)@next :- copy(X);
-        sent(X) :- write(#a, X); sent(X)@next :- sent(X); up(#b)@1; up()@next :- up(), notin off(); off(#b)@next :- off(#b);
-        pre(#a, X) :- sent(#a, X); post(#a, X) :- copy(#b, X), up(#b);";
-    let ask = |durable: &str, options: &[&str]| {
-        let options = [&["faults", "-", "--async", "--omissions", "0", "--restarts", "1"], options].concat();
-        with_input(&options, &format!("{text} {durable}")).code
-    };
-    assert_eq!(ask("", &[]), Some(1));
-    assert_eq!(ask("durable sent;", &[]), Some(1));
-    assert_eq!(ask("durable sent, copy;", &[]), Some(0));
-    // If `sent` is lost, `pre` has no fact, so the specification holds. Only node `a` can fail here.
-    assert_eq!(ask("", &["--faulty", "a"]), Some(0));
-}
-
 #[test]
 fn an_instance_replaces_the_programs_own() {
     let members = "nodes a, b; member(a, b); broadcast(a, hello)@1;";
     let output =
         faults("retry", &["--instance", members, "--eot", "4", "--eff", "2", "--crashes", "1", "--format", "json"]);
     assert_eq!(output.json()["nodes"], serde_json::json!(["a", "b"]));
-    let output = faults("retry", &["--instance", members, "--async", "--format", "json"]);
-    assert_eq!((output.code, &output.json()["nodes"]), (Some(0), &serde_json::json!(["a", "b"])));
 }

@@ -9,14 +9,13 @@ use std::path::Path;
 use std::process::{Output, Stdio};
 
 /// Commands that together contain all calls. `%` marks the files that a command writes.
-const COMMANDS: [&str; 16] = [
+const COMMANDS: [&str; 15] = [
     "check outer.ded --witness %runs.json -o %answer",
     "explore search.ded --max-states 300 --no-reduction --checkpoint %new.search",
     "explore search.ded --no-reduction --checkpoint %old.search",
     "prove outer.ded --witness %runs.json",
     "replay marriage.ded --schedule old.json",
     "coordinate marriage.ded --prices prices.toml -o %plan.ded",
-    "faults register.ded --async --omissions 0 --witness %bad.json",
     "flow graph.yaml",
     "fmt --write %wide.ded",
     "fmt --check wide.ded",
@@ -33,9 +32,7 @@ const LONG: &str = "explore long.ded --max-states 150000 --checkpoint %long.sear
 
 /// Creates the files that the commands need.
 fn prepare(at: &Path) {
-    for name in ["papers/marriage.ded", "faults/register.ded"] {
-        std::fs::copy(corpus(name), at.join(Path::new(name).file_name().expect("a name"))).expect("copied");
-    }
+    std::fs::copy(corpus("papers/marriage.ded"), at.join("marriage.ded")).expect("copied");
     file(at, "outer.ded", "include \"marriage.ded\";");
     file(at, "search.ded", &order_recording(5));
     let items: String = (0..8).map(|x| format!("item(#s, m{x})@1;")).collect();
@@ -147,7 +144,7 @@ fn every_call_fails_once_and_the_files_of_the_user_stay() {
                 let now = contents(at);
                 let is_output = |path: &Path| {
                     let name = path.file_name().expect("a name").to_string_lossy();
-                    written.contains(&&*name) || ["bad.faults.ded", "results.md"].contains(&&*name)
+                    written.contains(&&*name) || name == "results.md"
                 };
                 let altered = now.iter().filter(|&(path, text)| before.get(path) != Some(text) && !is_output(path));
                 wrong.extend(altered.map(|(path, _)| format!("{call} alters or leaves {}", path.display())));

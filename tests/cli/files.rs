@@ -64,7 +64,7 @@ fn an_output_never_replaces_a_file_that_the_command_reads() {
         "coordinate marriage.ded -o marriage.ded",
         "coordinate marriage.ded --prices prices.toml -o prices.toml",
         "coordinate outer.ded -o marriage.ded",
-        "faults outer.ded --async --witness marriage.ded",
+        "faults outer.ded -o marriage.ded",
         "faults marriage.ded -o marriage.ded",
     ] {
         let output = run_in(at, &arguments.split(' ').collect::<Vec<_>>());
@@ -94,27 +94,6 @@ fn every_argument_that_names_a_file_is_an_input_or_an_output() {
         }
     }
     assert_eq!(seen.len(), known.len(), "{seen:?}");
-}
-
-#[test]
-fn the_program_of_a_fault_replaces_only_what_the_command_wrote() {
-    let directory = directory();
-    let at = directory.path();
-    copied(at, "faults/register.ded");
-    let before = std::fs::read(at.join("register.ded")).expect("a file");
-    let ask = ["faults", "register.ded", "--async", "--omissions", "0", "--witness", "register.json"];
-    for _ in 0..2 {
-        assert_eq!(run_in(at, &ask).code, Some(1));
-        assert_eq!(std::fs::read(at.join("register.ded")).expect("a file"), before);
-        let replayed = run_in(at, &["replay", "register.faults.ded", "--schedule", "register.json"]);
-        assert_eq!(replayed.code, Some(0), "{replayed:#?}");
-    }
-    file(at, "register.faults.ded", "nodes a;");
-    let all = contents(at);
-    let refused = run_in(at, &ask);
-    assert_eq!(refused.code, Some(2), "{refused:#?}");
-    assert!(refused.stderr.contains("E0613"), "{}", refused.stderr);
-    assert_eq!(contents(at), all);
 }
 
 #[test]

@@ -121,7 +121,7 @@ fn faulty_names_nodes_of_the_instance() {
     let text = "nodes a, b; to(#a, b)@1; post(#N)@async :- to(N); keep post; pre(N) :- to(N); finally post;";
     let given = ["--instance", "nodes x, y; to(#x, y)@1;", "--omissions", "1", "--faulty", "x"];
     assert_eq!(verdict("check", &given, text), "violated");
-    assert_eq!(verdict("faults", &["--async", "--omissions", "1", "--faulty", ""], text), "E0901");
+    assert_eq!(verdict("check", &["--omissions", "1", "--faulty", ""], text), "E0901");
 }
 
 #[test]

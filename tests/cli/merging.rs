@@ -166,11 +166,11 @@ const ONCE_WRONG: [(&str, i32, &str, &str); 9] = [
         mine(#a, {1, 2, 3})@1; mine(#b, {4, 5, 6})@1; done() :- t(N), N >= 1;",
     ),
     (
-        "faults --async --duplications 1",
+        "check --omissions 1 --duplications 1",
         0,
-        "certified",
+        "holds: ",
         "nodes a, b; lattice s(N: max); m(#a, 1)@1; s(N) :- m(N); keep s; s(#b, N)@async :- s(#a, N);
-        pre(#b) :- s(#b, _); post(#b) :- s(#b, _);",
+        pre(#b) :- s(#b, _); post(#b) :- s(#b, _); lost(#b) :- pre(#b), notin post(#b); finally never lost;",
     ),
     (
         "check --no-theorems --up-to nodes<=1",

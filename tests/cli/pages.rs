@@ -63,9 +63,6 @@ fn every_command_that_has_something_to_look_at_writes_a_page() {
     assert!(!confluent.contains("Run 2") && confluent.contains("✓"), "nothing to compare where it is confluent");
     let faults = page(&["faults", &corpus("faults/best-effort.ded")]);
     assert!(faults.contains("lost in round 1") && faults.contains("Without faults"));
-    assert!(
-        page(&["faults", &corpus("faults/register.ded"), "--async", "--omissions", "0"]).contains("finally never lost")
-    );
     let bound = page(&["explore", &corpus("paxos/takeover.ded"), "--no-reduction", "--max-states", "40"]);
     assert!(bound.contains("Try "));
     let warned = page(&["explore", &corpus("papers/flip-flop.ded"), "--max-states", "1"]);

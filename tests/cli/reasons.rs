@@ -57,8 +57,8 @@ fn a_seal_holds_after_a_restart() {
     assert_eq!(with_input(&["check", "-"], later).code, Some(0));
     assert_eq!(with_input(&["check", "-", "--restarts", "1"], later).code, Some(1));
     let promised = "nodes a; keep r, s; e(#a)@1; r() :- e(); s() :- e(); seal r() :- s(); pre(#a, 1) :- r(#a);
-        post(#a, 1) :- r(#a);";
-    let output = with_input(&["faults", "--async", "--omissions", "0", "--restarts", "1", "-"], promised);
+        post(#a, 1) :- r(#a); lost(#a, X) :- pre(#a, X), notin post(#a, X); finally never lost;";
+    let output = with_input(&["check", "-", "--property", "lost", "--restarts", "1"], promised);
     assert_eq!(output.code, Some(0), "{output:#?}");
 }
 

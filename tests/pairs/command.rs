@@ -100,10 +100,7 @@ impl Command {
         let mut execution = self.execute(directory, case, operands)?;
         execution.wrote_witness = directory.join("witness.json").exists();
         if execution.wrote_witness {
-            // `faults` writes a program of its own, which contains the instance.
-            let (program, case) =
-                if self.name() == "faults" { ("witness.faults.ded", &Case::new()) } else { ("p.ded", case) };
-            let replayed = replay.execute(directory, case, &[program, "--schedule=witness.json"])?;
+            let replayed = replay.execute(directory, case, &["p.ded", "--schedule=witness.json"])?;
             let is_limited = ingredients(case).any(|ingredient| ingredient.flag() == Some("--max-facts"));
             if replayed.output.code != Some(0) && !(is_limited && replayed.output.code == Some(3)) {
                 let Output { stdout, stderr, .. } = replayed.output;

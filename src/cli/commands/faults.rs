@@ -1,19 +1,15 @@
-//! `watershed faults`: lineage-driven fault injection in synchronous rounds, and, with `--async`, faults together with
-//! every message order.
-
-mod asynchronous;
+//! `watershed faults`: lineage-driven fault injection in synchronous rounds.
 
 use crate::commands::Exit;
 use crate::session::answer;
 use crate::session::format::{Format, PageOptions};
-use crate::session::options::{FaultOptions, LimitOptions, Limits, ProgramOptions, count};
+use crate::session::options::{Limits, ProgramOptions, RoundLimitOptions, count};
 use crate::session::{Session, no_nodes};
 use clap::ValueEnum;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Expr, Fact, HeadTerm, NegatedTerm, Program, Rule, Spelling, Term, Value, resolve};
 use dedalus::schedule::parse::parse_global_fact;
 use dedalus::source::SourceMap;
-use dedalus::syntax::ast::Ast;
 use questions::answer::{DiagnosticObject, Statistics};
 use questions::answer::{FaultsObject, WhyObject};
 use questions::faults::judge::Tuple;
@@ -31,8 +27,7 @@ use semantics::budget::Budget;
 use semantics::eval::EvalError;
 use serde::Serialize;
 use std::collections::BTreeSet;
-use std::path::PathBuf;
-use verify::read::{read_given, read_trees};
+use verify::read::{read, read_given};
 
 /// The default of `--eot` for a sweep.
 const SWEPT_ROUNDS: u64 = 10;
@@ -45,20 +40,12 @@ const SWEPT_ROUNDS: u64 = 10;
     post(#client, X) :- stored(#a, X), stored(#b, X);\n\n\
     Examples:\n  \
     watershed faults --eot 6 --eff 4 --crashes 1 program.ded\n  \
-    watershed faults --sweep program.ded\n  \
-    watershed faults --async --omissions 2 program.ded\n\n\
-    `watershed check --omissions 1 --crashes 1` checks `never`, `finally` and the outcome with faults.")]
+    watershed faults --sweep program.ded\n\n\
+    Rounds fix the order of messages. To combine faults with every message order, state the specification as\n\
+    a `finally never` property and run `watershed check --omissions 1 --crashes 1`.")]
 pub struct Arguments {
     #[command(flatten)]
     program: ProgramOptions,
-    /// Check asynchronous runs instead of synchronous rounds: a few faults together with every message order.
-    /// One omission is allowed by default. Of the options for faults, rounds have only `--crashes`
-    #[arg(long = "async", conflicts_with_all = ["eot", "eff", "sweep", "why"])]
-    pub asynchronous: bool,
-    /// Save a run that violates the specification to this file, such as `bad.json`, and the program with its
-    /// specification as a property to `bad.faults.ded`. Needs `--async`
-    #[arg(long, value_name = "FILE")]
-    witness: Option<PathBuf>,
     /// Number of rounds (EOT, end of time). The specification is checked in the last round [default: 3; 10 with
     /// `--sweep`]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
@@ -67,9 +54,12 @@ pub struct Arguments {
     /// `--sweep`]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     eff: Option<String>,
-    /// Effect of a crash in rounds. With `--async`, a crashed node always stops [default: sends]
-    #[arg(long = "crash-effect", alias = "crash", value_enum, value_name = "EFFECT")]
-    crash: Option<Crash>,
+    /// Maximum number of nodes that crash [default: 0]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    crashes: Option<String>,
+    /// Effect of a crash
+    #[arg(long = "crash-effect", alias = "crash", value_enum, value_name = "EFFECT", default_value_t = Crash::Sends)]
+    crash: Crash,
     /// Condition under which a run is a counterexample
     #[arg(long, value_enum, default_value_t = Judging::Invariant)]
     verdict: Judging,
@@ -85,11 +75,9 @@ pub struct Arguments {
     #[arg(long, value_name = "FACT")]
     why: Option<String>,
     #[command(flatten)]
-    faults: FaultOptions,
-    #[command(flatten)]
     page: PageOptions,
     #[command(flatten)]
-    limits: LimitOptions,
+    limits: RoundLimitOptions,
 }
 
 /// The effect of a crash (`--crash-effect`).
@@ -112,25 +100,22 @@ pub enum Judging {
 
 /// Runs `watershed faults`.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
-    if arguments.asynchronous {
-        return asynchronous::run(arguments, session);
-    }
     let names = arguments.program.names();
     let mut wrong = Vec::new();
     let specification = specification(arguments, &mut wrong);
-    wrong.extend(needs_async(arguments));
-    let limits = arguments.limits.limits().map_err(|more| wrong.extend(more));
+    let limits = arguments.limits.limits(&mut wrong);
     session.report_without_span(&wrong);
-    let (Some(specification), Ok(limits), true) = (specification, limits, wrong.is_empty()) else {
-        return None;
-    };
+    let specification = specification.filter(|_| wrong.is_empty())?;
     let budget = limits.budget(session);
     let options = resolve::Options { synchronous: true, ..session.resolving(&arguments.program.reading) };
-    let (sources, program, _) = read_as(arguments, &options, session)?;
+    let (sources, program) = read_as(arguments, &options, session)?;
     session.require(&sources, &unfit(&program, options.nodes.is_some()))?;
     let asked = arguments.why.as_deref().map(|text| parse_global_fact(&program, "--why", text)).transpose();
     let asked = asked.map_err(|(text, mistakes)| session.report(&text, &mistakes)).ok()?;
-    let rule = rule(arguments);
+    let rule = match arguments.verdict {
+        Judging::Invariant => VerdictRule::Invariant,
+        Judging::Baseline => VerdictRule::Baseline,
+    };
     let most = if arguments.all { most(&limits) } else { 1 };
     let question = Question { specification, rule, most, patience: PATIENCE };
     let answered = if arguments.sweep {
@@ -146,57 +131,20 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     Some(session.answer(&Found { files: names, sources, program, question, answer, sweep, why }))
 }
 
-/// Returns a diagnostic for the first option that has an effect only with `--async`.
-fn needs_async(arguments: &Arguments) -> Option<Diagnostic> {
-    let options = [
-        ("--omissions", arguments.faults.omissions.is_some()),
-        ("--restarts", arguments.faults.restarts.is_some()),
-        ("--duplications", arguments.faults.duplications.is_some()),
-        ("--faulty", arguments.faults.faulty.is_some()),
-        ("--witness", arguments.witness.is_some()),
-    ];
-    let (option, _) = options.into_iter().find(|(_, is_given)| *is_given)?;
-    let message = format!("`{option}` needs `--async`");
-    Some(Diagnostic::new(codes::FAULT_PARAMETERS, message).help(
-        "add `--async`, and remove `--eot`, `--eff` and `--sweep`; or limit the faults of synchronous rounds with `--eff` \
-         and `--crashes`",
-    ))
-}
-
-fn exit_of(verdict: Verdict) -> Exit {
-    match verdict {
-        Verdict::Certified => Exit::Yes,
-        Verdict::Counterexample => Exit::No,
-        Verdict::Inconclusive(bound) => Exit::at(bound),
-        Verdict::Vacuous => Exit::Inconclusive,
-    }
-}
-
-fn rule(arguments: &Arguments) -> VerdictRule {
-    match arguments.verdict {
-        Judging::Invariant => VerdictRule::Invariant,
-        Judging::Baseline => VerdictRule::Baseline,
-    }
-}
-
 /// Reads the program, with the instance that `--instance` gives.
-fn read_as(
-    arguments: &Arguments,
-    options: &resolve::Options,
-    session: &mut Session,
-) -> Option<(SourceMap, Program, Vec<Ast>)> {
+fn read_as(arguments: &Arguments, options: &resolve::Options, session: &mut Session) -> Option<(SourceMap, Program)> {
     if arguments.program.reading.valuation.is_some() {
         let finding = Diagnostic::new(codes::USAGE, "`faults` does not accept `--valuation`");
         return session.reject(finding.help("write the values into the program, or give all facts with `--instance`"));
     }
     let inputs = arguments.program.inputs();
-    let (read, trees) = match &arguments.program.reading.instance {
-        None => read_trees(&inputs, options),
+    let read = match &arguments.program.reading.instance {
+        None => read(&inputs, options),
         Some(instance) => read_given(&inputs, options, instance),
     };
     session.report(&read.sources, &read.diagnostics);
     let (program, _) = read.program.filter(|_| session.check_outputs_are_not_inputs(&read.sources))?;
-    Some((read.sources, program, trees))
+    Some((read.sources, program))
 }
 
 fn most(limits: &Limits) -> usize {
@@ -207,7 +155,7 @@ fn specification(arguments: &Arguments, wrong: &mut Vec<Diagnostic>) -> Option<S
     let (rounds, losing) = if arguments.sweep { (SWEPT_ROUNDS, u64::MAX) } else { (3, 2) };
     let eot = count("--eot", &arguments.eot, wrong).map_or(rounds, |eot| eot as u64);
     let eff = count("--eff", &arguments.eff, wrong).map_or(eot.min(losing), |eff| eff as u64);
-    let crashes = count("--crashes", &arguments.faults.crashes, wrong).unwrap_or(0);
+    let crashes = count("--crashes", &arguments.crashes, wrong).unwrap_or(0);
     let misfit = if eot == 0 {
         Some("`--eot 0` allows no rounds".to_string())
     } else if eff > eot {
@@ -223,8 +171,8 @@ fn specification(arguments: &Arguments, wrong: &mut Vec<Diagnostic>) -> Option<S
         return None;
     }
     let crash_mode = match arguments.crash {
-        None | Some(Crash::Sends) => CrashMode::LosesSends,
-        Some(Crash::Stop) => CrashMode::Stops,
+        Crash::Sends => CrashMode::LosesSends,
+        Crash::Stop => CrashMode::Stops,
     };
     Some(Specification { eot, eff, crashes, crash_mode })
 }
@@ -357,7 +305,12 @@ fn missing(answer: &Answer) -> Option<Fact> {
 
 impl answer::Answer for Found {
     fn exit(&self) -> Exit {
-        exit_of(self.answer.verdict)
+        match self.answer.verdict {
+            Verdict::Certified => Exit::Yes,
+            Verdict::Counterexample => Exit::No,
+            Verdict::Inconclusive(bound) => Exit::at(bound),
+            Verdict::Vacuous => Exit::Inconclusive,
+        }
     }
 
     fn document(&self, _: &Statistics, _: bool) -> Document<'_> {

@@ -108,14 +108,6 @@ impl FaultOptions {
         Ok(ProgramOptions { reading, ..program.clone() })
     }
 
-    /// Like [`Self::limits`], but one omission is the default.
-    ///
-    /// # Errors
-    /// Returns a diagnostic for each invalid number.
-    pub fn limits_or_omission(&self) -> Result<resolve::Faults, Vec<Diagnostic>> {
-        FaultOptions { omissions: self.omissions.clone().or(Some("1".to_string())), ..self.clone() }.limits()
-    }
-
     /// Returns the limits on faults.
     ///
     /// # Errors
@@ -285,6 +277,35 @@ pub struct LimitOptions {
     /// Use only these reductions, such as `eager,symmetry`. If a name is wrong, all are listed [default: all]
     #[arg(long, value_name = "NAMES", allow_hyphen_values = true, help_heading = "Search")]
     pub reduce: Option<String>,
+}
+
+/// Options that limit a search in synchronous rounds, which has no transitions, threads or reductions.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Limits")]
+pub struct RoundLimitOptions {
+    /// Maximum number of runs to simulate for a program with columns that merge, tuples, sets or maps [default: no limit]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    max_states: Option<String>,
+    /// Maximum number of facts in one round [default: 1000000]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    max_facts: Option<String>,
+    #[command(flatten)]
+    resources: ResourceOptions,
+    /// Maximum number of counterexamples that `--all` lists [default: 1000]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    max_models: Option<String>,
+}
+
+impl RoundLimitOptions {
+    /// Parses the options, and adds a diagnostic to `wrong` for each invalid one.
+    pub fn limits(&self, wrong: &mut Vec<Diagnostic>) -> Limits {
+        Limits {
+            max_states: count("--max-states", &self.max_states, wrong),
+            max_facts: count("--max-facts", &self.max_facts, wrong),
+            max_models: count("--max-models", &self.max_models, wrong),
+            ..self.resources.limits(wrong)
+        }
+    }
 }
 
 /// The parsed values of [`LimitOptions`].

@@ -61,7 +61,7 @@ pub fn named(command: &Command, matches: &ArgMatches) -> Result<Vec<Output>, Vec
     for id in OUTPUTS {
         let name = command.get_arguments().find(|argument| argument.get_id() == id).and_then(clap::Arg::get_long);
         for path in paths(id) {
-            let output = Output::new(&format!("--{}", name.unwrap_or(id)), path);
+            let output = Output { option: format!("--{}", name.unwrap_or(id)), path };
             let twice = outputs.iter().find_map(|other| output.meets(&other.path, &other.option));
             let read = INPUTS.iter().flat_map(|id| paths(id)).find_map(|input| output.meets(&input, "the command"));
             wrong.extend(twice.or(read));
@@ -72,11 +72,6 @@ pub fn named(command: &Command, matches: &ArgMatches) -> Result<Vec<Output>, Vec
 }
 
 impl Output {
-    /// Creates the output file that `option` names.
-    pub fn new(option: &str, path: PathBuf) -> Output {
-        Output { option: option.to_string(), path }
-    }
-
     /// Returns an error if this file is the same as `other`, which `user` needs.
     fn meets(&self, other: &Path, user: &str) -> Option<Diagnostic> {
         // Only regular files are replaced, not `/dev/null`, for example.

@@ -17,7 +17,7 @@ pub enum Fault {
 }
 
 /// The kinds of [`Fault`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum FaultKind {
     /// Messages are lost.
     Omission,
@@ -37,17 +37,6 @@ impl FaultKind {
     pub fn name(self) -> &'static str {
         ["omission", "crash", "restart", "duplication"][self as usize]
     }
-}
-
-/// A kind of fault at a node, or on a channel.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct FaultSite {
-    /// The kind.
-    pub kind: FaultKind,
-    /// The node whose step has the fault.
-    pub node: NodeId,
-    /// The addressee of lost or doubled messages. For other faults, this is `node`.
-    pub to: NodeId,
 }
 
 /// The messages that a fault loses or doubles.
@@ -98,12 +87,6 @@ impl Fault {
         }
     }
 
-    /// Returns the site of the fault, which happens in a step of `node`.
-    pub fn site(&self, node: NodeId) -> FaultSite {
-        let to = if let Fault::Omission(to, _) | Fault::Duplication(to, _) = self { *to } else { node };
-        FaultSite { kind: self.kind(), node, to }
-    }
-
     /// Returns whether this is a crash.
     pub fn is_crash(&self) -> bool {
         matches!(self, Fault::Crash(_))
@@ -137,8 +120,8 @@ pub struct FaultLimits {
     pub duplications: u32,
     /// The nodes whose steps can have faults. `None` if all nodes can fail.
     pub nodes: Option<Vec<NodeId>>,
-    /// The sites that have no faults, sorted. This divides the runs among several searches.
-    pub spared: Vec<FaultSite>,
+    /// The channels (sender, addressee) that have no omissions, sorted. This divides the runs among several searches.
+    pub spared: Vec<(NodeId, NodeId)>,
 }
 
 impl FaultLimits {
@@ -150,12 +133,7 @@ impl FaultLimits {
 
     /// Returns whether a message from one node to another can be lost.
     pub fn can_lose(&self, from: NodeId, to: NodeId) -> bool {
-        self.omissions > 0 && from != to && self.can_have(FaultKind::Omission, from, to)
-    }
-
-    /// Returns whether a site can have a fault, as long as the run has fewer than the maximum number.
-    pub fn can_have(&self, kind: FaultKind, node: NodeId, to: NodeId) -> bool {
-        self.allow(node) && self.spared.binary_search(&FaultSite { kind, node, to }).is_err()
+        self.omissions > 0 && from != to && self.allow(from) && self.spared.binary_search(&(from, to)).is_err()
     }
 
     /// Returns the maximum number of faults of a kind.
@@ -163,18 +141,11 @@ impl FaultLimits {
         [self.omissions, self.crashes, self.restarts, self.duplications][kind as usize]
     }
 
-    /// Returns these limits with other maximum numbers.
+    /// Returns these limits without omissions on some further channels.
     #[must_use]
-    pub fn with_max(&self, max: impl Fn(FaultKind) -> u32) -> FaultLimits {
-        let [omissions, crashes, restarts, duplications] = FaultKind::ALL.map(max);
-        FaultLimits { omissions, crashes, restarts, duplications, ..self.clone() }
-    }
-
-    /// Returns these limits without faults at some further sites.
-    #[must_use]
-    pub fn sparing(&self, sites: impl IntoIterator<Item = FaultSite>) -> FaultLimits {
+    pub fn sparing(&self, channels: impl IntoIterator<Item = (NodeId, NodeId)>) -> FaultLimits {
         let mut limits = self.clone();
-        limits.spared.extend(sites);
+        limits.spared.extend(channels);
         limits.spared.sort_unstable();
         limits
     }

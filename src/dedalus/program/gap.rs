@@ -77,19 +77,12 @@ const WORDS: &[Construct] = &[TIMER, MAY, HISTORY, REACHABLE, RESTARTED, CRASHED
 
 /// `faults` in synchronous rounds.
 pub const ROUNDS: Gap = Gap {
-    subject: "`faults` without `--async`",
+    subject: "`faults`",
     lacks: &[
         (&[Construct::Serial], "a round delivers all messages of the round before together"),
         (&[TIMER, MAY, RESTARTED], "only lost messages and crashes make two runs in rounds differ"),
         (&[HISTORY, REACHABLE, CRASHED], "a specification for rounds reads `r(X)@k` and `crash` instead"),
     ],
-    instead: "`check --omissions 1` supports it: write the specification as `finally` properties",
-};
-
-/// `faults --async`.
-pub const ASYNCHRONOUS_FAULTS: Gap = Gap {
-    subject: "`faults --async`",
-    lacks: &[(&[HISTORY], "`pre` and `post` are read from the outcome, which has no history")],
     instead: "`check --omissions 1` supports it: write the specification as `finally` properties",
 };
 
@@ -153,15 +146,5 @@ pub const UNKNOWN_CONSTANTS: Gap = Gap {
 };
 
 /// All gaps. The other commands support every construct.
-pub const ALL: &[&Gap] = &[
-    &ROUNDS,
-    &ASYNCHRONOUS_FAULTS,
-    &COORDINATE,
-    &RECLAIM,
-    &EQUIV,
-    &FLOW,
-    &STRATIFIED,
-    &POINTS,
-    &UNKNOWN_INPUTS,
-    &UNKNOWN_CONSTANTS,
-];
+pub const ALL: &[&Gap] =
+    &[&ROUNDS, &COORDINATE, &RECLAIM, &EQUIV, &FLOW, &STRATIFIED, &POINTS, &UNKNOWN_INPUTS, &UNKNOWN_CONSTANTS];

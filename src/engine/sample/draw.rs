@@ -11,7 +11,7 @@
 use super::run::{Event, Key, Letter, Run};
 use crate::system::asynchronous::local;
 use crate::system::local::Moved;
-use dedalus::program::{FaultKind, FaultLimits, NodeId};
+use dedalus::program::{FaultLimits, NodeId};
 use search::system::Stop;
 
 /// The speed of a step that nothing slows down.
@@ -345,13 +345,10 @@ impl<'w, 'p> Walk<'w, 'p> {
             *left -= u32::from(happens);
             happens.then(|| if random.one_in(2) { u32::MAX } else { random.next() as u32 })
         };
-        let can_have = |left: &FaultLimits, kind, to| left.can_have(kind, NodeId(node), NodeId(to));
-        if can_have(left, FaultKind::Crash, node)
-            && let Some(mask) = happens(&mut left.crashes)
-        {
+        if let Some(mask) = happens(&mut left.crashes) {
             return vec![Event::Crash { mask }];
         }
-        if can_have(left, FaultKind::Restart, node) && happens(&mut left.restarts).is_some() {
+        if happens(&mut left.restarts).is_some() {
             faults.push(Event::Restart);
         }
         let mut previous = None;
@@ -365,9 +362,7 @@ impl<'w, 'p> Walk<'w, 'p> {
                 && let Some(mask) = happens(&mut left.omissions).map(widen)
             {
                 faults.push(Event::Omission { to, mask });
-            } else if can_have(left, FaultKind::Duplication, to)
-                && let Some(mask) = happens(&mut left.duplications).map(widen)
-            {
+            } else if let Some(mask) = happens(&mut left.duplications).map(widen) {
                 faults.push(Event::Duplication { to, mask });
             }
         }

@@ -1,13 +1,10 @@
 //! The JSON object of `faults`.
 
-mod asynchronous;
-
 use crate::answer::{DiagnosticObject, Statistics, WhyObject};
 use crate::faults::{Answer, Counterexample, FaultSet, Question, Sweep};
 use dedalus::program::{Fact, Program};
 use schemars::JsonSchema;
 use serde::Serialize;
-use witness::file::StepObject;
 
 /// The answer of `faults`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -30,7 +27,7 @@ pub struct FaultsObject {
     pub nodes: Vec<String>,
     /// The faults that can happen, and the runs that are searched.
     pub specification: SpecificationObject,
-    /// The number of runs, including the failure-free one. With `--async`, the number of searches.
+    /// The number of runs, including the failure-free one.
     pub runs: u64,
     /// The first minimal counterexample. `null` if there is none.
     pub counterexample: Option<CounterexampleObject>,
@@ -42,9 +39,9 @@ pub struct FaultsObject {
     pub counterexamples: Vec<CounterexampleObject>,
     /// Whether `counterexamples` is complete.
     pub complete: bool,
-    /// The tuples of `pre` in the failure-free run. With `--async`, those that some run without faults has.
+    /// The tuples of `pre` in the failure-free run.
     pub pre: Vec<String>,
-    /// The tuples of `post` in the failure-free run. With `--async`, those that every run without faults has.
+    /// The tuples of `post` in the failure-free run.
     pub post: Vec<String>,
     /// The number of learned clauses. Each one is learned from a run without a violation.
     pub lessons: u64,
@@ -77,26 +74,12 @@ pub struct StageObject {
 /// The faults that can happen, and the runs that are searched.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct SpecificationObject {
-    /// `synchronous` for runs in rounds, or `asynchronous` with `--async`.
-    #[schemars(extend("enum" = ["synchronous", "asynchronous"]))]
-    pub semantics: &'static str,
-    /// The last round of each run. Only for synchronous runs.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub eot: Option<u64>,
-    /// Only messages that are sent before this round can be lost. Only for synchronous runs.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub eff: Option<u64>,
-    /// The maximum number of lost messages. Only for asynchronous runs.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub omissions: Option<usize>,
+    /// The last round of each run.
+    pub eot: u64,
+    /// Only messages that are sent before this round can be lost.
+    pub eff: u64,
     /// The maximum number of crashed nodes.
     pub crashes: usize,
-    /// The maximum number of restarts. Only for asynchronous runs.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub restarts: Option<usize>,
-    /// The maximum number of duplicated messages. Only for asynchronous runs.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub duplications: Option<usize>,
     /// The effect of a crash. `sends`: the messages of the node are lost. `stop`: the node takes no more steps.
     #[schemars(extend("enum" = ["sends", "stop"]))]
     pub crash: &'static str,
@@ -114,59 +97,30 @@ pub struct CounterexampleObject {
     pub crashes: Vec<CrashObject>,
     /// The missing `post` tuples whose `pre` tuples hold.
     pub lost: Vec<String>,
-    /// Whether all runs with fewer of these faults were explored, and none is bad. Only for asynchronous runs.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub minimal: Option<bool>,
-    /// The restarts. Only for asynchronous runs.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub restarts: Option<Vec<CrashObject>>,
-    /// The messages that arrive twice. Only for asynchronous runs.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub duplications: Option<Vec<OmissionObject>>,
-    /// A bad run of the program `with_faults`. Only for asynchronous runs.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub outcome: Option<OutcomeObject>,
-    /// The program with its specification as a property, as text. `check` and `replay` accept it. Only for asynchronous runs.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub with_faults: Option<String>,
 }
 
-/// A run that repeats a loop forever, with facts of a global snapshot that recurs in it.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct OutcomeObject {
-    /// The `pre` facts that hold in the snapshot without their `post` facts.
-    pub holds: Vec<String>,
-    /// These `post` facts.
-    pub lacks: Vec<String>,
-    /// The steps before the loop.
-    pub stem: Vec<StepObject>,
-    /// The steps that repeat forever.
-    #[serde(rename = "loop")]
-    pub cycle: Vec<StepObject>,
-}
-
-/// Messages that are lost or duplicated.
+/// Messages that are lost.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct OmissionObject {
     /// The sender.
     pub from: String,
     /// The addressee.
     pub to: String,
-    /// The round in which the messages are sent. For asynchronous runs, the local step of the sender.
+    /// The round in which the messages are sent.
     pub time: u64,
 }
 
-/// A crash or restart of a node.
+/// A crash of a node.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct CrashObject {
     /// The name of the node.
     pub node: String,
-    /// The first round that the crash affects. For asynchronous runs, the local step of the node in which it happens.
+    /// The first round that the crash affects.
     pub time: u64,
 }
 
 impl FaultsObject {
-    /// Creates the object for an answer about synchronous runs.
+    /// Creates the object for an answer.
     pub fn new(
         program: &Program,
         files: Vec<String>,
@@ -192,13 +146,9 @@ impl FaultsObject {
             },
             nodes: super::nodes(program),
             specification: SpecificationObject {
-                semantics: "synchronous",
-                eot: Some(specification.eot),
-                eff: Some(specification.eff),
-                omissions: None,
+                eot: specification.eot,
+                eff: specification.eff,
                 crashes: specification.crashes,
-                restarts: None,
-                duplications: None,
                 crash: specification.crash_mode.name(),
                 verdict: question.rule.name(),
             },
@@ -238,16 +188,7 @@ impl CounterexampleObject {
     fn new(program: &Program, answer: &Answer, found: &Counterexample) -> Self {
         let (omissions, crashes) = faults(program, &found.faults);
         let lost = answer.judgement.post.map_or_else(Vec::new, |post| shown(program, post, &found.lost));
-        CounterexampleObject {
-            omissions,
-            crashes,
-            lost,
-            minimal: None,
-            restarts: None,
-            duplications: None,
-            outcome: None,
-            with_faults: None,
-        }
+        CounterexampleObject { omissions, crashes, lost }
     }
 }
 

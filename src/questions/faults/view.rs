@@ -1,7 +1,5 @@
 //! The answer of `faults` as a document.
 
-pub mod asynchronous;
-
 use crate::answer::shown_tuples;
 use crate::faults::specification::Fault;
 use crate::faults::why::Why;

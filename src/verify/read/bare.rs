@@ -87,9 +87,9 @@ impl Bare {
         Bare { sources: loaded.sources.clone(), trees, options, needs_mark, kinds, relations, lasting, named }
     }
 
-    /// Returns the program with an instance that a user wrote, and its syntax trees. The text may only contain a
-    /// network and facts of EDB relations, each of its kind.
-    pub(super) fn with_given(&self, text: &str) -> (Read, Vec<Ast>) {
+    /// Returns the program with an instance that a user wrote. The text may only contain a network and facts of EDB
+    /// relations, each of its kind.
+    pub(super) fn with_given(&self, text: &str) -> Read {
         let mut sources = self.sources.clone();
         let file = sources.add(NAME, text);
         let (mut tree, _) = parser::parse(&sources, file);
@@ -97,14 +97,14 @@ impl Bare {
         definitions.apply(&mut tree);
         let misplaced: Vec<Diagnostic> = tree.items.iter().filter_map(|item| self.misplaced(item)).collect();
         if any_error(&misplaced) {
-            return (Read { sources, program: None, diagnostics: misplaced, open: None }, Vec::new());
+            return Read { sources, program: None, diagnostics: misplaced, open: None };
         }
-        let (mut read, trees) = self.read(text, &definitions);
+        let (mut read, _) = self.read(text, &definitions);
         if let Some(excluded) = read.program.as_ref().and_then(|(program, _)| assumptions::broken(program)) {
             read.diagnostics.push(excluded);
             read.program = None;
         }
-        (Read { diagnostics: misplaced.into_iter().chain(read.diagnostics).collect(), ..read }, trees)
+        Read { diagnostics: misplaced.into_iter().chain(read.diagnostics).collect(), ..read }
     }
 
     /// Returns the program with a generated instance: its network and the facts of EDB relations.

@@ -11,7 +11,7 @@
 
 use super::{Simplification, Solver, Subject};
 use crate::knowledge::Knowledge;
-use dedalus::program::{FaultKind, FaultSite, Feature, NodeId, Program};
+use dedalus::program::{Feature, NodeId, Program};
 use engine::eval::ground::Ground;
 use engine::reduce::once::is_repeatable_without_losses;
 use std::collections::BTreeSet;
@@ -52,7 +52,7 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     for lossy in sets(&channels(program, ground), program.faults.omissions as usize)? {
         let pairs = program.node_ids().flat_map(|from| program.node_ids().map(move |to| (from, to)));
         let others = pairs.filter(|channel| !lossy.contains(channel));
-        let faults = program.faults.sparing(others.map(|(node, to)| FaultSite { kind: FaultKind::Omission, node, to }));
+        let faults = program.faults.sparing(others);
         let case = Program { faults, ..program.clone() };
         let earlier = all.as_ref().map(|all| all.figures.progress(all.has_violation())).unwrap_or_default();
         let found = solver.after(earlier, |solver| solver.solve(&case));

@@ -7,7 +7,7 @@
 
 use crate::network::MAX_DELIVERIES;
 use crate::system::cache::Cache;
-use dedalus::program::{FaultKind, FaultLimits, NodeId, Program};
+use dedalus::program::{FaultLimits, NodeId, Program};
 use search::system::Stop;
 use search::words::{SharedSlices, Slices};
 use semantics::budget::Bound;
@@ -165,7 +165,6 @@ impl Ledger {
             return Ok(Vec::new());
         }
         let left = &self.entries.get(entry)[..FAULTS];
-        let can_have = |kind, to| self.limits.can_have(kind, NodeId(node), NodeId(to));
         let mut all = vec![base.clone()];
         for to_one in sent.chunk_by(|a, b| a[0] == b[0]) {
             if self.limits.can_lose(NodeId(node), NodeId(to_one[0][0])) {
@@ -173,15 +172,13 @@ impl Ledger {
             }
             let arriving =
                 |one: &Incidents| to_one.iter().filter(|message| !one.lost.contains(message)).copied().collect();
-            if can_have(FaultKind::Duplication, to_one[0][0]) {
-                extend(&mut all, |one| (one.counts()[1] < left[1]).then(|| arriving(one)), |one| &mut one.doubled)?;
-            }
+            extend(&mut all, |one| (one.counts()[1] < left[1]).then(|| arriving(one)), |one| &mut one.doubled)?;
         }
-        if left[2] > 0 && can_have(FaultKind::Restart, node) {
+        if left[2] > 0 {
             all.extend(all.iter().map(|one| Incidents { restarts: true, ..one.clone() }).collect::<Vec<_>>());
         }
         all.remove(0);
-        if left[3] > 0 && can_have(FaultKind::Crash, node) {
+        if left[3] > 0 {
             let mut crashes = vec![Incidents { crashes: true, ..base.clone() }];
             extend(&mut crashes, |_| Some(sent.to_vec()), |one| &mut one.lost)?;
             crashes.rotate_left(1);

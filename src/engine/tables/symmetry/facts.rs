@@ -6,7 +6,7 @@
 
 use super::{Difference, each_symbol, renamed};
 use crate::reduce::symmetry::exchange;
-use dedalus::program::{FaultSite, NodeId, Program, RelationId, Value, When};
+use dedalus::program::{NodeId, Program, RelationId, Value, When};
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use std::collections::BTreeMap;
 use std::hash::BuildHasher;
@@ -105,9 +105,7 @@ impl Instance<'_> {
         };
         let image = |node: NodeId| [(a, b), (b, a)].into_iter().find(|pair| pair.0 == node).map_or(node, |pair| pair.1);
         let spared = &program.faults.spared;
-        let keeps = |site: &FaultSite| {
-            spared.binary_search(&FaultSite { node: image(site.node), to: image(site.to), ..*site }).is_ok()
-        };
+        let keeps = |&(from, to): &(NodeId, NodeId)| spared.binary_search(&(image(from), image(to))).is_ok();
         same(Difference::Serial, program.is_serial(a) == program.is_serial(b))
             && same(Difference::Faulty, program.faults.allow(a) == program.faults.allow(b))
             && same(Difference::Lossy, spared.iter().all(keeps))

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::reduce::symmetry::exchange;
-use dedalus::program::{Fact, FaultKind, FaultSite, LocatedFact, NodeId, When, resolve};
+use dedalus::program::{Fact, LocatedFact, NodeId, When, resolve};
 use dedalus::syntax::load::{Input, load};
 use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, StepResult};
@@ -195,6 +195,5 @@ fn protocols_have_the_expected_classes() {
 }
 
 fn spare(program: &mut Program, channels: &[(u32, u32)]) {
-    let site = |&(node, to): &(u32, u32)| FaultSite { kind: FaultKind::Omission, node: NodeId(node), to: NodeId(to) };
-    program.faults = program.faults.sparing(channels.iter().map(site));
+    program.faults = program.faults.sparing(channels.iter().map(|&(from, to)| (NodeId(from), NodeId(to))));
 }
