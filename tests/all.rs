@@ -19,7 +19,6 @@ mod coordination_cost;
 mod corpus;
 mod distributed;
 mod editing;
-mod equivalence;
 mod eval;
 mod faults;
 mod features;

@@ -41,7 +41,7 @@ use std::time::Instant;
 use verify::instance::figures::SearchStatistics;
 use verify::read::bare::Bare;
 use verify::read::open::Open;
-use verify::read::{Read, read, read_bare, read_given, read_open};
+use verify::read::{Read, read, read_bare, read_given};
 
 /// The state of one invocation.
 #[derive(Debug)]
@@ -236,15 +236,6 @@ impl Session {
             read.diagnostics.into_iter().filter(|finding| finding.code != codes::VALUES_NEEDED).collect();
         self.report(&read.sources, &others);
         Some(Input::Open(open, read.sources))
-    }
-
-    /// Loads a program with its unknown inputs, if it has any, and without values for them.
-    pub fn load_unvalued(&mut self, options: &ProgramOptions) -> Option<(SourceMap, Open)> {
-        let (read, open) = read_open(&options.inputs(), &self.resolving(&options.reading));
-        let others: Vec<Diagnostic> =
-            read.diagnostics.into_iter().filter(|finding| finding.code != codes::VALUES_NEEDED).collect();
-        self.report(&read.sources, &others);
-        Some((read.sources, open?))
     }
 
     /// Loads a program, and also returns it without its instance.

@@ -50,7 +50,6 @@
 )]
 
 pub mod condition;
-pub mod meet;
 pub mod oracle;
 pub mod possible;
 pub mod reach;

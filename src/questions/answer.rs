@@ -63,7 +63,7 @@ use semantics::budget::Bound;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use verify::instance::figures::SearchStatistics;
-use verify::{Basis, Goal, Ruling, Verdict};
+use verify::{Basis, Goal, Ruling};
 use witness::file::restrictions::FaultLimitsObject;
 use witness::file::{InvariantObject, WitnessObject};
 
@@ -303,7 +303,7 @@ impl CheckObject {
             shrunk: case.minimized.map(MinimizedObject::new),
             instances: case.instances.map(InstancesObject::new),
             instance: case.instance.map(str::to_string),
-            valuations: case.valuations.map(|searched| ValuationsObject::new(searched, Verdict::name)),
+            valuations: case.valuations.map(ValuationsObject::new),
         }
     }
 }

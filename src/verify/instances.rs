@@ -134,7 +134,7 @@ pub fn search_briefly(
     let small = Problem { inputs: Inputs::Given, ..problem.clone() };
     let mut family = Family::new(&small, plan.without_proofs(), budget);
     let mut is_spent = false;
-    let cut = each(&[Subject { program: &problem.program, bare }], bounds, budget, &mut |text| {
+    let cut = each(&problem.program, bare, bounds, budget, &mut |text| {
         is_spent = family.work() > max_work;
         if is_spent {
             return ControlFlow::Break(());
@@ -169,27 +169,19 @@ pub fn search_briefly(
     Ok(FamilyAnswer { answer, found, searched: Some(searched), bound })
 }
 
-/// A program whose instances are enumerated.
-#[derive(Debug, Clone, Copy)]
-pub struct Subject<'a> {
-    /// The program with its own instance.
-    pub program: &'a Program,
-    /// The program without its instance.
-    pub bare: &'a Bare,
-}
-
-/// Calls `judge` with the text of each instance, until it breaks. Two programs get the same instances. Returns the
-/// limit that ended the enumeration, if one did.
+/// Calls `judge` with the text of each instance of `program`, until it breaks. `bare` is the program without its
+/// instance. Returns the limit that ended the enumeration, if one did.
 ///
 /// # Errors
 /// Returns an error if the search is not possible.
 pub fn each(
-    subjects: &[Subject<'_>],
+    program: &Program,
+    bare: &Bare,
     bounds: Bounds,
     budget: &Budget,
     judge: &mut dyn FnMut(&str) -> ControlFlow<()>,
 ) -> Result<Option<Bound>, NotSearched> {
-    let mut universes = universes(subjects, bounds)?;
+    let mut universes = universes(program, &bare.named, bounds)?;
     for facts in 0..=bounds.facts {
         for universe in &mut universes {
             let previous = std::mem::take(&mut universe.level);

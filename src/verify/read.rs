@@ -72,20 +72,6 @@ pub fn read_given(inputs: &[Input], options: &resolve::Options, instance: &str) 
     Read { diagnostics: read.diagnostics, ..given }
 }
 
-/// Like [`read()`], but also returns the program with its unknown inputs. There may be none.
-pub fn read_open(inputs: &[Input], options: &resolve::Options) -> (Read, Option<Open>) {
-    let loaded = with_facts(load(inputs), options);
-    let mut read = read_loaded(loaded.clone(), options);
-    let open = match (read.open.take(), &read.program) {
-        (Some(open), _) => Some(*open),
-        (None, Some((program, analysis))) => {
-            Some(Open::new(loaded, options.clone(), Default::default(), program.clone(), analysis.clone()))
-        }
-        (None, None) => None,
-    };
-    (read, open)
-}
-
 /// Replaces the facts that have a body by plain facts. The resolver accepts only these.
 pub fn with_facts(mut loaded: Loaded, options: &resolve::Options) -> Loaded {
     initial::write_out(&loaded.sources, &mut loaded.trees, options, &mut loaded.diagnostics);
@@ -182,9 +168,7 @@ fn values_needed(unknowns: &Unknowns) -> Diagnostic {
             }
         }
     };
-    finding.help(
-        "choose values with `--valuation '?v == 1, …'`; only `check`, `explore` and `equiv` answer for all values",
-    )
+    finding.help("choose values with `--valuation '?v == 1, …'`; only `check` and `explore` answer for all values")
 }
 
 /// Removes errors about missing items that may only be missing because of a syntax error. These are relations whose

@@ -1,7 +1,7 @@
 //! Answers for all values of unknown inputs. [`logic::symbolic`] divides the values into cases, so that runs cannot
 //! distinguish the values of a case. Each case is decided with one valuation.
 
-pub mod cases;
+mod cases;
 
 use crate::answer::{Answer, RuntimeFailure, Verdict};
 use crate::decision::decide_by_rules;
@@ -18,25 +18,25 @@ use semantics::budget::{Bound, Budget};
 /// A case that needs more transitions waits until the others are decided, because one of them may fail at once.
 const BRIEF: usize = 1 << 16;
 
-/// A case and its result. The result is a [`Verdict`] if the question is about a single program.
+/// A case and its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Decided<V = Verdict> {
+pub struct Decided {
     /// The conditions that define the case, in addition to the program's assumptions. Conditions about which facts are
     /// given come first.
     pub conditions: Vec<String>,
     /// The text of the valuation that was searched.
     pub valuation: String,
     /// The result for the case.
-    pub verdict: V,
+    pub verdict: Verdict,
 }
 
 /// The cases that were searched.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Searched<V = Verdict> {
+pub struct Searched {
     /// The text of the unknown inputs.
     pub unknowns: String,
     /// The decided cases, in the order of the search.
-    pub cases: Vec<Decided<V>>,
+    pub cases: Vec<Decided>,
     /// The index of the case to which the answer belongs. `None` if the answer is about all cases.
     pub answered: Option<usize>,
     /// The limit because of which some cases may be missing.
@@ -45,14 +45,14 @@ pub struct Searched<V = Verdict> {
     pub counts: Counts,
 }
 
-impl<V> Searched<V> {
+impl Searched {
     /// Creates a result without cases.
-    pub fn new(unknowns: String) -> Self {
+    fn new(unknowns: String) -> Self {
         Searched { unknowns, cases: Vec::new(), answered: None, bound: None, counts: Counts::default() }
     }
 
     /// The case to which the answer belongs. `None` if the answer is about all cases.
-    pub fn answered(&self) -> Option<&Decided<V>> {
+    pub fn answered(&self) -> Option<&Decided> {
         self.cases.get(self.answered?)
     }
 
@@ -112,7 +112,7 @@ pub fn search(
     // Returns whether the case is decided. It is not if only the limit of `brief` has left it open.
     let mut decide = |family: &mut Family<'_>, cases: &Cases<'_>, case: &Case, within: &Budget| {
         let valuation = cases.unknowns.show(&case.valuation);
-        let read = cases.with(&case.valuation).pop().expect("internal error: cases of no program");
+        let read = cases.with(&case.valuation);
         let answer = match family.decide(&valuation, &read, within, watcher) {
             Ok(answer) => answer,
             Err((error, _)) => return Err(NoAnswer::RuntimeError(error, Box::new(read), valuation)),

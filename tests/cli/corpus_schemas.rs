@@ -33,7 +33,6 @@ const FURTHER: &[&str] = &[
     "check F --up-to nodes<=1,values<=1,facts<=1 --max-states 50 --timeout 0.1",
     "check F --network fifo --max-states 50 --timeout 0.1",
     "run F --semantics stratified",
-    "equiv F --up-to nodes<=1,values<=1,facts<=1 --max-states 50 --timeout 0.1 -- F",
     "coordinate F --full --max-states 50 --timeout 0.1",
 ];
 

@@ -117,13 +117,10 @@ fn what_each_command_prints_validates() {
     }
     let equiv = validator("equiv");
     let (plain, stamped) = (corpus("papers/overwrite.ded"), corpus("papers/overwrite-stamped.ded"));
-    let (values, unique) = (corpus("unknown/writers.ded"), corpus("unknown/writers-unique.ded"));
     for arguments in [
         &[&plain, "--compare", "value", "--", &stamped][..],
-        &[&plain, "--compare", "value", "--up-to", "facts<=1", "--", &stamped],
-        &[&plain, "--up-to", "facts<=1", "--", &plain],
-        &[&unique, "--", &unique],
-        &[&values, "--max-states", "2", "--no-reduction", "--", &unique],
+        &[&plain, "--", &plain],
+        &[&plain, "--max-states", "2", "--", &plain],
         &[&plain, "--", "no/such.ded"],
     ] {
         let json = watershed(&[&["equiv", "--format", "json"], arguments].concat()).json();

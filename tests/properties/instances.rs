@@ -16,13 +16,13 @@ use verify::instances::{Bounds, search};
 use verify::read::read_bare;
 use verify::{Plan, Problem, Verdict, decide};
 
-pub const BOUNDS: Bounds = Bounds { nodes: 2, values: 2, facts: 2, steps: 1 };
+const BOUNDS: Bounds = Bounds { nodes: 2, values: 2, facts: 2, steps: 1 };
 /// The number of random instances of each program.
 const TRIED: usize = 30;
 
 /// Whether a rule compares values only with `==` and `!=`. Otherwise, instances also differ in the order of new values
 /// among the named ones. The search does not promise to cover that.
-pub fn is_unordered(rule: &Rule) -> bool {
+fn is_unordered(rule: &Rule) -> bool {
     let compares = |condition: &Condition| match condition {
         Condition::Compare { comparator, .. } => matches!(comparator, Comparator::Eq | Comparator::Ne),
         Condition::Bind { .. } | Condition::Member { .. } => true,
@@ -35,7 +35,7 @@ pub fn is_unordered(rule: &Rule) -> bool {
 }
 
 /// Returns random facts at the given nodes. The names of these nodes are also the values of all columns.
-pub fn facts(program: &Program, nodes: &[&str], rng: &mut ChaCha8Rng) -> Vec<String> {
+fn facts(program: &Program, nodes: &[&str], rng: &mut ChaCha8Rng) -> Vec<String> {
     let relations: Vec<_> = program.relations.iter().filter(|of| of.is_edb() && !of.builtin).collect();
     let count = rng.random_range(0..=BOUNDS.facts);
     let mark = if program.spelling == Spelling::Hash { "#" } else { "" };

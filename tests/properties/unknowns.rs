@@ -28,12 +28,12 @@ fn text(model: &Model, rng: &mut ChaCha8Rng) -> String {
 }
 
 /// Returns the text of a model that [`opened`] returned.
-pub fn shown(model: &Model) -> String {
+fn shown(model: &Model) -> String {
     model.text().replace("zzq", "?u")
 }
 
 /// Makes some constants of a model unknown. In the model, an unknown constant is a symbol with a special name.
-pub fn opened(model: &Model, rng: &mut ChaCha8Rng) -> Model {
+fn opened(model: &Model, rng: &mut ChaCha8Rng) -> Model {
     let mut model = model.clone();
     let unknowns = rng.random_range(1..=3);
     let mut columns: Vec<(usize, usize)> = Vec::new();
@@ -56,7 +56,7 @@ pub fn opened(model: &Model, rng: &mut ChaCha8Rng) -> Model {
 }
 
 /// Returns integers and symbols between, below and above the values of the program.
-pub fn candidates(open: &Open) -> (Vec<TermKind>, Vec<TermKind>) {
+fn candidates(open: &Open) -> (Vec<TermKind>, Vec<TermKind>) {
     let mut integers: BTreeSet<i64> = (1..=3).collect();
     let mut symbols: BTreeSet<String> = ["", "a0", "zz"].map(String::from).into();
     let mut constant = |value: Value| match value {
@@ -77,7 +77,7 @@ pub fn candidates(open: &Open) -> (Vec<TermKind>, Vec<TermKind>) {
 }
 
 /// Returns the unknown constants in columns with integers.
-pub fn integral(open: &Open) -> BTreeSet<String> {
+fn integral(open: &Open) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for given in &open.program.facts {
         for (column, &value) in given.fact.values.iter().enumerate() {

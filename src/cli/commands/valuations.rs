@@ -65,7 +65,7 @@ pub fn contradictory() -> Diagnostic {
 }
 
 /// Reports a rule that fails with a runtime error for some values.
-pub fn report_failing_rule(error: &RuntimeFailure, read: &Read, valuation: &str, session: &mut Session) {
+fn report_failing_rule(error: &RuntimeFailure, read: &Read, valuation: &str, session: &mut Session) {
     if let Some((program, _)) = &read.program {
         let finding = runtime_error_diagnostic(program, error)
             .help(format!("it fails for `{valuation}`; exclude such values with `assume`"));

@@ -78,38 +78,18 @@ impl Unknowns {
         self.constants.is_empty() && self.facts.is_empty()
     }
 
-    /// Combines the unknown inputs of two programs that get the same valuation.
-    ///
-    /// Constants with the same name are identical, and so are facts with the same text. The assumptions of both
-    /// programs apply.
+    /// Returns the same unknown inputs, but only the first of several `maybe` facts with the same text.
     #[must_use]
-    pub fn joined(&self, other: &Unknowns) -> Unknowns {
-        let mut joined = Unknowns::default();
-        for one in [self, other] {
-            for (name, span) in &one.constants {
-                if !joined.constants.iter().any(|(known, _)| known == name) {
-                    joined.constants.push((name.clone(), *span));
-                }
-            }
-            for fact in &one.facts {
-                if joined.fact(fact).is_none() {
-                    joined.facts.push(fact.clone());
-                }
-            }
-            joined.assumptions.extend(one.assumptions.iter().cloned());
-        }
-        joined
+    pub fn distinct(&self) -> Unknowns {
+        let first = self.facts.iter().enumerate().filter(|&(index, fact)| self.fact(fact) == Some(index));
+        Unknowns { facts: first.map(|(_, fact)| fact.clone()).collect(), ..self.clone() }
     }
 
-    /// Restricts `valuation` to these unknown inputs. `valuation` must belong to `all`, which must include them.
+    /// Converts a valuation of `distinct`, the result of [`Self::distinct`], into one of these unknown inputs.
     #[must_use]
-    pub fn part(&self, all: &Unknowns, valuation: &Valuation) -> Valuation {
-        let value = |(name, _): &(String, Span)| Some((name.clone(), valuation.constants.get(name)?.clone()));
-        let given = |fact: &Atom| all.fact(fact).is_none_or(|index| valuation.given[index]);
-        Valuation {
-            constants: self.constants.iter().filter_map(value).collect(),
-            given: self.facts.iter().map(given).collect(),
-        }
+    pub fn repeated(&self, distinct: &Unknowns, valuation: &Valuation) -> Valuation {
+        let given = |fact: &Atom| distinct.fact(fact).is_none_or(|index| valuation.given[index]);
+        Valuation { constants: valuation.constants.clone(), given: self.facts.iter().map(given).collect() }
     }
 
     /// The index of the first fact with the same text as `atom`.

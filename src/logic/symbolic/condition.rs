@@ -32,7 +32,7 @@ pub enum Question {
 /// A question with its answer.
 pub type Condition = (Question, bool);
 
-/// The unknown constants of a program, or of several programs with the same symbols, and the places of all symbols.
+/// The unknown constants of a program, and the places of all symbols.
 #[derive(Debug, Clone)]
 pub struct Line {
     /// The names of the unknowns, without the question mark. The number of an unknown is its index here.
@@ -50,11 +50,8 @@ pub struct Line {
 }
 
 impl Line {
-    /// Assigns places to the symbols of `programs`, which must have the same symbols. `stand_ins` contains the symbols
-    /// that stand for `unknowns`.
-    pub fn new(programs: &[&Program], unknowns: &Unknowns, stand_ins: &Valuation) -> Self {
-        let program = programs[0];
-        debug_assert!(programs.iter().all(|other| other.symbols == program.symbols));
+    /// Assigns places to the symbols of `program`. `stand_ins` contains the symbols that stand for `unknowns`.
+    pub fn new(program: &Program, unknowns: &Unknowns, stand_ins: &Valuation) -> Self {
         let names: Vec<String> = unknowns.constants.iter().map(|(name, _)| name.clone()).collect();
         let most = names.len().max(1);
         let mut found = Vec::new();
@@ -81,7 +78,7 @@ impl Line {
         }
         let end = next + i128::try_from(most).unwrap_or(0);
         let mut line = Line { names, stand_ins: found, places, end, declarations: String::new(), given: Vec::new() };
-        let integers = line.integers(programs);
+        let integers = line.integers(program);
         for (number, integer) in integers.into_iter().enumerate() {
             let _ = write!(line.declarations, "(declare-const u{number} Int)");
             let end = if integer { SYMBOLS } else { line.end };
@@ -112,11 +109,9 @@ impl Line {
     }
 
     /// Returns for each unknown whether rules expect an integer in a column that contains it.
-    fn integers(&self, programs: &[&Program]) -> Vec<bool> {
+    fn integers(&self, program: &Program) -> Vec<bool> {
         let mut integers = vec![false; self.names.len()];
-        for (program, given) in
-            programs.iter().flat_map(|program| program.facts.iter().map(move |fact| (program, fact)))
-        {
+        for given in &program.facts {
             for (column, &value) in given.fact.values.iter().enumerate() {
                 if let Some(number) = self.unknown(value) {
                     integers[number as usize] |= program.integers[given.fact.relation.0 as usize][column];

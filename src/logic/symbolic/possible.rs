@@ -26,9 +26,6 @@ const MAX_MADE: usize = 40;
 /// The columns of a fact.
 pub type Row = Box<[TermId]>;
 
-/// A possible fact of an output relation.
-pub type Output = (NodeId, RelationId, Row);
-
 /// The terms of a rule's variables.
 type Binding = Vec<Option<TermId>>;
 
@@ -71,11 +68,11 @@ pub struct Derived {
     pub sent: Vec<(NodeId, RelationId, Row)>,
 }
 
-/// Settles the current case of the oracle. Returns the possible facts of output relations.
+/// Settles the current case of the oracle.
 ///
 /// # Errors
 /// Returns the first question with two possible answers, or the limit that was reached.
-pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<Vec<Output>, Halt> {
+pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
     let relevant = relevant(program);
     let mut possible = Possible::new(program, oracle, &relevant, false);
     possible.given()?;
@@ -94,7 +91,7 @@ pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<V
             }
         }
         if possible.count == before {
-            return Ok(possible.outputs());
+            return Ok(());
         }
     }
 }
@@ -222,17 +219,6 @@ impl Possible<'_, '_, '_> {
             }
         }
         Ok(())
-    }
-
-    fn outputs(&self) -> Vec<Output> {
-        let mut outputs = Vec::new();
-        for node in self.program.node_ids() {
-            for &relation in &self.program.outputs {
-                let rows = &self.rows[node.0 as usize][relation.0 as usize].list;
-                outputs.extend(rows.iter().map(|row| (node, relation, row.clone())));
-            }
-        }
-        outputs
     }
 
     fn at(&self, node: Option<NodeId>) -> usize {

@@ -8,7 +8,7 @@
 //! number of copies, so this number never decreases. This adds steps, and leaves none out.
 
 use crate::symbolic::oracle::{Halt, Oracle};
-use crate::symbolic::possible::{Output, Possible, Row, relevant};
+use crate::symbolic::possible::{Possible, Row, relevant};
 use dedalus::program::{NodeId, Program, RelationId, When};
 use rustc_hash::{FxHashMap, FxHashSet};
 use semantics::budget::Bound;
@@ -55,11 +55,11 @@ struct Reach<'p, 'o, 'l> {
     steps: FxHashMap<(NodeId, Local, BTreeSet<Fact>), StepResult>,
 }
 
-/// Settles the current case of the oracle. Returns the facts of output relations that occurred.
+/// Settles the current case of the oracle.
 ///
 /// # Errors
 /// Returns the first question with two possible answers, or the limit that was reached.
-pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<Vec<Output>, Halt> {
+pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
     if !program.observers.is_empty() {
         return Err(Halt::Stopped(Bound::Facts));
     }
@@ -91,14 +91,7 @@ pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<V
             }
         }
     }
-    let mut outputs = Vec::new();
-    for node in program.node_ids() {
-        for &relation in &program.outputs {
-            let met = reach.met[node.0 as usize].get(&relation).into_iter().flatten();
-            outputs.extend(met.map(|row| (node, relation, row.clone())));
-        }
-    }
-    Ok(outputs)
+    Ok(())
 }
 
 impl Reach<'_, '_, '_> {

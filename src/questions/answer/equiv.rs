@@ -1,8 +1,8 @@
 //! The JSON object of `equiv`.
 
-use crate::answer::{DiagnosticObject, InstancesObject, SCHEMA, Statistics, ValuationsObject, nodes, outputs};
+use crate::answer::{DiagnosticObject, SCHEMA, Statistics, nodes, outputs};
 use crate::equiv::EquivCase;
-use crate::equiv::question::{Comparison, Likeness};
+use crate::equiv::question::Comparison;
 use report::words::shown;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -24,8 +24,7 @@ pub struct EquivObject {
     /// `same`, `different` or `inconclusive`.
     #[schemars(extend("enum" = ["same", "different", "inconclusive"]))]
     pub verdict: &'static str,
-    /// `this-instance`. `bounded` if a limit was reached, or if the programs are the same on all small instances
-    /// (`--up-to`).
+    /// `this-instance`, or `bounded` if a limit was reached.
     #[schemars(extend("enum" = ["this-instance", "bounded"]))]
     pub scope: &'static str,
     /// `explored`, or the limit that left the question open.
@@ -39,20 +38,11 @@ pub struct EquivObject {
     pub diagnostics: Vec<DiagnosticObject>,
     /// The costs for both programs together.
     pub statistics: Statistics,
-    /// The number of distinct ultimate models of each program. `null` if the answer covers several instances.
-    pub models: Option<[usize; 2]>,
+    /// The number of distinct ultimate models of each program.
+    pub models: [usize; 2],
     /// A run of one program with an outcome that the other program does not have. `null` if the answer is not
     /// `different`.
     pub difference: Option<DifferenceObject>,
-    /// The small instances that were searched. Only with `--up-to`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub instances: Option<InstancesObject>,
-    /// The small instance on which the programs differ, as a text for `--instance`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub instance: Option<String>,
-    /// The cases of unknown inputs. Only if a program has unknowns whose values are not given.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub valuations: Option<ValuationsObject>,
 }
 
 /// A run of one program with an outcome that the other program does not have.
@@ -61,9 +51,6 @@ pub struct DifferenceObject {
     /// The program of this run: `first` or `second`.
     #[schemars(extend("enum" = ["first", "second"]))]
     pub of: &'static str,
-    /// The values of the unknowns that only this program has, as a text for `--valuation`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub valuation: Option<String>,
     /// The ultimate model of the run, sorted.
     pub model: Vec<String>,
     /// The schedule of the run in the syntax of `replay`.
@@ -85,9 +72,8 @@ impl EquivObject {
             Comparison::Open(bound) => format!("bound:{bound}"),
         };
         let scope = match comparison {
-            Comparison::Different(_) => "this-instance",
-            Comparison::Same if case.instances.is_none() => "this-instance",
-            Comparison::Same | Comparison::Open(_) => "bounded",
+            Comparison::Same | Comparison::Different(_) => "this-instance",
+            Comparison::Open(_) => "bounded",
         };
         let difference = match comparison {
             Comparison::Different(difference) => {
@@ -96,7 +82,6 @@ impl EquivObject {
                 let steps = |records: &[_]| records.iter().map(|record| StepObject::new(of, record)).collect();
                 Some(DifferenceObject {
                     of: ["first", "second"][difference.side],
-                    valuation: case.parts[difference.side].clone(),
                     model: shown(of, &difference.model),
                     schedule: difference.schedule.show(of),
                     stem: steps(stem),
@@ -110,7 +95,7 @@ impl EquivObject {
             command: "equiv",
             program,
             other,
-            verdict: comparison.likeness().name(),
+            verdict: comparison.name(),
             scope,
             basis,
             nodes: nodes(&case.sides[0].program),
@@ -119,9 +104,6 @@ impl EquivObject {
             statistics,
             models: case.compared.models,
             difference,
-            instances: case.instances.map(InstancesObject::new),
-            instance: case.instance.clone(),
-            valuations: case.valuations.as_ref().map(|searched| ValuationsObject::new(searched, Likeness::name)),
         }
     }
 }

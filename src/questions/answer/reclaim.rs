@@ -140,7 +140,7 @@ pub struct ReclaimCheckObject {
     /// Whether they have the same outcomes: `same` or `inconclusive`.
     pub outputs: &'static str,
     /// The number of ultimate models of the new program.
-    pub models: Option<usize>,
+    pub models: usize,
     /// `same` if the new program has no other outcomes with the requested faults, or `inconclusive`. `null` if this was not
     /// checked.
     pub faults: Option<&'static str>,
@@ -156,7 +156,7 @@ impl ReclaimObject {
             peak_exact: stored.is_exact,
             relations: stored.relations.clone(),
         };
-        let same = |compared: &Compared| compared.comparison.likeness().name();
+        let same = |compared: &Compared| compared.comparison.name();
         let kept = case.kept().into_iter().map(|kept| KeptObject {
             relation: kept.relation.to_string(),
             reason: kept.reason.name(),
@@ -205,7 +205,7 @@ impl ReclaimObject {
             grows: written.grows.clone(),
             recheck: answer.checks.as_ref().map(|checks| ReclaimCheckObject {
                 outputs: same(&checks.outputs),
-                models: checks.outputs.models.map(|[_, after]| after),
+                models: checks.outputs.models[1],
                 faults: checks.faults.first().map(|(_, compared)| same(compared)),
             }),
         }

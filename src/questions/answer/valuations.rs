@@ -1,4 +1,4 @@
-//! The cases of unknown inputs, for `check` and `equiv`.
+//! The cases of unknown inputs.
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -30,18 +30,18 @@ pub struct CaseObject {
     pub conditions: Vec<String>,
     /// The values that were explored.
     pub valuation: String,
-    /// The verdict on the case. If two programs are compared, `same` or `different`.
-    #[schemars(extend("enum" = ["confluent", "holds", "diffluent", "violated", "same", "different", "inconclusive"]))]
+    /// The verdict on the case.
+    #[schemars(extend("enum" = ["confluent", "holds", "diffluent", "violated", "inconclusive"]))]
     pub verdict: &'static str,
 }
 
 impl ValuationsObject {
-    /// Converts the results of a search. `name` returns the JSON value of a verdict.
-    pub fn new<V: Copy>(searched: &Searched<V>, name: fn(V) -> &'static str) -> Self {
-        let case = |decided: &Decided<V>| CaseObject {
+    /// Converts the results of a search.
+    pub fn new(searched: &Searched) -> Self {
+        let case = |decided: &Decided| CaseObject {
             conditions: decided.conditions.clone(),
             valuation: decided.valuation.clone(),
-            verdict: name(decided.verdict),
+            verdict: decided.verdict.name(),
         };
         ValuationsObject {
             unknowns: searched.unknowns.clone(),

@@ -3,7 +3,7 @@
 pub mod points;
 mod size;
 pub mod vacuous;
-pub mod valuations;
+mod valuations;
 
 use crate::answer::Statistics;
 use crate::check::Case;

@@ -36,8 +36,7 @@ pub(super) fn on_all(
 ) -> Result<Searched, Failure> {
     let mut searched = Searched { bounds: small.bounds, instances: 0, erring: 0, excluded: 0 };
     let mut failure = None;
-    let subjects = [instances::Subject { program: subject.program, bare: small.bare }];
-    let cut = instances::each(&subjects, small.bounds, budget, &mut |text| {
+    let cut = instances::each(subject.program, small.bare, small.bounds, budget, &mut |text| {
         let (read, trees) = small.bare.trees_with(text);
         let (program, analysis) = verify::family::readable(&read, text);
         if semantics::assumptions::is_excluded(program) {
@@ -91,6 +90,5 @@ pub(super) fn on_all(
 /// # Errors
 /// Returns the reason if they cannot.
 pub fn searchable(program: &dedalus::program::Program, small: Small<'_>, budget: &Budget) -> Result<(), NotSearched> {
-    let subjects = [instances::Subject { program, bare: small.bare }];
-    instances::each(&subjects, small.bounds, budget, &mut |_| ControlFlow::Break(())).map(|_| ())
+    instances::each(program, small.bare, small.bounds, budget, &mut |_| ControlFlow::Break(())).map(|_| ())
 }

@@ -5,9 +5,6 @@
 //! facts, by name. Suppose that only one program has a certain model. The answer shows a run of this program that ends
 //! with the model, replayed with the reference evaluator. The exploration of the other program, or a theorem, shows
 //! that the other program has no run with this model.
-//!
-//! This file compares two programs on one instance. [`super::valuations`] does this for all values of unknown inputs,
-//! and [`super::instances`] for all small instances.
 
 use analysis::{Analysis, analyse};
 use dedalus::program::{Constant, LocatedFact, Program};
@@ -46,21 +43,6 @@ pub enum NotComparable {
     /// The programs have no output in common.
     #[error("there is no relation that both programs derive")]
     Nothing,
-    /// A relation is EDB in one program, and derived in the other.
-    #[error("`{0}` is given in one program and derived in the other, so they cannot be given the same instances")]
-    Derived(String),
-    /// An EDB relation has events in one program, and holds at every step in the other.
-    #[error("`{0}` is an event relation in only one of the programs, so they cannot be given the same instances")]
-    Kind(String),
-    /// An EDB relation has different numbers of columns in the programs.
-    #[error("`{0}` has {1} and {2} columns besides its location, so the programs cannot be given the same instances")]
-    Schema(String, usize, usize),
-    /// An EDB relation whose last column merges differently in the programs.
-    #[error("the last column of `{0}` merges differently, so the programs cannot be given the same instances")]
-    Lattice(String),
-    /// One program writes locations with `#`, and the other in the first column.
-    #[error("only one of the programs writes locations with `#`, so they cannot be given the same instances")]
-    Spelling,
 }
 
 /// A run of one program with an ultimate model that the other program does not have.
@@ -76,28 +58,6 @@ pub struct Difference {
     pub run: LassoRun,
 }
 
-/// The result of a comparison without evidence, for one instance or for all.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Likeness {
-    /// The programs have the same ultimate models.
-    Same,
-    /// The programs have different ultimate models.
-    Different,
-    /// A limit was reached before there was an answer.
-    Inconclusive,
-}
-
-impl Likeness {
-    /// Returns the name of the result in answers.
-    pub fn name(self) -> &'static str {
-        match self {
-            Likeness::Same => "same",
-            Likeness::Different => "different",
-            Likeness::Inconclusive => "inconclusive",
-        }
-    }
-}
-
 /// The result of a comparison, with evidence.
 #[derive(Debug)]
 pub enum Comparison {
@@ -110,12 +70,12 @@ pub enum Comparison {
 }
 
 impl Comparison {
-    /// Returns the result without evidence.
-    pub fn likeness(&self) -> Likeness {
+    /// Returns the name of the result in answers.
+    pub fn name(&self) -> &'static str {
         match self {
-            Comparison::Same => Likeness::Same,
-            Comparison::Different(_) => Likeness::Different,
-            Comparison::Open(_) => Likeness::Inconclusive,
+            Comparison::Same => "same",
+            Comparison::Different(_) => "different",
+            Comparison::Open(_) => "inconclusive",
         }
     }
 }
@@ -125,27 +85,15 @@ impl Comparison {
 pub struct Compared {
     /// The result.
     pub comparison: Comparison,
-    /// The number of ultimate models of each program. `None` if the answer is about several instances.
-    pub models: Option<[usize; 2]>,
+    /// The number of ultimate models of each program.
+    pub models: [usize; 2],
     /// The search statistics for each program.
     pub figures: [SearchStatistics; 2],
 }
 
-impl Compared {
-    /// Returns the answer about several instances if the programs differ on none of them. `figures` has the sums over
-    /// all instances.
-    pub fn of_many(bound: Option<Bound>, figures: [SearchStatistics; 2]) -> Self {
-        let comparison = bound.map_or(Comparison::Same, Comparison::Open);
-        Compared { comparison, models: None, figures }
-    }
-}
-
 /// Returns the outputs to compare. If both programs declare outputs, these must be the same. If one program declares
 /// outputs, the other must have them. Otherwise, these are the outputs that both programs derive.
-///
-/// # Errors
-/// If there is nothing to compare.
-pub fn shared_outputs(programs: [&Program; 2]) -> Result<Vec<String>, NotComparable> {
+fn shared_outputs(programs: [&Program; 2]) -> Result<Vec<String>, NotComparable> {
     let names = |program: &Program| -> Vec<String> {
         program.outputs.iter().map(|&output| program.relation(output).name.clone()).collect()
     };
@@ -183,52 +131,15 @@ pub fn shared_outputs(programs: [&Program; 2]) -> Result<Vec<String>, NotCompara
     if outputs.is_empty() { Err(NotComparable::Nothing) } else { Ok(outputs) }
 }
 
-/// Sets the outputs of both programs to the relations that are compared.
+/// Sets the outputs of both programs to the relations that are compared, and analyzes the programs again.
 ///
 /// # Errors
 /// If there is nothing to compare.
 pub fn align(sides: &mut [Side; 2]) -> Result<(), NotComparable> {
     let outputs = shared_outputs([&sides[0].program, &sides[1].program])?;
-    set_outputs(sides, &outputs);
-    Ok(())
-}
-
-/// Sets the outputs of both programs to `outputs`, and analyzes them again.
-pub fn set_outputs(sides: &mut [Side; 2], outputs: &[String]) {
     for Side { program, analysis } in sides {
         program.outputs = outputs.iter().filter_map(|name| program.relation_named(name)).collect();
         *analysis = analyse(program);
-    }
-}
-
-/// Checks that two programs can have the same instances. If both programs have a relation that is EDB in one of them,
-/// it must be EDB in the other, too. It must also have the same kind and number of columns.
-///
-/// # Errors
-/// The first relation that violates this.
-pub fn share_instances(programs: [&Program; 2]) -> Result<(), NotComparable> {
-    let [first, second] = programs;
-    if first.spelling != second.spelling {
-        return Err(NotComparable::Spelling);
-    }
-    for one in &first.relations {
-        let Some(other) = second.relation_named(&one.name).map(|id| second.relation(id)) else { continue };
-        if !one.is_edb() && !other.is_edb() {
-            continue;
-        }
-        let name = || one.name.clone();
-        if one.is_edb() != other.is_edb() {
-            return Err(NotComparable::Derived(name()));
-        }
-        if one.arity != other.arity {
-            return Err(NotComparable::Schema(name(), one.arity, other.arity));
-        }
-        if one.kind != other.kind {
-            return Err(NotComparable::Kind(name()));
-        }
-        if one.lattice != other.lattice {
-            return Err(NotComparable::Lattice(name()));
-        }
     }
     Ok(())
 }
@@ -285,7 +196,7 @@ pub fn compare_by(
         found.push(answer.known);
     }
     let [first, second] = [0, 1].map(|side: usize| named_models(&sides[side].program, &found[side]));
-    let models = Some([found[0].models_found, found[1].models_found]);
+    let models = [found[0].models_found, found[1].models_found];
     let figures = [found[0].figures, found[1].figures];
     let compared = |comparison| Compared { comparison, models, figures };
     for (side, (own, others)) in [(&first, &second), (&second, &first)].into_iter().enumerate() {

@@ -1,8 +1,7 @@
 //! The answer of `equiv` as a document.
 
-use crate::check::view::valuations::rows_of;
 use crate::equiv::EquivCase;
-use crate::equiv::question::{Comparison, Difference, Likeness};
+use crate::equiv::question::{Comparison, Difference};
 use crate::view;
 use crate::view::advice;
 use dedalus::escape;
@@ -15,16 +14,9 @@ use report::words::{counted, shown};
 pub fn headline(case: &EquivCase) -> Headline {
     match &case.compared.comparison {
         Comparison::Same => {
-            let meaning = match (case.instances, case.compared.models) {
-                (Some(searched), _) => {
-                    let which = if searched.erring > 0 { " in which no rule fails" } else { "" };
-                    format!("in every small instance{which}, both programs have the same outcomes")
-                }
-                (None, Some([1, _])) => "both programs have the same outcome".to_string(),
-                (None, Some([models, _])) => format!("both programs have the same {models} outcomes"),
-                (None, None) => {
-                    "for all values of the unknown inputs, both programs have the same outcomes".to_string()
-                }
+            let meaning = match case.compared.models {
+                [1, _] => "both programs have the same outcome".to_string(),
+                [models, _] => format!("both programs have the same {models} outcomes"),
             };
             Headline::new("same", Tone::Good, meaning)
         }
@@ -52,18 +44,9 @@ pub fn document<'a>(case: &'a EquivCase, statistics: &crate::answer::Statistics)
         let model = shown(&case.sides[difference.side].program, &difference.model);
         rows.push(Row::new("outcome", view::facts(model, "permanently true at the end of this run")));
     }
-    if let Some([first, second]) = case.compared.models {
-        let of = |models: usize| counted(models as u64, "ultimate model");
-        rows.push(Row::new("models", format!("{} of the first program, {} of the second", of(first), of(second))));
-    }
+    let [first, second] = case.compared.models.map(|models| counted(models as u64, "ultimate model"));
+    rows.push(Row::new("models", format!("{first} of the first program, {second} of the second")));
     rows.push(Row::new("compared", format!("the facts of {}", outputs.join(", "))));
-    if let Some(searched) = case.instances {
-        rows.extend(view::instances(searched, case.instance.as_deref()));
-    }
-    if let Some(searched) = &case.valuations {
-        let all = [Likeness::Same, Likeness::Different, Likeness::Inconclusive];
-        rows.extend(rows_of(searched, &all.map(|likeness| (likeness, likeness.name())), false));
-    }
     rows.extend(case.sides.iter().filter_map(|side| view::network(&side.program)).take(1));
     parts.push(view::rows("answer", rows));
     parts.extend(difference.map(|difference| {

@@ -56,7 +56,7 @@ pub struct Compared {
     /// The result.
     pub comparison: Comparison,
     /// The number of ultimate models of each program.
-    pub models: Option<[usize; 2]>,
+    pub models: [usize; 2],
 }
 
 /// The answer of `reclaim`.

@@ -223,7 +223,7 @@ fn storage(before: &Stored, after: &Stored) -> String {
 fn checked(compared: &Compared, same: &str, when: &str) -> String {
     match &compared.comparison {
         Comparison::Same => {
-            let models = compared.models.map_or(0, |[_, after]| after);
+            let [_, models] = compared.models;
             format!("{same} {when} ({})", counted(models as u64, "ultimate model"))
         }
         Comparison::Open(bound) => format!("{when}: no answer, because {}", advice::meaning(*bound)),

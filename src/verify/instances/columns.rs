@@ -9,12 +9,6 @@
 //! image, and both instances have the same verdict. The same is true of nodes that are not named.
 //!
 //! **Tuples, sets and maps.** Their parts have a class of their own. If values are ordered, their parts are ordered, too.
-//!
-//! **Two programs.** If two programs are compared, some columns of both are in the same class: the columns of a
-//! relation that both get as input, and the columns of a relation whose output facts are compared. A value is named if
-//! either program names it, and ordered if either program orders it. So a permutation as above maps the runs of both
-//! programs. It maps the compared output facts of both in the same way. So the programs have the same ultimate models
-//! on an instance exactly if they have the same on its image.
 
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
@@ -40,39 +34,28 @@ pub struct Class {
     pub constants: BTreeSet<Constant>,
 }
 
-/// The classes of the columns of one program, or of two programs that are compared.
+/// The classes of the columns of a program.
 #[derive(Debug, Clone)]
 pub struct Columns {
-    /// For each program and relation, the number of its first column.
-    first: Vec<Vec<usize>>,
+    /// For each relation, the number of its first column.
+    first: Vec<usize>,
     parent: Vec<usize>,
     classes: Vec<Class>,
 }
 
 impl Columns {
     /// Finds the classes. Reads the operational rules, and the facts of derived relations.
-    pub fn of(programs: &[&Program]) -> Self {
+    pub fn of(program: &Program) -> Self {
         let mut columns = Columns { first: Vec::new(), parent: vec![LOCATION], classes: vec![Class::default()] };
-        for program in programs {
-            let places = (program.relations.iter())
-                .map(|relation| {
-                    let first = columns.parent.len();
-                    (0..relation.arity).for_each(|_| _ = columns.new_place());
-                    first
-                })
-                .collect();
-            columns.first.push(places);
+        for relation in &program.relations {
+            columns.first.push(columns.parent.len());
+            (0..relation.arity).for_each(|_| _ = columns.new_place());
         }
-        for (number, program) in programs.iter().enumerate() {
-            Reader { columns: &mut columns, program, number }.read_program();
-            for rule in &program.environment.cancellations {
-                for (own, &column) in rule.columns.iter().enumerate() {
-                    columns.join(columns.place(number, rule.helper, own), columns.place(number, rule.timer, column));
-                }
+        Reader { columns: &mut columns, program }.read_program();
+        for rule in &program.environment.cancellations {
+            for (own, &column) in rule.columns.iter().enumerate() {
+                columns.join(columns.place(rule.helper, own), columns.place(rule.timer, column));
             }
-        }
-        if let [one, other] = programs {
-            columns.compare(one, other);
         }
         columns.order_parts();
         columns
@@ -90,33 +73,19 @@ impl Columns {
         }
     }
 
-    /// Joins the columns that are input of both programs, and the columns that are compared.
-    fn compare(&mut self, one: &Program, other: &Program) {
-        for (index, relation) in (0..).zip(&one.relations) {
-            let Some(twin) = other.relation_named(&relation.name) else { continue };
-            let given = relation.is_edb() && other.relation(twin).is_edb();
-            let compared = one.outputs.contains(&RelationId(index)) && other.outputs.contains(&twin);
-            if (given || compared) && relation.arity == other.relation(twin).arity {
-                for column in 0..relation.arity {
-                    self.join(self.place(0, RelationId(index), column), self.place(1, twin, column));
-                }
-            }
-        }
-    }
-
-    fn place(&self, program: usize, relation: RelationId, column: usize) -> usize {
-        self.first[program][relation.0 as usize] + column
+    fn place(&self, relation: RelationId, column: usize) -> usize {
+        self.first[relation.0 as usize] + column
     }
 
     /// Returns the number and the properties of a column's class.
-    pub fn class(&self, program: usize, relation: RelationId, column: usize) -> (usize, &Class) {
-        let root = self.root(self.place(program, relation, column));
+    pub fn class(&self, relation: RelationId, column: usize) -> (usize, &Class) {
+        let root = self.root(self.place(relation, column));
         (root, &self.classes[root])
     }
 
     /// Whether a column has only integers and symbols.
-    pub fn is_plain(&self, program: usize, relation: RelationId, column: usize) -> bool {
-        self.class(program, relation, column).1.parts.is_none()
+    pub fn is_plain(&self, relation: RelationId, column: usize) -> bool {
+        self.class(relation, column).1.parts.is_none()
     }
 
     /// Returns the number and the properties of the class of locations.
@@ -191,11 +160,10 @@ impl Columns {
     }
 }
 
-/// Collects the classes of one program.
+/// Collects the classes of a program.
 struct Reader<'a> {
     columns: &'a mut Columns,
     program: &'a Program,
-    number: usize,
 }
 
 impl Reader<'_> {
@@ -220,7 +188,7 @@ impl Reader<'_> {
     }
 
     fn place(&self, relation: RelationId, column: usize) -> usize {
-        self.columns.place(self.number, relation, column)
+        self.columns.place(relation, column)
     }
 
     fn name(&mut self, place: usize, value: Value) {

@@ -3,13 +3,10 @@
 //! Relations that no rule reads stay empty, because nothing depends on them. If rules use the values of a column as
 //! locations, the column contains nodes. Otherwise, it contains the constants that rules name there, and as many other
 //! values as the bounds allow. These are new symbols, or 1, 2, … if rules compute with them.
-//!
-//! If two programs are compared, they get the same facts. These belong to the relations that are EDB in one program,
-//! and that the other program does not derive.
 
 use crate::instances::columns::{Class, Columns};
 use crate::instances::enumerate::permutations;
-use crate::instances::{Bounds, NotSearched, Subject};
+use crate::instances::{Bounds, NotSearched};
 use dedalus::lattice::Lattice;
 use dedalus::program::{Constant, Kind, Program, RelationId, Spelling};
 use std::collections::{BTreeMap, BTreeSet};
@@ -60,59 +57,44 @@ struct Given<'a> {
     name: &'a str,
     arity: usize,
     event: bool,
-    /// The number of a program that has the relation, and the relation there.
-    of: (usize, RelationId),
+    id: RelationId,
 }
 
-/// Returns the possible facts for each number of nodes.
+/// Returns the possible facts for each number of nodes. Every network has the nodes in `named`.
 ///
 /// # Errors
 /// Returns an error if small instances cannot be searched.
-pub fn universes(subjects: &[Subject<'_>], bounds: Bounds) -> Result<Vec<Universe>, NotSearched> {
-    let programs: Vec<&Program> = subjects.iter().map(|subject| subject.program).collect();
-    if programs.iter().any(|program| !program.observers.is_empty() || !program.synchronous.is_empty()) {
+pub fn universes(program: &Program, named: &BTreeSet<String>, bounds: Bounds) -> Result<Vec<Universe>, NotSearched> {
+    if !program.observers.is_empty() || !program.synchronous.is_empty() {
         return Err(NotSearched::Observers);
     }
-    let named: BTreeSet<String> = subjects.iter().flat_map(|subject| subject.bare.named.iter().cloned()).collect();
     if named.len() > bounds.nodes {
         return Err(NotSearched::Nodes(named.len()));
     }
-    let columns = Columns::of(&programs);
+    let columns = Columns::of(program);
     let mut given: Vec<Given<'_>> = Vec::new();
-    for (number, program) in programs.iter().enumerate() {
-        for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
-            let is_new = given.iter().all(|known| known.name != relation.name);
-            let is_built_in = program.relation_named(&relation.name).is_none_or(|id| program.is_built_in(id));
-            if relation.is_edb()
-                && !relation.builtin
-                && !is_built_in
-                && is_new
-                && programs.iter().any(|of| reads(of, &relation.name))
-            {
-                let event = relation.kind == Kind::Event;
-                given.push(Given { name: &relation.name, arity: relation.arity, event, of: (number, id) });
-            }
+    for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
+        if relation.is_edb() && !relation.builtin && !program.is_built_in(id) && reads(program, id) {
+            let event = relation.kind == Kind::Event;
+            given.push(Given { name: &relation.name, arity: relation.arity, event, id });
         }
     }
     let is_plain = |relation: &&Given<'_>| {
-        let (program, id) = relation.of;
-        let lattice = &programs[program].relation(id).lattice;
+        let lattice = &program.relation(relation.id).lattice;
         lattice.as_ref().is_none_or(|lattice| matches!(lattice, Lattice::Max | Lattice::Min))
-            && (0..relation.arity).all(|column| columns.is_plain(program, id, column))
+            && (0..relation.arity).all(|column| columns.is_plain(relation.id, column))
     };
     if let Some(relation) = given.iter().find(|relation| !is_plain(relation)) {
         return Err(NotSearched::Compound(relation.name.to_string()));
     }
-    let mark = if programs.iter().any(|program| program.spelling == Spelling::Hash) { "#" } else { "" };
-    let reserved: Vec<String> = programs.iter().flat_map(|program| program.constant_names.clone()).collect();
+    let mark = if program.spelling == Spelling::Hash { "#" } else { "" };
     (named.len().max(1)..=bounds.nodes)
-        .map(|nodes| universe(&columns, &given, &named, &reserved, bounds, nodes, mark))
+        .map(|nodes| universe(&columns, &given, named, &program.constant_names, bounds, nodes, mark))
         .collect()
 }
 
 /// Whether a rule or a property of a program reads a relation.
-fn reads(program: &Program, name: &str) -> bool {
-    let Some(id) = program.relation_named(name) else { return false };
+fn reads(program: &Program, id: RelationId) -> bool {
     program.properties.iter().any(|property| property.relation == id)
         || program.rules.iter().any(|rule| {
             rule.positive.iter().any(|atom| atom.relation == id) || rule.negative.iter().any(|atom| atom.relation == id)
@@ -139,10 +121,7 @@ fn universe(
     let alike = if class.ordered { names.len() } else { named.len() };
     let mut values: BTreeMap<usize, Values> = BTreeMap::new();
     values.insert(location, Values { names, alike });
-    let class_of = |relation: usize, column: usize| -> (usize, &Class) {
-        let (program, id) = given[relation].of;
-        columns.class(program, id, column)
-    };
+    let class_of = |relation: usize, column: usize| -> (usize, &Class) { columns.class(given[relation].id, column) };
     for (index, relation) in given.iter().enumerate() {
         for column in 0..relation.arity {
             let (number, class) = class_of(index, column);

@@ -4,7 +4,7 @@ use crate::read::Read;
 use crate::read::bare::declarations;
 use analysis::{Analysis, analyse};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Program, Spelling, SymbolId, resolve};
+use dedalus::program::{Program, Spelling, resolve};
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{ItemKind, TermKind};
 use dedalus::syntax::expand::Definitions;
@@ -39,31 +39,6 @@ impl Open {
         analysis: Analysis,
     ) -> Self {
         Open { loaded, options, unknowns, stand_ins, program, analysis }
-    }
-
-    /// Prepares two programs for a comparison. Returns their common unknown inputs, a valuation with a new symbol for
-    /// each constant, and both programs. The programs have these outputs and the symbols of both.
-    pub fn side_by_side(pair: [&Open; 2], outputs: &[String]) -> (Unknowns, Valuation, [Open; 2]) {
-        let unknowns = pair[0].unknowns.joined(&pair[1].unknowns);
-        let stand_ins = unknowns.stand_ins(&[&pair[0].loaded.trees[..], &pair[1].loaded.trees].concat());
-        let named = pair.iter().flat_map(|open| {
-            let symbols = &open.program.symbols;
-            (0..symbols.len() as u32).map(|id| symbols.name(SymbolId(id)).to_string())
-        });
-        let standing = stand_ins.constants.values().filter_map(|value| value.symbol().map(str::to_string));
-        let symbols: Vec<String> = named.chain(standing).collect();
-        let again = pair.map(|open| {
-            let options =
-                resolve::Options { outputs: Some(outputs.to_vec()), symbols: symbols.clone(), ..open.options.clone() };
-            let part = open.unknowns.part(&unknowns, &stand_ins);
-            let mut again = Open { options, stand_ins: part.clone(), ..open.clone() };
-            let (program, analysis) = again.with(&part).program.unwrap_or_else(|| {
-                panic!("internal error: a program that cannot be read again with other outputs: {outputs:?}")
-            });
-            (again.program, again.analysis) = (program, analysis);
-            again
-        });
-        (unknowns, stand_ins, again)
     }
 
     /// Returns the program with the values of a valuation. Its network and the kinds of its relations are the same as
@@ -113,19 +88,11 @@ impl Open {
         kept
     }
 
-    /// Reads the text of a valuation.
+    /// Reads the text of a valuation. It can use the `const` declarations of the program.
     ///
     /// # Errors
     /// Returns a diagnostic that says what is wrong with the text.
     pub fn valuation(&self, text: &str) -> Result<Valuation, Vec<Diagnostic>> {
-        self.valuation_of(&self.unknowns, text)
-    }
-
-    /// Reads the text of a valuation of `unknowns`. It can use the `const` declarations of this program.
-    ///
-    /// # Errors
-    /// Returns a diagnostic that says what is wrong with the text.
-    pub fn valuation_of(&self, unknowns: &Unknowns, text: &str) -> Result<Valuation, Vec<Diagnostic>> {
         let mut sources = SourceMap::new();
         let file = sources.add("<valuation>", text.to_string());
         let (mut literals, diagnostics) = parser::parse_body(&sources, file);
@@ -135,8 +102,8 @@ impl Open {
         }
         let definitions = Definitions::of(&self.loaded.trees);
         literals.iter_mut().for_each(|literal| Visitor(|part| definitions.replace(part)).literal(literal));
-        let valuation = unknowns.read(&literals).map_err(wrong)?;
-        match unknowns.broken(&valuation) {
+        let valuation = self.unknowns.read(&literals).map_err(wrong)?;
+        match self.unknowns.broken(&valuation) {
             Some(assumption) => Err(wrong(format!("these values do not satisfy the assumption `{assumption}`"))),
             None => Ok(valuation),
         }

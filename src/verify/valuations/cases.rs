@@ -1,6 +1,6 @@
-//! Enumerates the cases of unknown inputs. The runs of a program cannot distinguish the values of a case. If two
-//! programs are compared, a case has the same values for both.
+//! Enumerates the cases of unknown inputs. The runs of a program cannot distinguish the values of a case.
 
+use crate::family::readable;
 use crate::read::Read;
 use crate::read::open::Open;
 use analysis::Analysis;
@@ -8,10 +8,9 @@ use dedalus::program::Program;
 use dedalus::program::environment::Word;
 use dedalus::syntax::unknowns::{Unknowns, Valuation};
 use logic::symbolic::condition::{Line, show};
-use logic::symbolic::meet::meet;
 use logic::symbolic::oracle;
 use logic::symbolic::oracle::{Counts, Halt, Oracle};
-use logic::symbolic::possible::{Output, relevant};
+use logic::symbolic::possible::relevant;
 use logic::symbolic::values::values;
 use logic::symbolic::{possible, reach};
 use semantics::budget::{Bound, Budget};
@@ -41,10 +40,10 @@ pub enum Next {
     Stop,
 }
 
-/// The cases of one program, or of two programs with the same symbols.
+/// The cases of a program.
 #[derive(Debug)]
 pub struct Cases<'a> {
-    opens: Vec<&'a Open>,
+    open: &'a Open,
     /// The unknown inputs. Each fact occurs once.
     pub unknowns: Unknowns,
     stand_ins: Valuation,
@@ -57,20 +56,11 @@ pub struct Cases<'a> {
 }
 
 impl<'a> Cases<'a> {
-    /// Creates the cases of one program.
+    /// Creates the cases of a program.
     pub fn of(open: &'a Open, budget: &'a Budget) -> Self {
-        let unknowns = open.unknowns.joined(&Unknowns::default());
+        let unknowns = open.unknowns.distinct();
         let stand_ins = Valuation { given: vec![true; unknowns.facts.len()], ..open.stand_ins.clone() };
-        Cases::new(vec![open], unknowns, stand_ins, budget)
-    }
-
-    /// Creates the cases of two programs, as returned by [`Open::side_by_side`].
-    pub fn of_pair(pair: &'a [Open; 2], unknowns: &Unknowns, stand_ins: &Valuation, budget: &'a Budget) -> Self {
-        Cases::new(pair.iter().collect(), unknowns.clone(), stand_ins.clone(), budget)
-    }
-
-    fn new(opens: Vec<&'a Open>, unknowns: Unknowns, stand_ins: Valuation, budget: &'a Budget) -> Self {
-        Cases { opens, unknowns, stand_ins, budget, counts: Counts::default(), bound: None, unsettled: 0 }
+        Cases { open, unknowns, stand_ins, budget, counts: Counts::default(), bound: None, unsettled: 0 }
     }
 
     /// Whether a solver has found out that no values satisfy the assumptions.
@@ -78,8 +68,7 @@ impl<'a> Cases<'a> {
         if self.unknowns.assumptions.is_empty() {
             return false;
         }
-        let programs: Vec<&Program> = self.opens.iter().map(|open| &open.program).collect();
-        let line = Line::new(&programs, &self.unknowns, &self.stand_ins);
+        let line = Line::new(&self.open.program, &self.unknowns, &self.stand_ins);
         Oracle::new(&line, self.budget).is_possible(&[]) == Ok(false)
     }
 
@@ -87,9 +76,9 @@ impl<'a> Cases<'a> {
     ///
     /// # Errors
     /// Returns the first error of `decide`.
-    pub fn each<E>(&mut self, decide: &mut dyn FnMut(&mut Self, &Case) -> Result<Next, E>) -> Result<bool, E> {
+    pub fn each<E>(&mut self, decide: &mut dyn FnMut(&Self, &Case) -> Result<Next, E>) -> Result<bool, E> {
         let mut any = false;
-        for given in Given::of(&self.opens, &self.unknowns) {
+        for given in Given::of(&self.open.program, &self.unknowns) {
             let (some, next) = self.with_facts(&given, decide)?;
             any |= some;
             if next == Next::Stop || self.is_over() {
@@ -104,13 +93,13 @@ impl<'a> Cases<'a> {
     }
 
     /// Records that a limit was reached.
-    pub fn stopped(&mut self, bound: Option<Bound>) {
+    fn stopped(&mut self, bound: Option<Bound>) {
         self.bound = self.bound.or(bound);
     }
 
-    /// Returns each program with the values of a valuation.
-    pub fn with(&self, valuation: &Valuation) -> Vec<Read> {
-        self.opens.iter().map(|open| open.with(&open.unknowns.part(&self.unknowns, valuation))).collect()
+    /// Returns the program with the values of a valuation.
+    pub fn with(&self, valuation: &Valuation) -> Read {
+        self.open.with(&self.open.unknowns.repeated(&self.unknowns, valuation))
     }
 
     /// Decides the cases in which exactly these facts are given. Returns whether there are any cases, and whether to
@@ -118,12 +107,12 @@ impl<'a> Cases<'a> {
     fn with_facts<E>(
         &mut self,
         given: &[bool],
-        decide: &mut dyn FnMut(&mut Self, &Case) -> Result<Next, E>,
+        decide: &mut dyn FnMut(&Self, &Case) -> Result<Next, E>,
     ) -> Result<(bool, Next), E> {
         let facts = Valuation { given: given.to_vec(), ..self.stand_ins.clone() };
         let read = self.with(&facts);
-        let programs: Vec<&Program> = read.iter().map(|read| &readable(read).0).collect();
-        let line = Line::new(&programs, &self.unknowns, &facts);
+        let (program, _) = readable(&read, &self.unknowns.show(&facts));
+        let line = Line::new(program, &self.unknowns, &facts);
         let mut oracle = Oracle::new(&line, self.budget);
         match oracle.is_possible(&[]) {
             Ok(true) => {}
@@ -141,7 +130,7 @@ impl<'a> Cases<'a> {
                 break;
             }
             oracle.case = case;
-            let settled = self.decide_conditions(&programs, &mut oracle);
+            let settled = self.decide_conditions(program, &mut oracle);
             if let Err(Halt::Open(question)) = settled {
                 oracle.counts.split += 1;
                 cases.extend([false, true].map(|answer| oracle.case.with(question, answer)));
@@ -162,9 +151,9 @@ impl<'a> Cases<'a> {
                 }
             };
             let names = line.names.iter().cloned();
-            let constants = names.zip(values(programs[0], &line, &places)).collect();
+            let constants = names.zip(values(program, &line, &places)).collect();
             let valuation = Valuation { constants, given: given.to_vec() };
-            let conditions = self.conditions(given, &oracle, programs[0]);
+            let conditions = self.conditions(given, &oracle, program);
             next = decide(self, &Case { conditions, valuation, unsettled })?;
             if next == Next::Stop || self.is_over() {
                 break;
@@ -178,21 +167,13 @@ impl<'a> Cases<'a> {
         Ok((true, next))
     }
 
-    /// Settles the oracle's case for all programs. For two programs, also settles which of their output facts are
-    /// equal.
-    fn decide_conditions(&self, programs: &[&Program], oracle: &mut Oracle<'_>) -> Result<(), Halt> {
+    /// Settles the oracle's case.
+    fn decide_conditions(&self, program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
         // Without unknown constants, a case has a single valuation.
         if self.unknowns.constants.is_empty() {
             return Ok(());
         }
-        let mut outputs = Vec::new();
-        for (open, program) in self.opens.iter().zip(programs) {
-            outputs.push(settle_one(&open.analysis, program, oracle)?);
-        }
-        match (programs, outputs.as_slice()) {
-            (&[first, second], [one, other]) => meet([first, second], [one, other], oracle),
-            _ => Ok(()),
-        }
+        settle(&self.open.analysis, program, oracle)
     }
 
     /// Returns the text of the conditions of the oracle's case.
@@ -205,11 +186,11 @@ impl<'a> Cases<'a> {
     }
 }
 
-type Way = fn(&Program, &mut Oracle<'_>) -> Result<Vec<Output>, Halt>;
+type Way = fn(&Program, &mut Oracle<'_>) -> Result<(), Halt>;
 
 /// Settles the oracle's case with one of two methods, and tries the other if the first reaches a limit. If a program
 /// has counters, the method that takes steps comes first, because the other one would not end.
-fn settle_one(analysis: &Analysis, program: &Program, oracle: &mut Oracle<'_>) -> Result<Vec<Output>, Halt> {
+fn settle(analysis: &Analysis, program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
     if program.environment.words.iter().any(|(word, _)| *word != Word::Reachable) {
         return Err(Halt::Stopped(Bound::Solver));
     }
@@ -236,14 +217,9 @@ struct Given {
 }
 
 impl Given {
-    fn of(opens: &[&Open], unknowns: &Unknowns) -> Self {
-        let relevant: Vec<Vec<bool>> = opens.iter().map(|open| relevant(&open.program)).collect();
-        let named = |name: &str| {
-            opens.iter().zip(&relevant).any(|(open, relevant)| {
-                let own = open.unknowns.facts.iter().any(|fact| fact.name.text == name);
-                own && open.program.relation_named(name).is_none_or(|relation| relevant[relation.0 as usize])
-            })
-        };
+    fn of(program: &Program, unknowns: &Unknowns) -> Self {
+        let relevant = relevant(program);
+        let named = |name: &str| program.relation_named(name).is_none_or(|relation| relevant[relation.0 as usize]);
         let facts = unknowns.facts.iter().enumerate();
         let matters = facts.filter(|(_, fact)| named(&fact.name.text)).map(|(i, _)| i).collect();
         Given { matters, next: Some(vec![false; unknowns.facts.len()]) }
@@ -272,15 +248,4 @@ fn bound_of(halt: Halt) -> Option<Bound> {
         Halt::Stopped(bound) => Some(bound),
         Halt::Open(_) => None,
     }
-}
-
-/// Returns the program that was read with a valuation.
-///
-/// # Panics
-/// Panics if it has errors. That is an internal error.
-pub fn readable(read: &Read) -> &(Program, Analysis) {
-    read.program.as_ref().unwrap_or_else(|| {
-        let why: Vec<&str> = read.diagnostics.iter().map(|finding| finding.message.as_str()).collect();
-        panic!("internal error: a valuation whose program cannot be read: {}", why.join("; "))
-    })
 }

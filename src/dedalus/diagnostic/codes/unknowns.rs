@@ -11,7 +11,7 @@ table! {
          right: put(#r, ?u); put(#r, ?t); assume ?u == ?t + 1;";
     VALUES_NEEDED = "E1202", "unknown inputs where values are needed",
         "This command needs one instance, but the program has unknown constants, or facts that may or may not be\n\
-         given. `check`, `explore` and `equiv` answer for all values. For other commands, choose the values:\n\
+         given. `check` and `explore` answer for all values. For other commands, choose the values:\n\
          `--valuation '?v == 1, p(#a), notin q(#a)'`.";
     BAD_VALUATION = "E1203", "a valuation that does not fit the program",
         "A valuation gives each unknown constant one value, and says for each `maybe` fact whether it is given. It\n\
@@ -31,8 +31,5 @@ table! {
     NOT_COMPARABLE = "E1207", "programs that cannot be compared",
         "`equiv P -- Q` compares the outputs of both programs. If the programs declare outputs, both must declare\n\
          the same relations. Otherwise, the relations that both programs derive are compared. The relations need\n\
-         the same columns in both programs. `--compare` selects other relations.\n\
-         With `--up-to`, both programs get the same input facts. So an input relation (EDB) of one program\n\
-         must not be derived in the other. It needs the same columns in both programs, and must be an event\n\
-         relation in both or in neither. Both programs must write locations in the same way.";
+         the same columns in both programs. `--compare` selects other relations.";
 }

@@ -11,12 +11,6 @@ const MAX_CASES: usize = 12;
 
 /// Returns the rows about unknown inputs. `lists_cases` adds a row for each case.
 pub fn rows(searched: &Searched, lists_cases: bool) -> Vec<Row> {
-    let all = [Verdict::Confluent, Verdict::Holds, Verdict::Diffluent, Verdict::Violated, Verdict::Inconclusive];
-    rows_of(searched, &all.map(|verdict| (verdict, verdict.name())), lists_cases)
-}
-
-/// Returns the same rows for any kind of verdict, with the names of the verdicts.
-pub fn rows_of<V: Copy + PartialEq>(searched: &Searched<V>, names: &[(V, &str)], lists_cases: bool) -> Vec<Row> {
     let mut rows = vec![Row::new("unknown", searched.unknowns.as_str())];
     if let Some(found) = searched.answered() {
         rows.push(Row::new("case", conditions(found)));
@@ -26,10 +20,10 @@ pub fn rows_of<V: Copy + PartialEq>(searched: &Searched<V>, names: &[(V, &str)],
         return rows;
     }
     let mut summary = counted(searched.cases.len() as u64, "case");
-    for (verdict, name) in names {
-        let cases = searched.cases.iter().filter(|case| case.verdict == *verdict).count();
+    for verdict in [Verdict::Confluent, Verdict::Holds, Verdict::Diffluent, Verdict::Violated, Verdict::Inconclusive] {
+        let cases = searched.cases.iter().filter(|case| case.verdict == verdict).count();
         if cases > 0 {
-            let _ = write!(summary, ", {cases} {name}");
+            let _ = write!(summary, ", {cases} {}", verdict.name());
         }
     }
     if let Some(bound) = searched.bound {
@@ -38,8 +32,7 @@ pub fn rows_of<V: Copy + PartialEq>(searched: &Searched<V>, names: &[(V, &str)],
     rows.push(Row::new("cases", summary));
     let listed = if lists_cases { MAX_CASES } else { 0 };
     for case in searched.cases.iter().take(listed) {
-        let name = names.iter().find(|(verdict, _)| *verdict == case.verdict).map_or("", |(_, name)| *name);
-        rows.push(Row::new("", format!("{name}: {}", conditions(case))));
+        rows.push(Row::new("", format!("{}: {}", case.verdict.name(), conditions(case))));
     }
     if lists_cases && searched.cases.len() > listed {
         rows.push(Row::new("", format!("and {} more (`--format json` lists them)", searched.cases.len() - listed)));
@@ -47,6 +40,6 @@ pub fn rows_of<V: Copy + PartialEq>(searched: &Searched<V>, names: &[(V, &str)],
     rows
 }
 
-fn conditions<V>(case: &Decided<V>) -> String {
+fn conditions(case: &Decided) -> String {
     if case.conditions.is_empty() { "all values".to_string() } else { case.conditions.join(", ") }
 }
