@@ -22,7 +22,6 @@ mod logs;
 #[cfg(feature = "z3")]
 mod meaning;
 mod merging;
-mod minimize;
 pub mod model;
 mod overwriting;
 mod polarity;
@@ -379,14 +378,6 @@ fn no_values_of_unknowns_are_missed() {
     assert!(tally.of("searched") * 2 >= all, "too few programs are searched");
     assert!(tally.of("several verdicts") * 20 >= all, "too few programs have several verdicts");
     assert!(tally.of("values assumed") >= all, "too few values are assumed");
-}
-
-#[test]
-fn facts_are_left_out_until_none_can_be() {
-    let tally = campaign(400, random, minimize::the_least_part_is_the_least);
-    assert!(tally.of("diffluent or violated") * 5 >= tally.programs(), "too few programs have a verdict to keep");
-    assert!(tally.of("with fewer facts") * 10 >= tally.programs(), "too few programs lose facts");
-    assert!(tally.of("bounded") * 20 <= tally.programs(), "too many are bounded");
 }
 
 #[test]

@@ -14,7 +14,6 @@ mod explanation;
 mod faults;
 mod flow;
 mod instances;
-mod minimize;
 mod points;
 mod polarity;
 mod proof;
@@ -40,7 +39,6 @@ pub use explanation::{CodeObject, ExplanationObject};
 pub use faults::{CounterexampleObject, FaultsObject, shown as shown_tuples};
 pub use flow::FlowObject;
 pub use instances::InstancesObject;
-pub use minimize::MinimizedObject;
 pub use points::{MessageObject, PointsObject, RaceObject, RankedPointObject};
 pub use polarity::{PolarityObject, SpoilerObject, polarity};
 pub use proof::ProofObject;
@@ -192,10 +190,6 @@ pub struct CheckObject {
     pub why: Option<Vec<RunWhyObject>>,
     /// The points of order, with the races that were found at them. `null` without `--points`.
     pub points: Option<PointsObject>,
-    /// The smallest set of facts with the same verdict. Only with `--shrink`, and if the verdict is `diffluent` or
-    /// `violated`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub shrunk: Option<MinimizedObject>,
     /// The small instances that were searched. Only with `--up-to`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub instances: Option<InstancesObject>,
@@ -300,7 +294,6 @@ impl CheckObject {
             },
             why: case.explained.map(|all| all.iter().map(|one| RunWhyObject::new(program, sources, one)).collect()),
             points: PointsObject::new(case),
-            shrunk: case.minimized.map(MinimizedObject::new),
             instances: case.instances.map(InstancesObject::new),
             instance: case.instance.map(str::to_string),
             valuations: case.valuations.map(ValuationsObject::new),

@@ -2,14 +2,12 @@
 
 pub mod environment;
 pub mod explained;
-pub mod minimize;
 pub mod points;
 pub mod vacuous;
 pub mod view;
 pub mod warnings;
 
 use crate::check::explained::Explained;
-use crate::check::minimize::MinimizedProgram;
 use crate::check::points::{Place, Points, Race};
 use crate::check::vacuous::Vacuity;
 use analysis::Analysis;
@@ -43,8 +41,6 @@ pub struct Case<'a> {
     /// A rule in which message order matters, and the messages that race there. `None` if it was not searched or not
     /// found.
     pub race: Option<&'a (Place, Race)>,
-    /// The smallest part of the facts with the same verdict, which `--shrink` requests.
-    pub minimized: Option<&'a MinimizedProgram>,
     /// The rules that never apply and the limits that runs reach, if they were looked for.
     pub vacuity: Option<&'a Vacuity<'a>>,
     /// The search of small instances, if `--up-to` requests one.
@@ -76,7 +72,6 @@ impl<'a> Case<'a> {
             explained: None,
             points: None,
             race: None,
-            minimized: None,
             vacuity: None,
             instances: None,
             instance: None,

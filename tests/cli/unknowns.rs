@@ -55,7 +55,7 @@ fn commands_about_one_instance_need_values() {
     }
     let values = "?first == 1, ?second == 2, ?funds == 2";
     assert_eq!(watershed(&["run", &file, "--valuation", values]).code, Some(0));
-    for arguments in [&["check", &file, "--shrink"][..], &["check", &file, "--workers=2"]] {
+    for arguments in [&["check", &file, "--checkpoint=c"][..], &["check", &file, "--workers=2"]] {
         let output = watershed(arguments);
         assert!(output.code == Some(2) && output.stderr.contains("E1205"), "{}", output.stderr);
     }

@@ -203,7 +203,6 @@ fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer
         explained: Some(&explained),
         points: None,
         race: None,
-        minimized: None,
         vacuity: None,
         instances: None,
         instance: None,

@@ -118,7 +118,6 @@ pub const INGREDIENTS: &[Ingredient] = &[
     option("--property=done", Role::Visible).after(&["never", "finally"]).hiding(),
     option("--points", Role::Visible),
     option("--why", Role::Visible),
-    option("--shrink", Role::Visible),
     option("--witness=witness.json", Role::Visible),
     option("--no-reduction", Role::Visible),
     option("--reduce=symmetry", Role::Visible),

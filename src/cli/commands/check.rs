@@ -53,7 +53,7 @@ pub struct Arguments {
         help_heading = None,
         value_name = "BOUNDS",
         conflicts_with_all = [
-            "instance", "nodes", "shrink", "checkpoint", "workers", "processes", "rank",
+            "instance", "nodes", "checkpoint", "workers", "processes", "rank",
             "hostfile", "secret_file", "faulty",
         ],
     )]
@@ -79,9 +79,6 @@ pub struct QuestionOptions {
     /// Find the rules where message order matters, with the messages that race there and two runs that prove it
     #[arg(long, help_heading = None)]
     points: bool,
-    /// Remove facts from the program for as long as the verdict stays `diffluent` or `violated`
-    #[arg(long, help_heading = None)]
-    shrink: bool,
     /// Save the runs of the answer to this file, for `replay`
     #[arg(long, help_heading = None, value_name = "FILE")]
     witness: Option<PathBuf>,
@@ -98,7 +95,7 @@ impl QuestionOptions {
 
     /// Returns whether an option is set that works for a single instance only.
     pub(super) fn needs_one_instance(&self) -> bool {
-        self.shrink || self.checkpoint.is_asked() || !matches!(self.cluster.shape(), Ok(None))
+        self.checkpoint.is_asked() || !matches!(self.cluster.shape(), Ok(None))
     }
 }
 

@@ -16,8 +16,7 @@ pub(super) fn decide(asking: &Asking<'_>, open: Open, sources: SourceMap, sessio
     let refusal = if !cfg!(feature = "z3") {
         Some(no_solver())
     } else if asking.question.needs_one_instance() {
-        let message = "`--shrink`, `--checkpoint`, `--workers` and `--processes` need values \
-            for the unknown inputs";
+        let message = "`--checkpoint`, `--workers` and `--processes` need values for the unknown inputs";
         Some(Diagnostic::new(codes::NOT_SYMBOLIC, message).help("give the values with `--valuation`"))
     } else if open.program.nodes.is_empty() {
         Some(no_nodes())

@@ -9,7 +9,6 @@ use crate::answer::Statistics;
 use crate::check::Case;
 use crate::check::environment::is_untimely;
 use crate::check::explained::Explained;
-use crate::check::minimize::Least;
 use crate::view;
 use crate::view::{advice, classification, runs};
 use dedalus::program::{Program, Promise, Property, PropertyKind, gap};
@@ -149,7 +148,6 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> 
     if let Some(points) = case.points {
         parts.push(points::part(case, points));
     }
-    parts.extend(minimized(case));
     let search = view::search(statistics, figures).into_iter().chain(size::obstacles(case)).collect();
     parts.push(view::rows("search", search).shown(Shown::Verbose));
     let graph = vec![Block::Graph(case.program, &case.analysis.dependencies)];
@@ -477,30 +475,6 @@ fn explanations<'a>(case: &Case<'a>) -> Vec<Part<'a>> {
     let explained = case.explained.unwrap_or_default().iter();
     let (outcomes, violated): (Vec<_>, Vec<_>) = explained.partition(|one| ["holds", "lacks"].contains(&one.run));
     violated.into_iter().chain(outcomes).map(&mut part).collect()
-}
-
-/// Returns the smallest part of the facts that still has the verdict.
-fn minimized<'a>(case: &Case<'_>) -> Option<Part<'a>> {
-    let found = case.minimized?;
-    let verdict = found.answer.verdict.name();
-    let facts: Vec<String> = found.shown().into_iter().map(|fact| format!("{fact};")).collect();
-    let how = match found.least {
-        Least::Smallest => format!("with fewer facts, the program is not {verdict}"),
-        Least::Minimal => "each of these facts is needed; not all smaller selections were tried".to_string(),
-        Least::Bounded => "a limit was reached, so fewer facts may be enough".to_string(),
-    };
-    let mut rows = vec![
-        Row::new("verdict", format!("{verdict}, with the same rules, outputs and network")),
-        Row::new("minimal", how),
-    ];
-    if found.answer.verdict == Verdict::Diffluent {
-        rows.push(Row::new("contested", Text::facts(shown(case.program, &found.answer.known.contested))));
-    }
-    let pair = found.answer.witness.iter().flat_map(|witness| &witness.schedules);
-    let violating = found.answer.violations.iter().map(|violation| &violation.schedule);
-    rows.extend(violating.chain(pair).map(|schedule| Row::new("schedule", schedule.show(case.program))));
-    let heading = format!("{} of {} facts are enough", found.left, found.given);
-    Some(Part::new("minimal facts", vec![Block::Code(facts), Block::Rows(rows)]).heading(heading))
 }
 
 /// Returns the commands that replay the runs, and what to try next.

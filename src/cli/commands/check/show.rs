@@ -20,7 +20,6 @@ use dedalus::escape;
 use dedalus::program::Feature;
 use questions::answer::{self, CheckObject};
 use questions::check::explained::explained;
-use questions::check::minimize::minimize;
 use questions::check::points::{first_race, points, unsearched};
 use questions::check::vacuous::{doubtful, examine, unreached};
 use questions::check::warnings::warnings;
@@ -117,7 +116,7 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided, session: &mut Session) ->
         || !unreached(program, &decided.answer).is_empty();
     // Beside a small search, preparing the answer for the watchdog would cost more than the examination.
     let may_be_ended = budget.deadline.is_some() || decided.answer.known.figures.transitions > SMALL;
-    if examines && may_be_ended || is_refuted && (question.explains() || question.points || question.shrink) {
+    if examines && may_be_ended || is_refuted && (question.explains() || question.points) {
         secure(asking, &decided.case(command, &names), session);
     }
     // Without a counterexample, an answer about many instances has no instance to run.
@@ -135,13 +134,11 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided, session: &mut Session) ->
             .then(|| first_race(program, analysis, answer, budget))
             .flatten();
     let explained = question.explains().then(|| explained(program, answer, is_verbose, budget));
-    let minimized = question.shrink.then(|| minimize(program, answer, budget, plan)).flatten();
     let vacuity = examines.then(|| examine(&decided.case(command, &names), plan.search.reductions, is_verbose, budget));
     let case = Case {
         explained: explained.as_deref(),
         points: points.as_ref(),
         race: race.as_ref(),
-        minimized: minimized.as_ref(),
         vacuity: vacuity.as_ref(),
         ..decided.case(command, &names)
     };
@@ -235,12 +232,9 @@ pub fn witness_file(case: &Case<'_>) -> Option<WitnessFile> {
 /// Returns a warning if options need a run, and the answer has none because only `reachable` is violated.
 fn missing_run(asking: &Asking<'_>, case: &Case<'_>) -> Option<Diagnostic> {
     let (question, answer) = (asking.question, case.answer);
-    let needs_run = question.shrink || answer.witness.is_none() && (question.why || question.witness.is_some());
+    let needs_run = answer.witness.is_none() && (question.why || question.witness.is_some());
     (needs_run && answer.verdict == Verdict::Violated && answer.violations.is_empty()).then(|| {
-        Diagnostic::new(
-            codes::NO_RUN,
-            "there is no run to explain, shrink or save: no run has what `reachable` asks for",
-        )
-        .help("`--property` selects other properties")
+        Diagnostic::new(codes::NO_RUN, "there is no run to explain or save: no run has what `reachable` asks for")
+            .help("`--property` selects other properties")
     })
 }

@@ -55,6 +55,6 @@ table! {
          to the real system, such as a number of retries, the answer is right. Otherwise, model the protocol without the\n\
          counter: for example, store who has the latest promise instead of its ballot.";
     NO_RUN = "W2131", "an option that needs a run, for an answer without one",
-        "`reachable r;` is violated if no run has a fact of r. No single run shows that, so `--why`, `--shrink` and\n\
-         `--witness` have nothing to explain, shrink or save. The answer names a rule on the way to r that never applies.";
+        "`reachable r;` is violated if no run has a fact of r. No single run shows that, so `--why` and\n\
+         `--witness` have nothing to explain or save. The answer names a rule on the way to r that never applies.";
 }

@@ -22,7 +22,7 @@ table! {
          feature `z3`. Run `make setup` and build with default features, or choose values with `--valuation`.";
     NOT_SYMBOLIC = "E1205", "an option that does not support unknown inputs",
         "Unknown inputs are supported for the instance in the program itself, but not with `--up-to`,\n\
-         `--instance`, `--shrink`, checkpoints or several processes. If you choose values with `--valuation`, all\n\
+         `--instance`, checkpoints or several processes. If you choose values with `--valuation`, all\n\
          of these work.";
     CONTRADICTORY = "E1206", "assumptions that contradict each other",
         "No values of the unknown constants satisfy all assumptions of the program, so there is nothing to check.\n\n\
