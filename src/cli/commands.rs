@@ -120,11 +120,10 @@ pub enum Command {
 }
 
 impl Command {
-    /// Returns whether the command waits for input: from the user (`run --interactive`), an editor or a browser.
+    /// Returns whether the command waits for input from an editor or a browser.
     fn is_interactive(&self) -> bool {
         match self {
             Command::Lsp(arguments) => !arguments.analyze,
-            Command::Run(arguments) => arguments.interactive,
             Command::Serve(arguments) => !arguments.answer,
             _ => false,
         }

@@ -18,7 +18,7 @@ use semantics::eval::EvalError;
 use semantics::replay::ImpossibleStep;
 use semantics::{Simulation, StepRecord, check_lasso};
 use serde::{Deserialize, Serialize};
-use witness::run::{Choice, Choices, Chooser, End, Refusal, interact};
+use witness::run::{Choice, Chooser, End, NodeChoices, interact};
 
 /// A state of a run, and what to do there.
 #[derive(Debug, Deserialize)]
@@ -258,9 +258,7 @@ fn arrival(program: &Program, step: &ScheduledStep) -> Markup {
 struct ThenRounds(std::vec::IntoIter<ScheduledStep>);
 
 impl Chooser for ThenRounds {
-    fn choose(&mut self, _: &Program, _: &[StepRecord], _: &Choices) -> Choice {
+    fn choose(&mut self, _: &Program, _: &[NodeChoices]) -> Choice {
         self.0.next().map_or(Choice::Finish, Choice::Step)
     }
-
-    fn refused(&mut self, _: &Program, _: &Refusal) {}
 }

@@ -3,10 +3,9 @@
 //! In most races, one message arrives before or after all others. Such runs are short, and there are only two for each
 //! message.
 
-use super::run::{Choice, Choices, Chooser, Refusal};
+use super::run::{Choice, Chooser, NodeChoices};
 use dedalus::program::{LocatedFact, Order, Program};
 use dedalus::schedule::{Delivered, ScheduledStep};
-use semantics::simulate::StepRecord;
 
 /// The messages that are delayed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,14 +40,14 @@ impl<'h> Holding<'h> {
 }
 
 impl Chooser for Holding<'_> {
-    fn choose(&mut self, program: &Program, _: &[StepRecord], choices: &Choices) -> Choice {
+    fn choose(&mut self, program: &Program, choices: &[NodeChoices]) -> Choice {
         if self.left == 0 {
             return Choice::Finish;
         }
         self.left -= 1;
         let to = self.next;
-        self.next = (self.next + 1) % choices.nodes.len();
-        let of = &choices.nodes[to];
+        self.next = (self.next + 1) % choices.len();
+        let of = &choices[to];
         let deliver: Vec<Delivered> = match program.order {
             Order::Any => of.in_flight.iter().filter(|copies| !self.waits(to, copies)).cloned().collect(),
             Order::Fifo => {
@@ -76,8 +75,6 @@ impl Chooser for Holding<'_> {
         });
         Choice::Step(ScheduledStep::of(of.node, deliver))
     }
-
-    fn refused(&mut self, _: &Program, _: &Refusal) {}
 }
 
 /// Selects the steps that another chooser selects, but finishes the run with one message per step
@@ -86,14 +83,14 @@ impl Chooser for Holding<'_> {
 pub struct Apart<C>(pub C);
 
 impl<C: Chooser> Chooser for Apart<C> {
-    fn choose(&mut self, program: &Program, records: &[StepRecord], choices: &Choices) -> Choice {
-        match self.0.choose(program, records, choices) {
+    fn choose(&mut self, program: &Program, choices: &[NodeChoices]) -> Choice {
+        match self.0.choose(program, choices) {
             Choice::Finish => Choice::FinishApart,
             choice => choice,
         }
     }
 
-    fn refused(&mut self, program: &Program, why: &Refusal) {
-        self.0.refused(program, why);
+    fn refused(&mut self) {
+        self.0.refused();
     }
 }

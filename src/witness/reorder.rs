@@ -7,7 +7,7 @@
 //! Correctness does not depend on this analysis. Each variation is simulated from the start, and an impossible one is
 //! discarded.
 
-use super::run::{Choice, Choices, Chooser, Refusal};
+use super::run::{Choice, Chooser, NodeChoices};
 use super::why::readings::Arrival;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program};
 use dedalus::schedule::{Delivered, ScheduledStep};
@@ -190,7 +190,7 @@ impl<'v> Following<'v> {
 }
 
 impl Chooser for Following<'_> {
-    fn choose(&mut self, _: &Program, _: &[StepRecord], choices: &Choices) -> Choice {
+    fn choose(&mut self, _: &Program, choices: &[NodeChoices]) -> Choice {
         if self.failed {
             return Choice::Leave;
         }
@@ -202,7 +202,7 @@ impl Chooser for Following<'_> {
         let Some(step) = step else {
             return if self.ending.apart { Choice::FinishApart } else { Choice::Finish };
         };
-        let of = &choices.nodes[step.node.0 as usize];
+        let of = &choices[step.node.0 as usize];
         let there = |wanted: &Delivered| {
             let is_it = |copies: &&Delivered| {
                 copies.fact == wanted.fact && (wanted.from.is_none() || copies.from == wanted.from)
@@ -213,7 +213,7 @@ impl Chooser for Following<'_> {
         Choice::Step(ScheduledStep::of(step.node, step.deliver.iter().map(there)))
     }
 
-    fn refused(&mut self, _: &Program, _: &Refusal) {
+    fn refused(&mut self) {
         // A step of `rest` may be refused; then it is skipped.
         self.failed |= self.next <= self.variation.first.len();
     }

@@ -1,6 +1,6 @@
 //! Simulates one fair run of a program until it repeats itself.
 //!
-//! A [`Chooser`] selects the first steps: nothing (`fifo`), a random generator, or a person. Then the run is finished
+//! A [`Chooser`] selects the first steps: nothing (`fifo`), a random generator, or a schedule. Then the run is finished
 //! in rounds. In each round, every node in order takes one step that delivers everything in flight to it, or several
 //! steps with one message each.
 //!
@@ -19,7 +19,7 @@ use rand::{RngExt, SeedableRng};
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use semantics::replay::{LassoError, LassoRun, check_lasso};
-use semantics::simulate::{Impossible, Moment, SettledState, Simulation, StepRecord};
+use semantics::simulate::{Impossible, SettledState, Simulation, StepRecord};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How the steps before the rounds are chosen.
@@ -55,22 +55,11 @@ pub enum End {
     Left,
 }
 
-/// The steps that a chooser can select.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Choices {
-    /// The possible steps of each node, in order.
-    pub nodes: Vec<NodeChoices>,
-    /// Whether the last step can be undone.
-    pub undo: bool,
-}
-
 /// The possible steps of one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeChoices {
     /// The node.
     pub node: NodeId,
-    /// The number of its next local step, counted from 1.
-    pub step: u64,
     /// The messages in flight to the node, with the number of copies.
     pub in_flight: Vec<Delivered>,
     /// The messages on ordered channels, by sender and connection. Each channel has one set for each step that sent
@@ -122,10 +111,6 @@ impl NodeChoices {
 pub enum Choice {
     /// Take this step.
     Step(ScheduledStep),
-    /// Undo the last step.
-    Undo,
-    /// End the run with a loop over some of its last steps. Refused unless this gives a fair run.
-    Close,
     /// Continue in rounds until the run repeats itself.
     Finish,
     /// Like [`Choice::Finish`], but with several steps in each round. Every node takes an empty step, and then one step
@@ -137,24 +122,13 @@ pub enum Choice {
     Leave,
 }
 
-/// The reason why a choice was refused.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Refusal {
-    /// The step delivers a message that is not in flight, or that its channel does not allow yet.
-    Impossible(Impossible),
-    /// There is no step to undo.
-    NothingToUndo,
-    /// No loop can end here. Contains the reason for the longest loop whose reason is not a pending event.
-    NoLoop(LassoError),
-}
-
 /// Selects the steps of a run.
 pub trait Chooser {
-    /// Returns the next choice. `records` has the steps of the run so far.
-    fn choose(&mut self, program: &Program, records: &[StepRecord], choices: &Choices) -> Choice;
+    /// Returns the next choice. `choices` has the possible steps of each node, in order.
+    fn choose(&mut self, program: &Program, choices: &[NodeChoices]) -> Choice;
 
-    /// Reports that the last choice was refused. [`Chooser::choose`] is called again afterwards.
-    fn refused(&mut self, program: &Program, why: &Refusal);
+    /// Reports that the last step was impossible. [`Chooser::choose`] is called again afterwards.
+    fn refused(&mut self) {}
 }
 
 /// Simulates one fair run according to `policy`.
@@ -170,26 +144,17 @@ pub fn interact(program: &Program, chooser: &mut dyn Chooser, budget: &Budget) -
     let mut progress = Progress::new(program, budget);
     loop {
         let choices = progress.choices();
-        let refusal = match chooser.choose(program, &progress.records, &choices) {
-            Choice::Step(step) => match progress.take(&step) {
-                Ok(()) => continue,
+        match chooser.choose(program, &choices) {
+            Choice::Step(step) => match progress.step(&step) {
+                Ok(()) => {}
                 Err(Stop::End(end)) => return progress.end(end),
-                Err(Stop::Refused(why)) => Refusal::Impossible(why),
-            },
-            Choice::Undo => match progress.undo() {
-                Some(()) => continue,
-                None => Refusal::NothingToUndo,
-            },
-            Choice::Close => match progress.close() {
-                Ok(run) => return run,
-                Err(error) => Refusal::NoLoop(error),
+                Err(Stop::Refused(_)) => chooser.refused(),
             },
             Choice::Finish => return progress.finish(NodeChoices::together),
             Choice::FinishApart if program.order == Order::Any => return progress.finish(NodeChoices::apart),
             Choice::FinishApart => return progress.finish(NodeChoices::together),
             Choice::Leave => return progress.end(End::Left),
-        };
-        chooser.refused(program, &refusal);
+        }
     }
 }
 
@@ -198,7 +163,6 @@ struct Progress<'p> {
     simulation: Simulation<'p>,
     budget: Budget,
     records: Vec<StepRecord>,
-    moments: Vec<Moment>,
 }
 
 /// The reason why a step was not taken.
@@ -210,23 +174,22 @@ enum Stop {
 impl<'p> Progress<'p> {
     fn new(program: &'p Program, budget: &Budget) -> Self {
         let simulation = Simulation::new(program, budget);
-        Progress { simulation, budget: budget.clone(), records: Vec::new(), moments: Vec::new() }
+        Progress { simulation, budget: budget.clone(), records: Vec::new() }
     }
 
-    fn choices(&mut self) -> Choices {
+    fn choices(&mut self) -> Vec<NodeChoices> {
         let mut nodes: Vec<NodeChoices> =
             self.simulation.program().node_ids().map(|node| self.choices_of(node)).collect();
         for of in &mut nodes {
             // If the idle step fails, the run reports the error when it takes this step.
             of.inputs = self.simulation.offers(of.node).unwrap_or_default();
         }
-        Choices { nodes, undo: !self.moments.is_empty() }
+        nodes
     }
 
     fn choices_of(&self, node: NodeId) -> NodeChoices {
         NodeChoices {
             node,
-            step: self.simulation.steps_taken(node) + 1,
             in_flight: self.simulation.in_flight_to(node),
             channels: (self.simulation.channels().iter())
                 .filter(|&(&(_, to, _), _)| to == node)
@@ -236,13 +199,6 @@ impl<'p> Progress<'p> {
             serial: self.simulation.program().is_serial(node),
             crashed: self.simulation.has_crashed(node),
         }
-    }
-
-    fn take(&mut self, step: &ScheduledStep) -> Result<(), Stop> {
-        let moment = self.simulation.moment();
-        self.step(step)?;
-        self.moments.push(moment);
-        Ok(())
     }
 
     fn step(&mut self, step: &ScheduledStep) -> Result<(), Stop> {
@@ -260,13 +216,6 @@ impl<'p> Progress<'p> {
         Ok(())
     }
 
-    fn undo(&mut self) -> Option<()> {
-        let moment = self.moments.pop()?;
-        self.records.pop();
-        self.simulation.rewind(moment);
-        Some(())
-    }
-
     fn schedule(&self, stem: usize) -> Schedule {
         let steps = |records: &[StepRecord]| records.iter().map(StepRecord::scheduled).collect();
         let (stem, cycle) = self.records.split_at(stem);
@@ -275,24 +224,6 @@ impl<'p> Progress<'p> {
 
     fn end(self, end: End) -> Run {
         Run { schedule: self.schedule(self.records.len()), records: self.records, end }
-    }
-
-    /// Ends the run with the longest loop that ends here and gives a fair run.
-    fn close(&mut self) -> Result<Run, LassoError> {
-        let mut first = None;
-        for stem in 0..self.records.len() {
-            let schedule = self.schedule(stem);
-            match check_lasso(self.simulation.program(), &schedule, &self.budget) {
-                Ok(run) => return Ok(closed(schedule, run)),
-                // A loop that starts before the last event is always refused for that reason. The first other reason is
-                // more helpful.
-                Err(LassoError::EventDue { .. }) => {}
-                Err(error) => {
-                    first.get_or_insert(error);
-                }
-            }
-        }
-        Err(first.unwrap_or(LassoError::NoLoop))
     }
 
     /// Continues in rounds until a round boundary is equal to an earlier one. `round` returns the steps of one node in
@@ -379,11 +310,9 @@ fn closed(schedule: Schedule, run: LassoRun) -> Run {
 pub struct Rounds;
 
 impl Chooser for Rounds {
-    fn choose(&mut self, _: &Program, _: &[StepRecord], _: &Choices) -> Choice {
+    fn choose(&mut self, _: &Program, _: &[NodeChoices]) -> Choice {
         Choice::Finish
     }
-
-    fn refused(&mut self, _: &Program, _: &Refusal) {}
 }
 
 /// A chooser that selects random steps of random nodes. A seed gives the same run on every machine.
@@ -442,12 +371,12 @@ impl Random {
 }
 
 impl Chooser for Random {
-    fn choose(&mut self, program: &Program, _: &[StepRecord], choices: &Choices) -> Choice {
-        if self.left == 0 || choices.nodes.is_empty() {
+    fn choose(&mut self, program: &Program, choices: &[NodeChoices]) -> Choice {
+        if self.left == 0 || choices.is_empty() {
             return Choice::Finish;
         }
         self.left -= 1;
-        let of = &choices.nodes[self.generator.random_range(0..choices.nodes.len())];
+        let of = &choices[self.generator.random_range(0..choices.len())];
         if !of.inputs.is_empty() && self.generator.random_range(0..4) == 0 {
             let input = of.inputs[self.generator.random_range(0..of.inputs.len())].clone();
             return Choice::Step(ScheduledStep::of(of.node, []).with_input(Some(input)));
@@ -455,6 +384,4 @@ impl Chooser for Random {
         let deliver = self.deliver(program.order, of);
         Choice::Step(ScheduledStep::of(of.node, deliver))
     }
-
-    fn refused(&mut self, _: &Program, _: &Refusal) {}
 }

@@ -1,6 +1,6 @@
 //! Ordered channels on the command line (`--network fifo`).
 
-use crate::cli::invocation::{corpus, directory, file, strings, watershed, with_input};
+use crate::cli::invocation::{corpus, directory, file, strings, watershed};
 
 const SHIPPING: &str = "channels/log-shipping.ded";
 const TWO: &str = "channels/log-shipping-two-primaries.ded";
@@ -74,13 +74,12 @@ fn runs_keep_the_order() {
     }
 }
 
-/// Each choice that the user gets respects the order: it includes all earlier copies on the channel.
 #[test]
-fn a_user_gets_deliveries_in_order() {
-    let options = ["run", "-i", "--network", "fifo", "--format", "json", &corpus(SHIPPING)];
-    let output = with_input(&options, "1\n1\n4\nq\n");
-    assert!(output.stderr.contains("ship(#r, 2, y) from p, and the copy before it"), "{}", output.stderr);
-    assert!(!output.stderr.contains("No:"), "{}", output.stderr);
-    assert_eq!(strings(&output.json()["stem"][2]["deliver"]), ["ship(#r, 1, x)", "ship(#r, 2, y)"]);
-    assert_eq!(strings(&output.json()["stem"][2]["from"]), ["p", "p"]);
+fn a_step_lists_its_deliveries_in_order_with_their_senders() {
+    let schedule = "p ; p ; r{ship(#r, 1, x), ship(#r, 2, y)}";
+    let options = ["replay", "--schedule", schedule, "--network", "fifo", "--format", "json", &corpus(SHIPPING)];
+    let json = watershed(&options).json();
+    let step = &json["runs"][0]["stem"][2];
+    assert_eq!(strings(&step["deliver"]), ["ship(#r, 1, x)", "ship(#r, 2, y)"]);
+    assert_eq!(strings(&step["from"]), ["p", "p"]);
 }

@@ -32,7 +32,7 @@ fn usage_errors_have_exit_code_2() {
         &["check", &file, "--max-state", "3"],
         &["check", &file, "--format", "yaml"],
         &["replay", &file],
-        &["run", &file, "--seed", "1", "-i"],
+        &["run", &file, "--seed", "1", "--fifo"],
         &["check", &file, "-q", "-v"],
         &["check", "no-such-file.ded"],
         &["check", "benchmarks"],

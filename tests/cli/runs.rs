@@ -1,4 +1,4 @@
-//! `run`: in rounds, with a random seed, and interactively.
+//! `run`: in rounds, and with a random seed.
 
 use crate::cli::invocation::{corpus, strings, watershed, with_input};
 
@@ -26,42 +26,6 @@ fn seeds_decide_the_run() {
     assert_eq!(model("3"), model("3"));
     let models: std::collections::BTreeSet<String> = (0..12).map(|seed| model(&seed.to_string())).collect();
     assert!(models.len() > 1, "{models:?}");
-}
-
-#[test]
-fn a_user_chooses_by_number() {
-    let file = corpus("papers/marriage.ded");
-    // The first choice is an idle step. The second one delivers `bride`, because the list has: nothing, `bride`,
-    // `groom`. Then the run continues in rounds.
-    let output = with_input(&["run", &file, "-i", "--format", "json"], "1\n2\nf\n");
-    assert_eq!(output.code, Some(0), "{output:#?}");
-    let json = output.json();
-    assert_eq!(strings(&json["stem"][1]["deliver"]), ["i_do(#n1, bride)"]);
-    assert!(strings(&json["ultimate_model"]).contains(&"runaway(#n1)"), "{json}");
-    assert!(output.stderr.contains("gets i_do(#n1, bride)"), "{}", output.stderr);
-}
-
-#[test]
-fn a_user_can_correct_mistakes_undo_steps_and_leave() {
-    let file = corpus("papers/marriage.ded");
-    let output = with_input(&["run", &file, "-i", "--format", "json"], "99\nx\n\nu\n1\nu\n1\nc\n2 2\nq\n");
-    assert_eq!(output.code, Some(0), "{output:#?}");
-    assert!(output.stderr.contains("there is no step to undo"), "{}", output.stderr);
-    assert!(output.stderr.contains("not `99`"), "{}", output.stderr);
-    assert!(output.stderr.contains("you selected 2 copies, but the number in flight is 1"), "{}", output.stderr);
-    let json = output.json();
-    assert_eq!(json["verdict"], "left");
-    assert!(json["ultimate_model"].is_null());
-    assert_eq!(json["stem"].as_array().map(Vec::len), Some(1));
-    assert_eq!(with_input(&["run", &file, "-i"], "").code, Some(0), "the end of input is leaving");
-}
-
-#[test]
-fn a_user_closes_a_loop() {
-    let output = with_input(&["run", &corpus("papers/marriage.ded"), "-i"], "a n1\na n1\na n1\nc\n");
-    assert_eq!(output.code, Some(0), "{output:#?}");
-    assert!(output.stdout.starts_with("ended: a fair run"), "{}", output.stdout);
-    assert!(!output.stdout.contains("runaway(#n1)"), "both vows are heard in one step: {}", output.stdout);
 }
 
 #[test]

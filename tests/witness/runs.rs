@@ -2,9 +2,8 @@ use super::{MARRIAGE, ORDER, budget, program, schedule};
 use dedalus::program::Program;
 use semantics::budget::{Bound, Budget};
 use semantics::check_lasso;
-use semantics::simulate::StepRecord;
 use std::collections::BTreeSet;
-use witness::run::{Choice, Choices, Chooser, End, Policy, Refusal, Run, interact, run};
+use witness::run::{Choice, Chooser, End, NodeChoices, Policy, Run, interact, run};
 
 fn model(p: &Program, run: &Run) -> Vec<String> {
     let End::Closed(lasso) = &run.end else { panic!("{:?}", run.end) };
@@ -62,72 +61,51 @@ fn a_fault_ends_the_run_with_its_step() {
     assert_eq!(faulty.records.len(), 1);
 }
 
-/// Selects steps from a list of inputs, and records the refused ones.
+/// Selects steps from a list of inputs, and counts the refused ones.
 struct Script<'p> {
     program: &'p Program,
     lines: Vec<&'static str>,
-    refused: Vec<String>,
+    refused: usize,
     offered: Vec<usize>,
 }
 
 impl Chooser for Script<'_> {
-    fn choose(&mut self, _: &Program, _: &[StepRecord], choices: &Choices) -> Choice {
-        self.offered.push(choices.nodes.iter().map(|node| node.in_flight.len()).sum());
+    fn choose(&mut self, _: &Program, choices: &[NodeChoices]) -> Choice {
+        self.offered.push(choices.iter().map(|node| node.in_flight.len()).sum());
         match self.lines.pop() {
             None => Choice::Leave,
-            Some("undo") => Choice::Undo,
-            Some("close") => Choice::Close,
             Some("finish") => Choice::Finish,
             Some(step) => Choice::Step(schedule(self.program, step).stem.remove(0)),
         }
     }
 
-    fn refused(&mut self, program: &Program, why: &Refusal) {
-        self.refused.push(match why {
-            Refusal::Impossible(_) => "impossible".into(),
-            Refusal::NothingToUndo => "nothing".into(),
-            Refusal::NoLoop(error) => error.describe(program),
-        });
+    fn refused(&mut self) {
+        self.refused += 1;
     }
 }
 
-fn play(program: &Program, lines: &[&'static str]) -> (Run, Vec<String>, Vec<usize>) {
+fn play(program: &Program, lines: &[&'static str]) -> (Run, usize, Vec<usize>) {
     let lines = lines.iter().rev().copied().collect();
-    let mut script = Script { program, lines, refused: Vec::new(), offered: Vec::new() };
+    let mut script = Script { program, lines, refused: 0, offered: Vec::new() };
     let run = interact(program, &mut script, &budget());
     (run, script.refused, script.offered)
 }
 
 #[test]
-fn a_user_chooses_and_undoes_steps_and_closes_the_loop() {
+fn a_chooser_is_asked_again_after_an_impossible_step() {
     let p = program(MARRIAGE);
-    let lines = [
-        "undo",
-        "n1",
-        "n1{i_do(bride), i_do(groom)}",
-        "undo",
-        "n1{i_do(bride)}",
-        "n1{i_do(bride)}",
-        "close",
-        "n1{i_do(groom)}",
-        "n1",
-        "close",
-    ];
+    let lines = ["n1", "n1{i_do(bride)}", "n1{i_do(bride)}", "n1{i_do(groom)}", "finish"];
     let (run, refused, offered) = play(&p, &lines);
     assert_eq!(run.schedule.show(&p), "n1 ; n1{i_do(#n1, bride)} ; n1{i_do(#n1, groom)} loop: n1");
     assert_eq!(model(&p, &run), ["i_do(#n1, bride)", "i_do(#n1, groom)", "runaway(#n1)"]);
-    assert_eq!(refused.len(), 3);
-    assert_eq!((refused[0].as_str(), refused[1].as_str()), ("nothing", "impossible"));
-    assert!(refused[2].contains("gains"), "{}", refused[2]);
-    assert_eq!(offered, [0, 0, 2, 0, 2, 1, 1, 1, 0, 0]);
+    assert_eq!(refused, 1);
+    assert_eq!(offered, [0, 2, 1, 1, 0]);
 }
 
 #[test]
-fn a_user_can_leave_or_finish_in_rounds() {
+fn a_chooser_can_leave_or_finish_in_rounds() {
     let p = program(MARRIAGE);
     assert_eq!(play(&p, &["n1"]).0.end, End::Left);
     let (finished, _, _) = play(&p, &["n1", "n1{i_do(bride)}", "finish"]);
     assert!(model(&p, &finished).contains(&"runaway(#n1)".to_string()));
-    let (empty, refused, _) = play(&p, &["close"]);
-    assert_eq!((empty.end, refused.len()), (End::Left, 1));
 }

@@ -1,6 +1,5 @@
 //! `watershed run`: one fair run, with its steps and its ultimate model.
 
-mod interactive;
 mod stratified;
 
 use crate::commands::Exit;
@@ -14,7 +13,6 @@ use dedalus::program::Program;
 use dedalus::program::gap;
 use dedalus::schedule::Schedule;
 use dedalus::source::SourceMap;
-use interactive::Person;
 use questions::answer::{CostObject, RunObject, SCHEMA, nodes, outputs};
 use questions::answer::{DiagnosticObject, Statistics};
 use questions::check::view::violated;
@@ -36,7 +34,7 @@ use semantics::violation::{check_violation, may_violate, violating_part};
 use serde::Serialize;
 use verify::answer::ReplayedViolation;
 use witness::file::{InvariantObject, StepObject};
-use witness::run::{End, Policy, Run, interact, run as take};
+use witness::run::{End, Policy, Run, run as take};
 
 /// The arguments of `watershed run`.
 #[derive(Debug, clap::Args)]
@@ -48,15 +46,11 @@ pub struct Arguments {
     #[command(flatten)]
     limits: LimitOptions,
     /// Deliver messages at random, with this seed, and then in rounds as with `--fifo`
-    #[arg(long, help_heading = None, value_name = "N", allow_hyphen_values = true)]
-    #[arg(conflicts_with_all = ["fifo", "interactive"])]
+    #[arg(long, help_heading = None, value_name = "N", allow_hyphen_values = true, conflicts_with = "fifo")]
     seed: Option<String>,
     /// Take the steps in rounds: each node in turn receives all messages that are in flight to it. This is the default
-    #[arg(long, help_heading = None, conflicts_with = "interactive")]
+    #[arg(long, help_heading = None)]
     fifo: bool,
-    /// Choose each step yourself
-    #[arg(short, long, help_heading = None)]
-    pub(super) interactive: bool,
     /// Semantics of the program
     #[arg(long, help_heading = None, value_enum, value_name = "NAME", default_value_t = Semantics::Asynchronous)]
     semantics: Semantics,
@@ -87,8 +81,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     let seed = count("--seed", &arguments.seed, &mut wrong);
     let limits = arguments.limits.limits().map_err(|more| wrong.extend(more));
     let stratified = arguments.semantics == Semantics::Stratified;
-    if stratified && (arguments.fifo || arguments.interactive || arguments.seed.is_some()) {
-        let message = "`--semantics stratified` has no schedule, so it does not accept `--seed`, `--fifo` and `-i`";
+    if stratified && (arguments.fifo || arguments.seed.is_some()) {
+        let message = "`--semantics stratified` has no schedule, so it does not accept `--seed` and `--fifo`";
         wrong.push(Diagnostic::new(codes::USAGE, message).help("remove these options"));
     }
     session.report_without_span(&wrong);
@@ -99,11 +93,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     if stratified {
         return stratified::run(arguments, &loaded, &budget, session);
     }
-    let run = match (arguments.interactive, seed) {
-        (true, _) => interact(&loaded.program, &mut Person::new(), &budget),
-        (false, Some(seed)) => take(&loaded.program, Policy::Seeded(seed as u64), &budget),
-        (false, None) => take(&loaded.program, Policy::Fifo, &budget),
-    };
+    let policy = seed.map_or(Policy::Fifo, |seed| Policy::Seeded(seed as u64));
+    let run = take(&loaded.program, policy, &budget);
     if let End::RuntimeError(step, error) = &run.end {
         let mut schedule = run.schedule.clone();
         schedule.stem.push(step.clone());

@@ -23,7 +23,7 @@ pub struct RunObject {
     #[schemars(extend("enum" = ["asynchronous", "stratified"]))]
     pub semantics: &'static str,
     /// `violated` if the run violates a property. Otherwise `ended` if the run repeats a loop or the model was computed,
-    /// `left` if the user stopped an interactive run, or `inconclusive`.
+    /// `left` if the rounds repeat in a loop that is not a fair run, or `inconclusive`.
     #[schemars(extend("enum" = ["violated", "ended", "left", "inconclusive"]))]
     pub verdict: &'static str,
     /// `explored` for a run, `evaluated` for a model without a run, or the limit that was reached.
