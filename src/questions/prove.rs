@@ -4,6 +4,5 @@ pub mod grounds;
 pub mod obligations;
 pub mod proof;
 pub mod question;
-pub mod reached;
 pub mod recheck;
 pub mod view;

@@ -1,7 +1,6 @@
-//! `prove` without a proof: it looks for small instances as counterexamples, and for runs that reach a state in which
-//! an obligation fails.
+//! `prove` without a proof: it looks for small instances as counterexamples.
 
-use crate::cli::invocation::{corpus, directory, file, watershed, with_input};
+use crate::cli::invocation::{directory, file, watershed, with_input};
 use serde_json::Value;
 
 /// A register that keeps the last write. Its instance has one write.
@@ -77,108 +76,31 @@ fn small_instances_are_searched_only_in_place_of_the_programs_own() {
     }
 }
 
-#[cfg(feature = "z3")]
-fn last_cell(json: &Value) -> &Value {
-    json["proof"]["cells"].as_array().and_then(|cells| cells.last()).expect("a cell")
-}
-
-#[cfg(feature = "z3")]
 #[test]
-fn an_obligation_can_fail_in_a_reachable_state() {
+fn the_programs_own_instance_can_refute_it() {
     let text = REGISTER.replace("put(#a, 1)@1;", "put(#a, 1)@1; put(#a, 2)@2;");
     let json = with_input(&["prove", "-", "--format", "json"], &text).json();
     assert_eq!((&json["verdict"], &json["instance"]), (&"diffluent".into(), &Value::Null));
-    let reached = &last_cell(&json)["reached"];
-    assert_eq!((&reached["node"], &reached["schedule"]), (&"s".into(), &"a ; a".into()), "{reached:#}");
-    assert_eq!(reached["step"], "s{write(#s, 1), write(#s, 2)}");
-    assert_eq!(
-        (&reached["state"], &reached["inputs"], &reached["then"]),
-        (&serde_json::json!([]), &serde_json::json!(["write(2)"]), &"write(1)".into())
-    );
-    assert_eq!(reached["differs"], "value(2) is carried on only if in the same step");
-    // Two runs show the same: the facts of the last step differ.
-    let last = |rest: &str| {
-        let schedule = format!("a ; a ; {rest} ; s");
-        let output = with_input(&["replay", "-", "--schedule", &schedule, "--format", "json"], &text);
-        assert_eq!(output.code, Some(0), "{output:#?}");
-        output.json()["runs"][0]["stem"].as_array().and_then(|steps| steps.last()).expect("a step")["derived"].clone()
-    };
-    assert_eq!(last("s{write(#s, 2), write(#s, 1)}"), serde_json::json!(["value(#s, 1)", "value(#s, 2)"]));
-    assert_eq!(last("s{write(#s, 2)} ; s{write(#s, 1)}"), serde_json::json!(["value(#s, 1)"]));
-    let shown = with_input(&["prove", "-"], &text).stdout;
-    assert!(shown.contains("reachable  on this network, at node s after a ; a\n"), "{shown}");
 }
 
 #[cfg(feature = "z3")]
 #[test]
-fn unreachable_states_are_not_reported_as_reached() {
+fn an_obligation_that_fails_refutes_nothing() {
     let output = with_input(&["prove", "-", "--format", "json"], LATE);
     let json = output.json();
     assert_eq!((output.code, &json["instance_confluent"], &json["instance"]), (Some(3), &true.into(), &Value::Null));
     assert!(json["instances"]["checked"].as_u64() > Some(20), "{}", json["instances"]);
-    let failed = last_cell(&json)["obligations"].as_array().and_then(|all| all.last()).expect("an obligation");
+    let cell = json["proof"]["cells"].as_array().and_then(|cells| cells.last()).expect("a cell");
+    let failed = cell["obligations"].as_array().and_then(|all| all.last()).expect("an obligation");
     assert_eq!(
         (&failed["claim"], &failed["shown"]),
         (&"an idle step keeps what `late` carries".into(), &"fails".into())
     );
-    for cell in json["proof"]["cells"].as_array().expect("cells") {
-        assert_eq!((&cell["reached"], &cell["reached_runs"]), (&Value::Null, &64.into()), "{cell:#}");
-    }
+    assert_eq!(
+        (&cell["counterexample"]["then"], &cell["counterexample"]["differs"]),
+        (&Value::Null, &"late(V1) is carried on only if before it".into())
+    );
     let shown = with_input(&["prove", "-"], LATE).stdout;
     assert!(shown.starts_with("not proved") && shown.contains("on this network or on small ones"), "{shown}");
-    assert!(shown.contains("no such state on this network was found in 64 runs"), "{shown}");
     assert!(shown.contains("within nodes<=2, values<=2, facts<=3, steps<=1, up to renaming"), "{shown}");
-
-    // With a write above 1 in the instance, the same obligation fails as soon as that write arrives.
-    let json = with_input(&["prove", "-", "--format", "json"], &LATE.replace("put(#a, 1)", "put(#a, 5)")).json();
-    let reached = &last_cell(&json)["reached"];
-    assert_eq!((&reached["schedule"], &reached["step"]), (&"a".into(), &"s{write(#s, 5)}".into()), "{reached:#}");
-    assert_eq!(
-        (&reached["then"], &reached["differs"]),
-        (&Value::Null, &"late(5) is carried on only if before it".into())
-    );
-}
-
-#[cfg(feature = "z3")]
-#[test]
-fn reported_states_replay() {
-    let mut reached = 0;
-    let files = [
-        "crdt/set-mutant-in-place.ded",
-        "cart/destructive.ded",
-        "gc/racing.ded",
-        "channels/token-ring.ded",
-        "commit/2pc-all-yes.ded",
-    ];
-    for file in files.map(corpus) {
-        let json = watershed(&["prove", &file, "--format", "json"]).json();
-        for found in json["proof"]["cells"].as_array().expect("cells").iter().map(|cell| &cell["reached"]) {
-            let (Some(before), Some(step)) = (found["schedule"].as_str(), found["step"].as_str()) else { continue };
-            let schedule = if before.is_empty() { step.to_string() } else { format!("{before} ; {step}") };
-            let output = watershed(&["replay", &file, "--schedule", &schedule, "--format", "json"]);
-            assert_eq!(output.code, Some(0), "{file}: {output:#?}");
-            let run = output.json()["runs"][0]["stem"].clone();
-            let last = run.as_array().and_then(|steps| steps.last()).expect("a step");
-            assert_eq!(last["node"], found["node"], "{file}");
-            // The last step has all facts that the answer lists: the state of the node, the delivered messages, and the
-            // fact that follows.
-            let without_location = |fact: &Value| {
-                let (name, columns) = fact.as_str().and_then(|text| text.split_once('(')).expect("a fact");
-                let columns: Vec<&str> =
-                    columns.trim_end_matches(')').split(", ").filter(|column| !column.is_empty()).collect();
-                let columns = if columns.first().is_some_and(|first| first.starts_with('#')) {
-                    &columns[1..]
-                } else {
-                    &columns[..]
-                };
-                format!("{name}({})", columns.join(", "))
-            };
-            let holds: Vec<String> = last["derived"].as_array().expect("facts").iter().map(without_location).collect();
-            let rows = ["state", "inputs"].map(|name| found[name].as_array().expect("rows").clone()).concat();
-            let rows = rows.iter().chain([&found["then"]]).filter_map(Value::as_str);
-            rows.for_each(|row| assert!(holds.iter().any(|fact| fact == row), "{file}: {row} is not among {holds:?}"));
-            reached += 1;
-        }
-    }
-    assert!(reached >= 5, "{reached}");
 }

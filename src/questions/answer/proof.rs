@@ -147,7 +147,7 @@ impl ProofObject {
                 source,
                 argument,
             }),
-            proof: found.semantic.as_ref().map(|semantic| SemanticObject::new(program, sources, semantic, proof)),
+            proof: found.semantic.as_ref().map(|semantic| SemanticObject::new(program, sources, semantic)),
             goals: found.own.goals.iter().filter_map(|goal| GoalObject::new(proof, goal)).collect(),
             instance_confluent: proof.confluence(),
             instances: case.instances.map(InstancesObject::new),

@@ -2,8 +2,6 @@
 
 use crate::answer::PlaceObject;
 use crate::prove::obligations;
-use crate::prove::proof::Proof;
-use crate::prove::reached::{Reached, Sought};
 use dedalus::program::{Program, RelationId};
 use dedalus::source::SourceMap;
 use logic::joining::{Attempt, Failing, Obligation, Steps};
@@ -54,10 +52,6 @@ pub struct CellObject {
     pub refused: Option<String>,
     /// A state and inputs for which the last condition fails. This state may be unreachable.
     pub counterexample: Option<CounterexampleObject>,
-    /// A reachable state in which the last condition fails. `null` if none was found.
-    pub reached: Option<ReachedObject>,
-    /// The number of runs that were searched for such a state.
-    pub reached_runs: u64,
 }
 
 /// A condition of a proof.
@@ -87,41 +81,6 @@ pub struct CounterexampleObject {
     pub differs: String,
 }
 
-/// A reachable state in which a condition fails. Rows are written without their location.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct ReachedObject {
-    /// The steps that lead to the state, as text. Empty for the start of a run.
-    pub schedule: String,
-    /// The node that is in this state.
-    pub node: String,
-    /// A possible next step of the node, as text. It delivers all inputs, including `then`.
-    pub step: String,
-    /// The rows that the node carries.
-    pub state: Vec<String>,
-    /// The inputs of the step.
-    pub inputs: Vec<String>,
-    /// An input that arrives with the others, or in the step after them. `null` for an idle step.
-    pub then: Option<String>,
-    /// The difference between the two cases, in words.
-    pub differs: String,
-}
-
-impl ReachedObject {
-    fn new(program: &Program, failed: Obligation, found: &Reached) -> Self {
-        let Reached { schedule, step, failing } = found;
-        let rows = |list: &[_]| list.iter().map(|row| obligations::row(program, row)).collect();
-        ReachedObject {
-            schedule: schedule.show(program),
-            node: program.show_node(step.node),
-            step: obligations::step(program, step),
-            state: rows(&failing.state),
-            inputs: rows(&failing.inputs),
-            then: failing.fact.as_ref().map(|fact| obligations::row(program, fact)),
-            differs: differs(program, failed, failing),
-        }
-    }
-}
-
 fn differs(program: &Program, failed: Obligation, failing: &Failing) -> String {
     let lines = obligations::failing(program, failed, failing);
     lines.into_iter().filter(|(what, _)| *what == "differs").map(|(_, how)| how).collect()
@@ -129,7 +88,7 @@ fn differs(program: &Program, failed: Obligation, failing: &Failing) -> String {
 
 impl SemanticObject {
     /// Converts the proof attempts.
-    pub fn new(program: &Program, sources: &SourceMap, semantic: &Semantic, proof: &Proof<'_>) -> Self {
+    pub fn new(program: &Program, sources: &SourceMap, semantic: &Semantic) -> Self {
         let apparent = semantic.apparent.iter().map(|one| ApparentObject {
             relation: program.relation(one.relation).name.clone(),
             rules: one
@@ -146,15 +105,13 @@ impl SemanticObject {
         SemanticObject {
             questions: semantic.questions as u64,
             apparent: apparent.collect(),
-            cells: (semantic.attempts.iter())
-                .map(|attempt| CellObject::new(program, attempt, proof.sought(attempt)))
-                .collect(),
+            cells: semantic.attempts.iter().map(|attempt| CellObject::new(program, attempt)).collect(),
         }
     }
 }
 
 impl CellObject {
-    fn new(program: &Program, attempt: &Attempt, sought: Option<&Sought>) -> Self {
+    fn new(program: &Program, attempt: &Attempt) -> Self {
         let steps = Steps::new(program, &attempt.cell);
         let names = |relations: &[RelationId]| -> Vec<String> {
             relations.iter().map(|relation| program.relation(*relation).name.clone()).collect()
@@ -170,7 +127,6 @@ impl CellObject {
                 differs: differs(program, failed, failing),
             }
         });
-        let found = sought.and_then(|sought| sought.found.as_ref());
         CellObject {
             relations: names(&attempt.cell.own),
             inputs: names(&steps.inputs),
@@ -185,8 +141,6 @@ impl CellObject {
             joins: attempt.joins(),
             refused: attempt.refused.map(|why| why.to_string()),
             counterexample,
-            reached: attempt.failed().zip(found).map(|(failed, found)| ReachedObject::new(program, failed, found)),
-            reached_runs: sought.map_or(0, |sought| sought.runs),
         }
     }
 }

@@ -1,7 +1,6 @@
 //! Describes the obligations of a proof in words, and how they fail.
 
 use dedalus::program::{Program, RelationId};
-use dedalus::schedule::{Schedule, ScheduledStep};
 use logic::joining::failing::Row;
 use logic::joining::{Attempt, Claim, Failing, Obligation, Shown};
 
@@ -52,11 +51,6 @@ fn rows(program: &Program, list: &[Row]) -> String {
         return "nothing".to_string();
     }
     list.iter().map(|one| row(program, one)).collect::<Vec<_>>().join(", ")
-}
-
-/// Returns a step in the syntax of schedules.
-pub fn step(program: &Program, step: &ScheduledStep) -> String {
-    Schedule { stem: vec![step.clone()], cycle: Vec::new() }.show(program)
 }
 
 /// Describes how an obligation fails. Each line has a label and a text.

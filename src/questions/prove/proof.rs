@@ -4,13 +4,11 @@ use crate::check::Case;
 use crate::check::vacuous::examine;
 use crate::check::warnings::warnings;
 use crate::prove::question::Found;
-use crate::prove::reached::Sought;
 use analysis::Analysis;
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::{Program, PropertyKind};
 use dedalus::source::SourceMap;
 use engine::reduce::Reductions;
-use logic::joining::Attempt;
 use semantics::budget::{Bound, Budget};
 use verify::family::{self, readable};
 use verify::instance::figures::SearchStatistics;
@@ -39,11 +37,6 @@ impl<'a> Proof<'a> {
     /// Returns the other instance that refutes a goal.
     pub fn refuting(&self) -> Option<&'a family::Found> {
         self.found.refuting().map(|(found, _)| found)
-    }
-
-    /// Returns the result of searching for a reachable state in which this attempt fails.
-    pub fn sought(&self, attempt: &Attempt) -> Option<&'a Sought> {
-        self.found.reached.iter().find(|one| one.cell == attempt.cell)
     }
 
     /// Returns the instance that the answer is about: a small one if it refutes a goal, and otherwise the program's own

@@ -1,10 +1,8 @@
 //! Decides the goals of a program for all instances.
 //!
 //! Cheap things come first: theorems and short proofs, the program's own instance, and random instances. Then lemmas are
-//! guessed, and further instances are searched. If a condition of a proof was not shown, some runs are searched for a state
-//! in which it fails ([`super::reached`]).
+//! guessed, and further instances are searched.
 
-use crate::prove::reached::{self, Sought};
 use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, PropertyKind};
@@ -49,8 +47,6 @@ pub struct Found {
     pub own: Answer,
     /// The proofs that were tried. `None` if a theorem applies, or if none can.
     pub semantic: Option<Box<Semantic>>,
-    /// For each condition that was not proved: whether it fails in a reachable state of the program's instance.
-    pub reached: Vec<Sought>,
     /// The small instances that were searched for a counterexample.
     pub small: Option<Box<FamilyAnswer>>,
     /// The number of random instances that were searched.
@@ -100,8 +96,7 @@ pub fn prove(
     let is_open = |answer: &Answer| answer.verdict == Verdict::Inconclusive && budget.check().is_ok();
     let brief = Budget { max_transitions: budget.max_transitions.min(BRIEF), ..within(STATES) };
     let own = decide(&problem, plan, &brief, watch)?;
-    let mut found =
-        Found { own, semantic: None, reached: Vec::new(), small: None, random: 0, counterexample: None, cut: None };
+    let mut found = Found { own, semantic: None, small: None, random: 0, counterexample: None, cut: None };
     found.semantic = found.own.known.attempt.take();
     let mut random = bare
         .filter(|_| is_open(&found.own))
@@ -151,9 +146,6 @@ fn explain(found: &mut Found, problem: &Problem<'_>, budget: &Budget) {
     }
     if found.theorem() == Some(logic::runs::THEOREM) {
         found.semantic = None;
-    } else if found.theorem().is_none() && problem.has_instance() {
-        let attempts = found.semantic.iter().flat_map(|semantic| &semantic.attempts);
-        found.reached = attempts.filter_map(|one| reached::look(program, one, budget)).collect();
     }
 }
 

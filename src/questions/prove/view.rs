@@ -4,13 +4,12 @@ use crate::answer::Statistics;
 use crate::check::view::vacuous::all_unreached;
 use crate::check::view::{first_difference, outcome, violated, violated_properties};
 use crate::prove::proof::Proof;
-use crate::prove::reached::Sought;
 use crate::prove::{grounds, obligations};
 use crate::view;
 use crate::view::{classification, labeled, runs};
 use dedalus::program::{Program, Promise, PropertyKind};
 use dedalus::source::Span;
-use logic::joining::{Attempt, Obligation, Steps};
+use logic::joining::{Attempt, Steps};
 use logic::runs::{self as axioms, THEOREM};
 use logic::semantic::Semantic;
 use report::document::{Block, Document, Headline, Part, Row, Shown, Text};
@@ -108,7 +107,7 @@ pub fn document<'a>(proof: &Proof<'a>, statistics: &Statistics, in_full: bool) -
         parts.push(Part::new("story", vec![Block::Code(story.texts().collect())]).heading(heading));
     }
     if let Some(semantic) = found.semantic.as_ref().filter(|_| found.counterexample.is_none()) {
-        parts.push(view::rows("attempts", tried(proof, semantic)).heading("What was tried to prove it"));
+        parts.push(view::rows("attempts", tried(program, semantic)).heading("What was tried to prove it"));
     }
     if found.own.goals.outcome && found.theorem() != Some(THEOREM) && found.counterexample.is_none() {
         parts.push(classification::polarities(program, sources, &proof.known()));
@@ -261,8 +260,7 @@ fn next_steps(proof: &Proof<'_>) -> Vec<String> {
 }
 
 /// Returns what was tried to prove the program from the meaning of its rules.
-fn tried(proof: &Proof<'_>, semantic: &Semantic) -> Vec<Row> {
-    let program = proof.program;
+fn tried(program: &Program, semantic: &Semantic) -> Vec<Row> {
     let mut rows = Vec::new();
     for apparent in &semantic.apparent {
         let how = match (apparent.up.is_some(), apparent.down.is_some()) {
@@ -294,30 +292,7 @@ fn tried(proof: &Proof<'_>, semantic: &Semantic) -> Vec<Row> {
             let lines = obligations::failing(program, failed, failing);
             rows.extend(lines.into_iter().map(|(what, how)| Row::new(what, how)));
         }
-        if let Some((failed, sought)) = attempt.failed().zip(proof.sought(attempt)) {
-            rows.extend(reached(program, failed, sought));
-        }
     }
-    rows
-}
-
-/// Returns whether a condition that was not proved fails in a reachable state.
-fn reached(program: &Program, failed: Obligation, sought: &Sought) -> Vec<Row> {
-    let Some(found) = &sought.found else {
-        let runs = counted(sought.runs, "run");
-        return vec![Row::new("reachable", format!("no such state on this network was found in {runs}"))];
-    };
-    let node = program.show_node(found.step.node);
-    let after = match found.schedule.show(program) {
-        none if none.is_empty() => "at the start".to_string(),
-        schedule => format!("after {schedule}"),
-    };
-    let mut rows = vec![
-        Row::new("reachable", format!("on this network, at node {node} {after}")),
-        Row::new("", format!("the next step can be {}", obligations::step(program, &found.step))),
-    ];
-    let lines = obligations::failing(program, failed, &found.failing);
-    rows.extend(lines.into_iter().map(|(what, how)| Row::new("", format!("{what}: {how}"))));
     rows
 }
 
