@@ -1,7 +1,7 @@
 //! Proves properties and confluence from axioms about whole runs ([`logic::runs`]).
 //!
 //! A proof covers the instances that satisfy its assumptions. Some of these come from the program's own instance, such as its
-//! roles, so it is always among them. For one instance, attempts get a small share of the work of a large search.
+//! roles, so it is always among them. For one instance, there is a single attempt, after a large search has given up.
 
 use super::theorem::consequences;
 use super::{LARGE, Method, Request, Technique, Turn};
@@ -13,12 +13,12 @@ use dedalus::program::PropertyKind;
 use logic::runs::{self, Limits, THEOREM, Task};
 use semantics::assumptions::is_excluded;
 
-/// The method beside the search of one instance.
+/// The method after the search of one instance.
 pub const METHOD: Technique = Technique {
     name: "run axioms",
     supports: runs::supports,
     covers_all_instances: false,
-    create: |_| Box::new(Beside { next: 4 * LARGE }),
+    create: |_| Box::new(AfterSearch),
 };
 
 /// The method for all instances, without guesses.
@@ -28,29 +28,20 @@ pub const FIRST: Technique =
 /// The method for all instances, with guesses.
 pub const LAST: Technique = Technique { create: |_| Box::new(Once(Some(Limits::LAST))), ..FIRST };
 
-/// An attempt beside a search gets this part of its size. The next one waits until the search is `AGAIN` times as large.
-const SHARE: usize = 8;
-const AGAIN: usize = 4;
-
-/// The part for the attempt after a search that has given up.
-const LAST_SHARE: usize = 4;
+/// The attempt after a search that has given up gets this part of its size.
+const SHARE: usize = 4;
 
 /// The least work of an attempt. It takes about a fifth of a second.
 const MIN_WORK: u64 = 400_000;
 
-struct Beside {
-    /// The size of the search at which the next attempt is due.
-    next: usize,
-}
+/// The attempt after a search that has given up.
+struct AfterSearch;
 
-impl Method for Beside {
+impl Method for AfterSearch {
     fn is_due(&self, request: &Request<'_>) -> bool {
         let Request { problem, known, .. } = request;
-        let is_time = match request.turn {
-            Turn::First => false,
-            Turn::Beside(_) => size(request) >= self.next,
-            Turn::Last(transitions) => known.bound().is_some() && transitions >= LARGE / 4,
-        };
+        let is_after_large_search = matches!(request.turn, Turn::Last(transitions) if transitions >= LARGE / 4);
+        let is_time = is_after_large_search && known.bound().is_some();
         // A proof does not cover runs in which a rule fails.
         let is_covered =
             || problem.inputs == Inputs::Given && is_faultless(&problem.program) && !is_excluded(&problem.program);
@@ -58,27 +49,13 @@ impl Method for Beside {
     }
 
     fn advance(&mut self, request: &Request<'_>) -> Knowledge {
-        self.next = size(request).saturating_mul(AGAIN);
-        let is_last = matches!(request.turn, Turn::Last(_));
-        let work =
-            ((size(request) / if is_last { LAST_SHARE } else { SHARE }) as u64).clamp(MIN_WORK, Limits::LAST.work);
-        let guesses = is_last || work > Limits::FIRST.work;
-        let query = if guesses { (16 * work).min(Limits::LAST.query) } else { work };
-        let goals = provable(request, Status::is_open);
-        let found = attempt(request, &goals, Limits { work, query, guesses, certifies: false, ..Limits::FIRST });
-        // A search starts over for the remaining goals, and one property less seldom makes it smaller.
-        let is_worth_it = is_last
-            || found.outcome.holds()
-            || !goals.outcome && goals.properties.iter().all(|&index| found.properties[index].holds());
-        if is_worth_it { found } else { Knowledge { figures: found.figures, ..Knowledge::default() } }
-    }
-}
-
-/// Returns about how long the searches have taken, in transitions of a fast search. [`Request::effort`] counts more for some.
-fn size(request: &Request<'_>) -> usize {
-    match request.turn {
-        Turn::First => 0,
-        Turn::Beside(transitions) | Turn::Last(transitions) => request.effort.min(transitions.saturating_mul(4)),
+        let Turn::Last(transitions) = request.turn else { return Knowledge::default() };
+        // About how long the searches have taken, in transitions of a fast search. `effort` counts more for some.
+        let size = request.effort.min(transitions.saturating_mul(4));
+        let work = ((size / SHARE) as u64).clamp(MIN_WORK, Limits::LAST.work);
+        let query = (16 * work).min(Limits::LAST.query);
+        let limits = Limits { work, query, guesses: true, certifies: false, ..Limits::FIRST };
+        attempt(request, &provable(request, Status::is_open), limits)
     }
 }
 
