@@ -5,6 +5,7 @@ mod asynchronous;
 mod complete;
 mod definition;
 mod dialect;
+mod published;
 mod text;
 mod unrolled;
 mod why;

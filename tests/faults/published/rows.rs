@@ -4,13 +4,11 @@
 //! The test covers both verdict rules and both crash modes. If a row has too many fault sets, messages can be lost in
 //! fewer of its rounds.
 
-use crate::table::{ROWS, Row, checked};
+use super::table::{ROWS, Row, checked};
+use rounds::brute::{minimal_counterexamples, number_of_fault_sets};
+use rounds::global::Global;
+use rounds::{CrashMode, FaultSet, Judgement, PATIENCE, Question, Specification, VerdictRule, investigate, run};
 use semantics::budget::Budget;
-use watershed_rounds::brute::{minimal_counterexamples, number_of_fault_sets};
-use watershed_rounds::global::Global;
-use watershed_rounds::{
-    CrashMode, FaultSet, Judgement, PATIENCE, Question, Specification, VerdictRule, investigate, run,
-};
 
 /// The maximum number of fault sets for each row. All rows together take a minute. With `WATERSHED_RANDOM`, the second
 /// number applies.

@@ -4,19 +4,19 @@
 //! more fault sets than it could simulate. It does not use the search. For a sample of the fault sets, it compares the
 //! circuit with simulated runs. If a row has too many fault sets, messages can be lost in fewer of its rounds.
 
-use crate::table::{ROWS, Row, checked};
+use super::table::{ROWS, Row, checked};
 use dedalus::program::{Program, Value};
+use rounds::brute::{fault_sets, number_of_fault_sets};
+use rounds::circuit::{Aggregated, Circuit, Gate, GateId, Literal, Switch};
+use rounds::global::Global;
+use rounds::specification::Fault;
+use rounds::unroll::unroll;
+use rounds::{
+    CrashMode, FaultSet, Judgement, Omission, PATIENCE, Question, Specification, VerdictRule, investigate, run,
+};
 use semantics::budget::Budget;
 use semantics::eval::scalar;
 use std::collections::BTreeSet;
-use watershed_rounds::brute::{fault_sets, number_of_fault_sets};
-use watershed_rounds::circuit::{Aggregated, Circuit, Gate, GateId, Literal, Switch};
-use watershed_rounds::global::Global;
-use watershed_rounds::specification::Fault;
-use watershed_rounds::unroll::unroll;
-use watershed_rounds::{
-    CrashMode, FaultSet, Judgement, Omission, PATIENCE, Question, Specification, VerdictRule, investigate, run,
-};
 
 /// The maximum number of fault sets for each row and crash mode. With `WATERSHED_RANDOM`, the second number applies,
 /// and the test takes one or two minutes.

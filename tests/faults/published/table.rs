@@ -1,7 +1,7 @@
-//! Compares the published table of lineage-driven fault injection with the results of this crate.
+//! Compares the published table of lineage-driven fault injection with the results of [`rounds`].
 //!
 //! The comparison is in `paper-artifacts/lineage-2015/table.md`, and `WATERSHED_BLESS=1` updates it. To print it with
-//! the times on your machine, run `cargo test -p watershed-faults table -- --nocapture`.
+//! the times on your machine, run `cargo test faults::published::table -- --nocapture`.
 //!
 //! The programs are written from the descriptions in the paper. So only verdicts can be compared, not runs and sizes.
 
@@ -10,16 +10,16 @@ use dedalus::program::{Program, RelationId, Value};
 use dedalus::syntax::load::{Input, load};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
+use rounds::global::Global;
+use rounds::specification::Fault;
+use rounds::unroll::{Unrolled, unroll};
+use rounds::{
+    Answer, Counterexample, CrashMode, FaultSet, Judgement, PATIENCE, Question, Specification, VerdictRule, investigate,
+};
 use semantics::budget::Budget;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
-use watershed_rounds::global::Global;
-use watershed_rounds::specification::Fault;
-use watershed_rounds::unroll::{Unrolled, unroll};
-use watershed_rounds::{
-    Answer, Counterexample, CrashMode, FaultSet, Judgement, PATIENCE, Question, Specification, VerdictRule, investigate,
-};
 
 /// A row of the published table, the program that was written for it, and the expected results.
 pub struct Row {
@@ -76,8 +76,8 @@ pub const ROWS: &[Row] = &[
     row("3pc (crashed nodes continue)", "3pc", (8, 0, 2), [BAD, BAD], (100, 1_000)),
 ];
 
-fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+fn root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
 /// Resolves a program of the corpus for synchronous rounds.
