@@ -1,7 +1,6 @@
 //! What is known about the goals of a problem.
 //!
-//! Knowledge grows in two ways only. [`Knowledge::merge`] combines two results about the same problem.
-//! [`Knowledge::add_case`] combines the results about the cases into which a problem was split.
+//! Knowledge grows only through [`Knowledge::merge`], which combines two results about the same problem.
 
 use crate::instance::figures::SearchStatistics;
 use crate::problem::Goal;
@@ -124,16 +123,6 @@ impl<C: Counterexample> Status<C> {
                 let reason = if let Reason::Theorem(theorem) = reason { theorem.name } else { "a search" };
                 panic!("internal error: a run contradicts {reason}")
             }
-        }
-    }
-
-    /// Adds the result for another case. A goal holds only if it holds in all cases, and fails if it fails in one.
-    pub fn add_case(&mut self, other: Self) {
-        *self = match (std::mem::take(self), other) {
-            (Status::Fails(one), Status::Fails(other)) => Status::Fails(shorter(one, other)),
-            (fails @ Status::Fails(_), _) | (_, fails @ Status::Fails(_)) => fails,
-            (Status::Open, _) | (_, Status::Open) => Status::Open,
-            (Status::Holds(_), Status::Holds(_)) => Status::EXPLORED,
         }
     }
 }
@@ -293,21 +282,6 @@ impl Knowledge {
         assert!(!is_contradicted, "internal error: a fact is both certain and contested");
     }
 
-    /// Adds the result for another case of a problem. Each run of the problem must be a run of some case, and some run
-    /// must belong to all cases. So if each case has a single outcome, they all have the same one.
-    pub fn add_case(&mut self, mut other: Knowledge) {
-        self.certain = self.certain.take().zip(other.certain.take()).map(|(mut mine, other)| {
-            mine.retain(|fact| other.binary_search(fact).is_ok());
-            mine
-        });
-        unite(&mut self.undecided, std::mem::take(&mut other.undecided));
-        self.models_complete &= other.models_complete;
-        self.outcome.add_case(std::mem::take(&mut other.outcome));
-        self.properties.iter_mut().zip(other.properties.drain(..)).for_each(|(mine, other)| mine.add_case(other));
-        self.figures.add(&other.figures);
-        self.add_runs(other);
-    }
-
     /// Adds what some runs show, whichever other runs there are.
     fn add_runs(&mut self, mut other: Knowledge) {
         unite(&mut self.contested, other.contested);
@@ -356,26 +330,20 @@ mod tests {
         Status::Fails(Schedule { stem: vec![ScheduledStep::of(NodeId(0), []); steps], cycle: Vec::new() })
     }
 
-    fn combined(
-        how: fn(&mut Status<Schedule>, Status<Schedule>),
-        [one, other]: [Status<Schedule>; 2],
-    ) -> Status<Schedule> {
+    fn merged([one, other]: [Status<Schedule>; 2]) -> Status<Schedule> {
         let (mut forward, mut backward) = (one.clone(), other.clone());
-        how(&mut forward, other);
-        how(&mut backward, one);
+        forward.merge(other);
+        backward.merge(one);
         assert_eq!(forward, backward);
         forward
     }
 
     #[test]
-    fn results_about_one_goal_add_up_but_cases_must_all_hold() {
+    fn results_about_one_goal_add_up() {
         let proved = || Status::Holds(Reason::Theorem(DEDALUS_PLUS));
-        assert_eq!(combined(Status::merge, [Status::Open, Status::EXPLORED]), Status::EXPLORED);
-        assert_eq!(combined(Status::merge, [Status::EXPLORED, proved()]), proved());
-        assert_eq!(combined(Status::merge, [fails(3), fails(2)]), fails(2));
-        assert_eq!(combined(Status::add_case, [Status::Open, Status::EXPLORED]), Status::Open);
-        assert_eq!(combined(Status::add_case, [Status::EXPLORED, fails(1)]), fails(1));
-        assert_eq!(combined(Status::add_case, [Status::Open, fails(1)]), fails(1));
+        assert_eq!(merged([Status::Open, Status::EXPLORED]), Status::EXPLORED);
+        assert_eq!(merged([Status::EXPLORED, proved()]), proved());
+        assert_eq!(merged([fails(3), fails(2)]), fails(2));
     }
 
     #[test]

@@ -6,12 +6,12 @@
 pub mod bounded;
 pub mod choice;
 pub mod invariants;
-pub mod losses;
 pub mod needed_faults;
 pub mod relaxation;
 pub mod relevant;
 pub mod tables;
 
+use crate::instance::figures::SearchStatistics;
 use crate::instance::searcher::Searcher;
 use crate::instance::target::Target;
 use crate::instance::{Options, explore_target};
@@ -32,7 +32,6 @@ pub const ALL: &[Simplification] = &[
     choice::SIMPLIFICATION,
     bounded::SIMPLIFICATION,
     relaxation::SIMPLIFICATION,
-    losses::SIMPLIFICATION,
 ];
 
 /// The simplifications that leave the question as it is: they ignore `choice`, and keep all faults and rules.
@@ -131,17 +130,12 @@ impl<'s> Solver<'s> {
         }
     }
 
-    /// Calls `work` with a solver for one of several searches. It has what is left after earlier searches with this
-    /// progress, and reports the progress of all of them.
-    pub fn after<T>(&mut self, earlier: Progress, work: impl FnOnce(&mut Solver<'_>) -> T) -> T {
+    /// Calls `work` with a solver for one of several searches. It has what is left after earlier searches with these
+    /// statistics, and reports the progress of all of them.
+    pub fn after<T>(&mut self, earlier: SearchStatistics, work: impl FnOnce(&mut Solver<'_>) -> T) -> T {
         let Solver { budget, options, simplifications, only_lists, .. } = *self;
         let budget = &budget.after(earlier.states, earlier.transitions);
-        let mut supervisor = |now: Progress| {
-            (self.supervisor)(Progress {
-                violates_invariant: now.violates_invariant || earlier.violates_invariant,
-                ..now.after(earlier.states, earlier.transitions)
-            })
-        };
+        let mut supervisor = |now: Progress| (self.supervisor)(now.after(earlier.states, earlier.transitions));
         work(&mut Solver {
             budget,
             options,

@@ -5,8 +5,6 @@ use super::{library, reductions, retries};
 use dedalus::program::{Order, Program};
 use engine::reduce::{Condition, Mutation};
 use rayon::prelude::*;
-use semantics::budget::Budget;
-use verify::instance::{Options, explore_instance};
 
 /// The conditions of the reduction ([`engine::reduce::once`]). Each has the seed of a program whose answer is wrong
 /// without it.
@@ -75,18 +73,6 @@ fn reductions_keep_every_answer_of_retry_loops() {
         (first..first + count).into_par_iter().map(compare).reduce(|| [0; 4], sum);
     println!("{count} programs: {diffluent} diffluent, {violated} violated, {reduced} reduced by `eager`, {cut} cut");
     assert!(diffluent * 10 >= count && violated * 20 >= count && reduced * 2 >= count && cut * 5 <= count);
-}
-
-/// There is a search for each channel, in which only a few copies matter. In a single search there are millions of
-/// states.
-#[test]
-fn a_lost_message_leaves_retry_loops_small() {
-    let path = format!("{}/benchmarks/programs/faults/acknowledged.ded", env!("CARGO_MANIFEST_DIR"));
-    let mut program = library::program(&std::fs::read_to_string(path).expect("a program")).expect("a valid program");
-    program.faults.omissions = 1;
-    let found = explore_instance(&program, &Budget::default(), Options::default(), &mut |_| ());
-    assert_eq!((found.cut, found.contested, found.undecided), (None, Vec::new(), Vec::new()));
-    assert!(found.figures.states < 50_000, "{} states", found.figures.states);
 }
 
 #[test]

@@ -65,7 +65,7 @@ use super::atoms::{Atom, Atoms, Rule};
 use super::observed::{lasting, readings, relations};
 use super::{Condition, Mutation};
 use crate::eval::ground::Ground;
-use dedalus::program::{FaultLimits, Feature, NodeId, Program, RuleKind};
+use dedalus::program::{Feature, NodeId, Program, RuleKind};
 use std::collections::BTreeMap;
 
 /// Returns whether the argument above covers programs with a feature. [`repeatable`] excludes the messages that
@@ -157,14 +157,6 @@ pub fn repeatable(program: &Program, ground: &Ground, atoms: &Atoms, mutation: O
             }
         }
     }
-}
-
-/// Whether more messages would be repeatable if no channel lost messages.
-pub fn is_repeatable_without_losses(program: &Program, ground: &Ground, mutation: Option<Mutation>) -> bool {
-    let atoms = Atoms::new(program, ground);
-    let lossless = FaultLimits { omissions: 0, ..program.faults.clone() };
-    let lossless = Program { faults: lossless, ..program.clone() };
-    repeatable(&lossless, ground, &atoms, mutation) != repeatable(program, ground, &atoms, mutation)
 }
 
 /// Whether each rule that sends a message has a guard that the delivery of the message makes true forever.

@@ -4,7 +4,7 @@ use dedalus::program::NodeId;
 use engine::reduce::Reductions;
 use engine::system::asynchronous::Asynchronous;
 use engine::tables::Savings;
-use search::explore::{Exploration, Progress};
+use search::explore::Exploration;
 
 /// The statistics of one or several searches.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
@@ -81,11 +81,5 @@ impl SearchStatistics {
         let (mut last, other) = if later.states > 0 { (later, self) } else { (self, later) };
         last.add(&other);
         last
-    }
-
-    /// Returns these searches as the progress from which further searches start.
-    pub fn progress(&self, violates_invariant: bool) -> Progress {
-        let SearchStatistics { states, transitions, .. } = *self;
-        Progress { states, expanded: states, transitions, violates_invariant, ..Progress::default() }
     }
 }

@@ -61,7 +61,7 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     }
     let mut second = fair.program(program).into_owned();
     second.observers.iter_mut().for_each(|rule| rule.can_err &= !is_complete);
-    let found = solver.after(known.figures.progress(false), |solver| solver.solve(&second));
+    let found = solver.after(known.figures, |solver| solver.solve(&second));
     known.merge(fair.widen(program, found));
     Some(known)
 }
