@@ -219,13 +219,14 @@ fn each_option_of_check_is_an_ingredient_or_exempt() {
     let known =
         INGREDIENTS.iter().filter_map(|ingredient| ingredient.flag()).chain(EXEMPT.iter().map(|(flag, _)| *flag));
     assert_eq!(listed, known.collect());
-    assert_eq!(check.accepted().len(), INGREDIENTS.len());
+    let all: Case = (0..INGREDIENTS.len()).collect();
+    assert_eq!(&all - &check.accepted(), named(&["--format=dot"]), "`check` accepts all but the graph of `classify`");
 }
 
 #[cfg(feature = "z3")]
 #[test]
 fn each_ingredient_matters() {
-    let campaigns = [Campaign::new("explore", &[]), Campaign::new("check", &[])];
+    let campaigns = ["explore", "check", "classify"].map(|command| Campaign::new(command, &[]));
     for (index, ingredient) in INGREDIENTS.iter().enumerate().filter(|(_, one)| one.role != Role::Invisible) {
         let campaign = campaigns.iter().find(|campaign| campaign.accepted.contains(&index)).expect("a command");
         let mut case = campaign.case(&Case::from([index]));

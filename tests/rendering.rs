@@ -1,4 +1,4 @@
-//! Formatting of diagnostics, and drawing of dependency graphs.
+//! Formatting of diagnostics.
 
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -115,38 +115,5 @@ proptest! {
             diagnostic = diagnostic.with(span(other), "o");
         }
         prop_assert!(render(&sources, &[diagnostic], true).contains("E0105"));
-    }
-}
-
-/// Returns a program whose rules read and derive random relations.
-fn tangled(relations: usize, rules: &[(usize, usize, usize)]) -> String {
-    let mut text = String::from("nodes n, m;\nr0(#n, a)@1;\n");
-    for &(head, read, how) in rules {
-        let (head, read) = (1 + head % (relations - 1), read % relations);
-        text.push_str(&match how % 3 {
-            0 => format!("r{head}(#Y, X)@async :- r{read}(X), node(Y);\n"),
-            1 => format!("r{head}(X)@next :- r{read}(X), notin r0(X);\n"),
-            _ => format!("r{head}(max<X>)@next :- r{read}(X);\n"),
-        });
-    }
-    text
-}
-
-proptest! {
-    #![proptest_config(ProptestConfig::with_cases(60))]
-
-    /// A library computes the positions of the relations. It must find positions for every graph, and always the same
-    /// ones.
-    #[test]
-    fn dependency_graphs_are_drawn(relations in 2usize..40, rules in proptest::collection::vec((0usize..100, 0usize..100, 0usize..3), 1..60)) {
-        let text = tangled(relations, &rules);
-        let input = dedalus::syntax::load::Input::Text { name: "a.ded".to_string(), text };
-        let read = verify::read::read(&[input], &Default::default());
-        let (program, analysis) = read.program.expect("a program");
-        let draw = || report::svg::graph::part(&program, &analysis.dependencies).into_string();
-        let drawn = draw();
-        prop_assert_eq!(&drawn, &draw());
-        prop_assert!(drawn.contains("<svg"), "{}", drawn);
-        prop_assert!(!drawn.contains("NaN") && !drawn.contains("inf"), "{}", drawn);
     }
 }

@@ -15,22 +15,22 @@ use std::fmt::Write as _;
 
 /// An edge of the drawing. It stands for all dependencies that look the same.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct DrawnEdge {
+struct DrawnEdge {
     /// The relation that is read.
-    pub read: RelationId,
+    read: RelationId,
     /// The relation that is derived.
-    pub head: RelationId,
+    head: RelationId,
     /// The kind of the rule.
-    pub kind: RuleKind,
+    kind: RuleKind,
     /// How the literal reads its relation.
-    pub sign: Sign,
+    sign: Sign,
     /// Whether the literal is a point of order.
-    pub point: bool,
+    point: bool,
 }
 
 impl DrawnEdge {
     /// Returns the words of the label.
-    pub fn words(&self) -> Vec<&'static str> {
+    fn words(&self) -> Vec<&'static str> {
         let when = match self.kind {
             RuleKind::Deductive => "",
             RuleKind::Inductive => "next",
@@ -48,7 +48,7 @@ impl DrawnEdge {
 }
 
 /// Returns the edges of the drawing, in order.
-pub fn edges(program: &Program, dependencies: &Dependencies) -> BTreeSet<DrawnEdge> {
+fn edges(program: &Program, dependencies: &Dependencies) -> BTreeSet<DrawnEdge> {
     let asynchronous = asynchronous(program, dependencies);
     let drawn = |(read, head, edge): (RelationId, RelationId, &Dependency)| {
         let point = edge.sign != Sign::Positive && asynchronous[read.0 as usize];

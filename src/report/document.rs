@@ -6,9 +6,7 @@
 use crate::reasons::Reasons;
 use crate::run::Run;
 use crate::style::Tone;
-use analysis::dependency::Dependencies;
 use dedalus::diagnostic::Diagnostic;
-use dedalus::program::Program;
 use dedalus::source::{FileId, SourceMap, Span};
 
 /// An answer to a question.
@@ -115,8 +113,6 @@ pub enum Block<'a> {
     Findings(&'a SourceMap, Vec<Diagnostic>),
     /// A table: its header and its rows, each with its tone.
     Table(Vec<String>, Vec<(Tone, Vec<String>)>),
-    /// The dependency graph. A terminal does not show it.
-    Graph(&'a Program, &'a Dependencies),
     /// The text of a program, with marks at some places. A terminal does not show it.
     Program(&'a SourceMap, Vec<Span>),
     /// A text with the numbers of the marked lines, counted from 1. A terminal does not show it.

@@ -1,9 +1,9 @@
-//! The output formats that show runs: pictures, graphs and traces.
+//! The output formats that show runs: pictures and traces.
 //!
 //! To add a format, write its function and add it to [`FORMATS`]. The command line finds it there.
 
 use crate::run::{Recorded, RecordedRounds, Run};
-use crate::{dot, itf, svg};
+use crate::{itf, svg};
 use dedalus::program::Program;
 
 /// A run that can be drawn or written as a trace.
@@ -46,9 +46,8 @@ pub enum Write {
 }
 
 /// All formats that show runs, in the order of `--help`.
-pub const FORMATS: [RunFormat; 3] = [
+pub const FORMATS: [RunFormat; 2] = [
     RunFormat { name: "svg", about: "A picture of the runs", write: Write::All(svg::file) },
-    RunFormat { name: "dot", about: "A graph of the runs, for Graphviz", write: Write::All(dot::file) },
     RunFormat {
         name: "itf",
         about: "One run in the Informal Trace Format, for the trace viewers of TLA+ and Quint",

@@ -1,11 +1,10 @@
 //! Answers as documents, and runs as pictures.
 //!
 //! Each question builds a [`document::Document`]. [`terminal`] prints it, and [`page`] writes it as a web page. A [`run::Run`]
-//! is a run for pictures in text ([`picture`]), SVG ([`svg`]) and DOT ([`dot`]). [`itf`] writes runs as traces for other
+//! is a run for pictures in text ([`picture`]) and SVG ([`svg`]). [`itf`] writes runs as traces for other
 //! tools. [`formats`] lists these formats for the command line. All text from users is escaped where it is written.
 
 pub mod document;
-pub mod dot;
 pub mod formats;
 pub mod itf;
 pub mod page;

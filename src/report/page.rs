@@ -10,7 +10,6 @@ mod runs;
 use crate::document::{Block, Document, Part, Piece, Shown, Target, Text};
 use crate::reasons::{Branch, tree};
 use crate::style::{Style, Tone};
-use crate::svg::graph;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use dedalus::diagnostic::render::render;
@@ -20,8 +19,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest as _, Sha256};
 
 /// The style of all pages.
-pub const STYLE: &str =
-    concat!(include_str!("svg/picture.css"), include_str!("svg/graph.css"), include_str!("page/page.css"));
+pub const STYLE: &str = concat!(include_str!("svg/picture.css"), include_str!("page/page.css"));
 
 /// The script of all pages.
 pub const SCRIPT: &str = include_str!("page/page.js");
@@ -202,7 +200,6 @@ impl Writer {
                         @for (_, row) in rows { tr { @for cell in row { td { (visible(cell)) } } } }
                     }
                 }
-                Block::Graph(program, dependencies) => (graph::part(program, dependencies)),
                 Block::Program(sources, points) => (listing::listing(sources, points)),
                 Block::Marked(text, lines) => {
                     (listing::numbered(text, |line| format!("written-line-{line}"), |line| if lines.contains(&line) { "+" } else { "" }))

@@ -1,8 +1,7 @@
 //! Runs as data for pictures: a lifeline for each node, the steps on it, and the messages between steps.
 //!
 //! A [`Run`] is made from the records of a replay ([`Recorded`]) or from synchronous rounds ([`RecordedRounds`]). All
-//! pictures use it: text ([`crate::picture`]), web pages ([`crate::page`]), SVG ([`crate::svg`]) and DOT
-//! ([`crate::dot`]).
+//! pictures use it: text ([`crate::picture`]), web pages ([`crate::page`]) and SVG ([`crate::svg`]).
 
 mod asynchronous;
 mod rounds;

@@ -1,10 +1,9 @@
-//! Pictures of runs as SVG. [`bars`] draws charts, and [`graph`] draws the dependency graph.
+//! Pictures of runs as SVG. [`bars`] draws charts.
 //!
 //! A picture needs no script, font or other file, and follows the light or dark mode of the reader's system. Shapes and
 //! words repeat what colors show. `maud` escapes all text, and [`dedalus::escape`] makes hidden characters visible.
 
 pub mod bars;
-pub mod graph;
 
 use crate::run::{Dot, Message, Run, Step};
 use crate::wrap::{paragraph, shorten, width_of};
@@ -282,7 +281,7 @@ fn lines_of(step: &Step) -> Vec<String> {
 }
 
 /// Returns an arrow for each step that receives messages of another step, with these messages.
-pub fn arrows(run: &Run) -> Vec<(Message, Vec<&str>)> {
+fn arrows(run: &Run) -> Vec<(Message, Vec<&str>)> {
     let mut arrows: BTreeMap<Message, Vec<&str>> = BTreeMap::new();
     for message in &run.messages {
         let arrow = Message { fact: String::new(), ..message.clone() };

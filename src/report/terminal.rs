@@ -122,7 +122,7 @@ impl Writer {
                 }
             }
             Block::Table(header, rows) => self.table(header, rows, text),
-            Block::Graph(..) | Block::Program(..) | Block::Marked(..) => {}
+            Block::Program(..) | Block::Marked(..) => {}
         }
     }
 

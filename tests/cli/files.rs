@@ -244,7 +244,7 @@ fn output_has_no_hidden_characters() {
         }
         output
     };
-    for format in ["text", "json", "sarif", "html", "svg", "dot", "itf"] {
+    for format in ["text", "json", "sarif", "html", "svg", "itf"] {
         let output = check(&["check", NAME, "--format", format]);
         assert_eq!(output.code, Some(1), "{format}: {output:#?}");
         check(&["check", &format!("bad{NAME}"), "--format", format]);

@@ -115,7 +115,7 @@ fn a_report_of_thousands_of_states_is_small() {
 }
 
 #[test]
-fn a_page_of_three_hundred_rules_lists_the_edges_that_it_does_not_draw() {
+fn a_page_of_three_hundred_rules_is_small() {
     let mut text = String::from("output r299;\nnodes n, m;\nr0(#n, a)@1;\n");
     for rule in 1..300 {
         let how = match rule % 3 {
@@ -128,7 +128,6 @@ fn a_page_of_three_hundred_rules_lists_the_edges_that_it_does_not_draw() {
     let at = directory();
     let program = file(at.path(), "long.ded", &text);
     let report = page(&["check", program.to_str().expect("UTF-8"), "--max-states", "300"]);
-    assert!(report.contains("The graph is too large to be drawn"));
     assert!(report.len() < 2_000_000, "{} bytes", report.len());
 }
 
@@ -146,9 +145,7 @@ fn only_the_start_of_a_very_long_run_is_shown() {
 fn the_name_of_the_output_file_implies_the_format() {
     let directory = directory();
     let marriage = corpus("papers/marriage.ded");
-    for (name, start) in
-        [("page.html", "<!DOCTYPE html>"), ("runs.svg", "<?xml"), ("runs.dot", "digraph"), ("a.txt", "diffluent")]
-    {
+    for (name, start) in [("page.html", "<!DOCTYPE html>"), ("runs.svg", "<?xml"), ("a.txt", "diffluent")] {
         let path = directory.path().join(name);
         watershed(&["check", &marriage, "-o", &path.display().to_string()]);
         let text = std::fs::read_to_string(path).expect("an output file");

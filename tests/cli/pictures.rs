@@ -1,4 +1,4 @@
-//! Runs as pictures and traces (`--format svg|dot|itf`).
+//! Runs as pictures and traces (`--format svg|itf`).
 
 use crate::cli::invocation::{corpus, directory, file, watershed};
 use serde_json::Value;
@@ -157,8 +157,6 @@ fn pictures_draw_every_step_and_escape_what_programs_say() {
     let output = watershed(&["check", path.to_str().expect("UTF-8"), "--format", "svg"]);
     assert!(output.stdout.contains("&lt;script&gt;"), "{}{}", output.stdout, output.stderr);
     assert!(!output.stdout.contains("<script"), "{}", output.stdout);
-    let graph = watershed(&["check", path.to_str().expect("UTF-8"), "--format", "dot"]);
-    assert!(graph.stdout.starts_with("digraph runs {") && graph.stdout.ends_with("}\n"), "{}", graph.stdout);
 }
 
 #[test]

@@ -150,8 +150,6 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> 
     }
     let search = view::search(statistics, figures).into_iter().chain(size::obstacles(case)).collect();
     parts.push(view::rows("search", search).shown(Shown::Verbose));
-    let graph = vec![Block::Graph(case.program, &case.analysis.dependencies)];
-    parts.push(Part::new("graph", graph).heading("Which relation reads which").shown(Shown::OnPage));
     let points = case.analysis.points_of_order.iter().filter(|_| is_about_outcome).map(|point| point.span).collect();
     parts.push(Part::new("program", vec![Block::Program(case.sources, points)]).shown(Shown::OnPage));
     parts.push(next(case));

@@ -51,7 +51,8 @@ pub fn program(case: &CoordinateCase<'_>) -> String {
     text
 }
 
-/// Returns the answer. `in_full` adds the details of each step, which only a page shows, and `analysis` the graph.
+/// Returns the answer. `in_full` adds the details of each step, which only a page shows, and `analysis` the program
+/// with its points of order.
 pub fn document<'a>(case: &'a CoordinateCase<'a>, analysis: Option<&'a Analysis>, in_full: bool) -> Document<'a> {
     let mut parts = vec![view::rows("answer", rows(case))];
     if let Some(chosen) = case.chosen() {
@@ -61,7 +62,6 @@ pub fn document<'a>(case: &'a CoordinateCase<'a>, analysis: Option<&'a Analysis>
     parts.extend(before(case, in_full));
     if let Some(analysis) = analysis {
         let points = analysis.points_of_order.iter().map(|point| point.span).collect();
-        parts.push(Part::new("graph", vec![Block::Graph(case.program, &analysis.dependencies)]).shown(Shown::OnPage));
         parts.push(Part::new("program", vec![Block::Program(case.sources, points)]).shown(Shown::OnPage));
     }
     if let Some(chosen) = case.chosen() {

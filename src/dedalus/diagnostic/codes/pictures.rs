@@ -9,7 +9,7 @@ table! {
          wrong: watershed check --format itf --run 3 marriage.ded\n\
          right: watershed check --format itf --run 2 marriage.ded";
     NOTHING_TO_DRAW = "W1602", "an answer without a run to draw",
-        "`--format svg`, `dot` and `itf` draw the runs of an answer. The answer for a confluent program has no\n\
+        "`--format svg` and `itf` draw the runs of an answer. The answer for a confluent program has no\n\
          run, and an inconclusive answer may have none. The verdict is printed on standard error, and the exit\n\
          code is that of the verdict.\n\n\
          nothing: watershed check --format svg reachability.ded\n\
