@@ -33,9 +33,8 @@ mod valuations;
 use crate::session::console::{Color, Verbosity};
 use crate::session::format::Request;
 use crate::session::{Session, checkpoint, outputs, usage};
-use clap::parser::ValueSource;
-use clap::{Arg, ArgAction, ArgMatches, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
-use dedalus::diagnostic::{Diagnostic, codes};
+use clap::{Arg, ArgAction, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use dedalus::diagnostic::codes;
 use semantics::budget::Bound;
 use std::ffi::OsString;
 use std::io::Write as _;
@@ -236,16 +235,6 @@ const ESSENTIAL: [&str; 13] = [
     "help",
 ];
 
-/// Options that a command does not have, although it shares the others of their group. Earlier versions accepted them, so they
-/// are only a warning.
-const REMOVED: [(&str, &[&str]); 5] = [
-    ("run", &["max_models", "threads", "no_reduction", "reduce"]),
-    ("replay", &["max_states", "max_transitions", "max_models", "threads", "no_reduction", "reduce"]),
-    ("explore", &["no_theorems"]),
-    ("faults", &["output"]),
-    ("conform", &["output", "max_models", "threads", "no_reduction", "reduce"]),
-];
-
 /// Returns the definition of the command line.
 pub fn command() -> clap::Command {
     // The built-in flag and the built-in `help` command have other texts.
@@ -258,8 +247,8 @@ pub fn command() -> clap::Command {
             "faults" => &["valuation"],
             _ => &[],
         };
-        let hidden = removed(&name).iter().chain(refused);
-        let command = hidden.fold(command, |command, option| command.mut_arg(option, |argument| argument.hide(true)));
+        let command =
+            refused.iter().fold(command, |command, option| command.mut_arg(option, |argument| argument.hide(true)));
         let reports_warnings = !["serve", "lsp", "explain", "reproduce", "completions", "man"].contains(&&*name);
         command.args(reports_warnings.then(deny_option))
     });
@@ -290,10 +279,6 @@ fn deny_option() -> Arg {
 
 const HELP: &str = "Print help for a command";
 
-fn removed(command: &str) -> &'static [&'static str] {
-    REMOVED.iter().find(|(name, _)| *name == command).map_or(&[], |(_, options)| options)
-}
-
 /// Returns the command with only the essential options in its short help, all under one heading.
 fn with_short_help(command: clap::Command) -> clap::Command {
     let shorten = |argument: Arg| {
@@ -301,17 +286,6 @@ fn with_short_help(command: clap::Command) -> clap::Command {
         argument.hide_short_help(!is_essential).help_heading(None)
     };
     command.mut_args(shorten)
-}
-
-/// Returns a warning for each option of the command line that the command no longer has.
-fn without_effect(command: &clap::Command, matches: &ArgMatches) -> Vec<Diagnostic> {
-    let name = command.get_name();
-    let given = command.get_arguments().filter(|option| {
-        let id = option.get_id().as_str();
-        removed(name).contains(&id) && matches.value_source(id) == Some(ValueSource::CommandLine)
-    });
-    let warning = |long| Diagnostic::new(codes::OPTION_WITHOUT_EFFECT, format!("`--{long}` has no effect on `{name}`"));
-    given.filter_map(Arg::get_long).map(|long| warning(long).help("leave it out")).collect()
 }
 
 /// Parses `arguments`, of which the first is the name of the program, and runs the command.
@@ -345,7 +319,6 @@ pub fn main(arguments: Vec<OsString>, meter: Meter) -> Exit {
     if !cli.command.is_interactive() {
         session.watch();
     }
-    session.report_without_span(&without_effect(subcommand, matches));
     let answered = session.valid(outputs::named(subcommand, matches)).and_then(|outputs| {
         session.outputs = outputs;
         cli.command.run(&mut session)

@@ -18,7 +18,7 @@ pub mod watchdog;
 use crate::commands::{Exit, Meter};
 use crate::session::console::{Color, Verbosity, width, write_stderr, write_stdout};
 use crate::session::format::Request;
-use crate::session::options::{ProgramOptions, ReadingOptions};
+use crate::session::options::ProgramOptions;
 use crate::session::outputs::Output as OutputFile;
 use crate::session::watchdog::{Output, Watchdog};
 
@@ -209,13 +209,13 @@ impl Session {
     }
 
     /// Returns how to resolve a program of this command.
-    pub fn resolving(&self, reading: &ReadingOptions) -> resolve::Options {
-        resolve::Options { gap: self.gap, ..reading.resolving() }
+    pub fn resolving(&self, options: &ProgramOptions) -> resolve::Options {
+        resolve::Options { gap: self.gap, ..options.resolving() }
     }
 
     /// Loads, resolves and analyzes a program, and reports its diagnostics. Returns `None` if there are errors.
     pub fn load(&mut self, options: &ProgramOptions) -> Option<Loaded> {
-        let (inputs, resolving) = (options.inputs(), self.resolving(&options.reading));
+        let (inputs, resolving) = (options.inputs(), self.resolving(options));
         match &options.reading.instance {
             None => self.loaded(valued(read(&inputs, &resolving), options)),
             Some(instance) => self.loaded(read_given(&inputs, &resolving, instance)),
@@ -227,7 +227,7 @@ impl Session {
         if options.reading.instance.is_some() {
             return self.load(options).map(|loaded| Input::Closed(Box::new(loaded)));
         }
-        let read = valued(read(&options.inputs(), &self.resolving(&options.reading)), options);
+        let read = valued(read(&options.inputs(), &self.resolving(options)), options);
         if !self.check_outputs_are_not_inputs(&read.sources) {
             return None;
         }
@@ -240,7 +240,7 @@ impl Session {
 
     /// Loads a program, and also returns it without its instance.
     pub fn load_bare(&mut self, options: &ProgramOptions) -> Option<(Loaded, Bare)> {
-        let (read, bare) = read_bare(&options.inputs(), &self.resolving(&options.reading));
+        let (read, bare) = read_bare(&options.inputs(), &self.resolving(options));
         let loaded = self.loaded(read)?;
         self.allows_all_instances(&loaded, "a search of all instances").then_some((loaded, bare?))
     }

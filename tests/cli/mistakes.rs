@@ -63,7 +63,8 @@ fn numbers_that_make_no_sense_are_diagnostics() {
         ("--max-models", "x"),
         ("--threads", "0"),
     ] {
-        for command in ["check", "explore", "run"] {
+        let is_for_searches = ["--max-models", "--threads"].contains(&option);
+        for command in ["check", "explore"].into_iter().chain((!is_for_searches).then_some("run")) {
             let output = watershed(&[command, &file, option, text, "--format", "json"]);
             assert_eq!(output.code, Some(2), "{command} {option} {text}: {output:#?}");
             assert!(
@@ -218,16 +219,26 @@ fn names_given_to_options_are_checked() {
 }
 
 #[test]
-fn common_options_are_taken_and_only_those_with_an_effect_listed() {
-    let file = corpus("papers/marriage.ded");
-    for arguments in [
-        &["run", &file, "--threads", "2", "--no-reduction", "--max-models", "3"][..],
-        &["replay", &file, "--schedule", "n1", "--threads", "2", "--max-states", "9", "--max-transitions", "9"],
+fn a_command_rejects_the_options_that_would_have_no_effect() {
+    for (command, options) in [
+        ("run", "--max-models --threads --no-reduction --reduce"),
+        ("replay", "--max-states --max-transitions --max-models --threads --no-reduction --reduce"),
+        ("explore", "--no-theorems"),
+        ("faults", "--compare"),
+        ("conform", "--compare --max-models --threads --no-reduction --reduce"),
     ] {
-        assert_eq!(watershed(arguments).code, Some(0), "{arguments:?}");
-        let help = watershed(&[arguments[0], "--help"]).stdout;
-        assert!(help.contains("--timeout") && !help.contains("--threads"), "{help}");
+        let help = watershed(&[command, "--help"]).stdout;
+        assert!(help.contains("--timeout") && help.contains("--max-facts"), "{help}");
+        for option in options.split(' ') {
+            let output = watershed(&[command, option]);
+            assert_eq!(output.code, Some(2), "{command} {option}");
+            assert!(output.stderr.contains(&format!("unexpected argument '{option}'")), "{output:#?}");
+        }
     }
+}
+
+#[test]
+fn the_help_lists_the_commands_in_groups() {
     let help = watershed(&["--help"]).stdout;
     let commands = ["check", "prove", "run", "replay", "test", "explore"];
     let places: Vec<_> = commands.iter().map(|command| help.find(&format!("\n  {command} "))).collect();

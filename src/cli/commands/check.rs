@@ -49,7 +49,6 @@ pub struct Arguments {
     /// Check every network and every input within these bounds, such as `nodes<=2, values<=2, facts<=4`
     #[arg(
         long = "up-to",
-        alias = "instances",
         help_heading = None,
         value_name = "BOUNDS",
         conflicts_with_all = [

@@ -4,7 +4,7 @@ use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::FormatOptions;
-use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
+use crate::session::options::{FaultOptions, RunLimitOptions, SourceOptions};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::syntax::load::{Input, read_text};
@@ -30,7 +30,7 @@ use verify::instance::figures::SearchStatistics;
     watershed conform --complete --duplications 100 program.ded log.ndjson")]
 pub struct Arguments {
     #[command(flatten)]
-    program: ProgramOptions,
+    source: SourceOptions,
     /// The log, with one JSON object in each line; `-` reads standard input
     #[arg(required = true, value_name = "LOG")]
     log: OsString,
@@ -39,7 +39,7 @@ pub struct Arguments {
     #[command(flatten)]
     format: FormatOptions,
     #[command(flatten)]
-    limits: LimitOptions,
+    limits: RunLimitOptions,
     /// The log has every message that arrived, apart from timers. This makes the search much faster
     #[arg(long, help_heading = None)]
     complete: bool,
@@ -53,13 +53,14 @@ pub struct Arguments {
 
 /// Runs `watershed conform`.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
-    let names = arguments.program.names();
-    if arguments.log == "-" && arguments.program.files.iter().any(|file| file == "-") {
+    let given = arguments.source.options();
+    let names = given.names();
+    if arguments.log == "-" && given.files.iter().any(|file| file == "-") {
         let message = "`-` stands for both the program and the log, but there is only one standard input";
         return session.reject(Diagnostic::new(codes::USAGE, message).help("name a file for one of them"));
     }
     let limits = session.valid(arguments.limits.limits());
-    let options = session.valid(arguments.faults.apply(&arguments.program));
+    let options = session.valid(arguments.faults.apply(&given));
     let log = read_log(&arguments.log, session);
     let (limits, mut options, (log_name, log)) = (limits?, options?, log?);
     let budget = limits.budget(session);

@@ -55,7 +55,7 @@ pub struct Arguments {
     prices: Option<PathBuf>,
     /// Accept only coordination that also works for every network and every input within these bounds, such as
     /// `nodes<=2, values<=2, facts<=2`
-    #[arg(long = "up-to", alias = "instances", help_heading = None, value_name = "BOUNDS", conflicts_with = "full")]
+    #[arg(long = "up-to", help_heading = None, value_name = "BOUNDS", conflicts_with = "full")]
     instances: Option<String>,
     /// Choose an outcome with this fact, such as `total(#r, 10)`, if the program has several outcomes. Can be repeated
     #[arg(long, help_heading = None, value_name = "FACT", conflicts_with = "full")]
@@ -69,11 +69,10 @@ pub struct Arguments {
 pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     let names = arguments.program.names();
     let (limits, prices, bounds, faults) = parsed(arguments, session)?;
-    let reading = &arguments.program.reading;
     let budget = limits.budget(session);
     session.gap = Some(&gap::COORDINATE);
-    let (read, trees, bare) =
-        read_trees_bare(&arguments.program.inputs(), &resolve::Options { faults, ..session.resolving(reading) });
+    let resolving = resolve::Options { faults, ..session.resolving(&arguments.program) };
+    let (read, trees, bare) = read_trees_bare(&arguments.program.inputs(), &resolving);
     session.report(&read.sources, &read.diagnostics);
     let (program, analysis) = read.program.filter(|_| session.check_outputs_are_not_inputs(&read.sources))?;
     if program.nodes.is_empty() {
@@ -110,7 +109,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         return session.reject(finding.help("without `--full`, `coordinate` also tries other coordination"));
     }
     let shell_words = arguments.program.shell_words();
-    let is_replaced = reading.nodes.is_some() || reading.output.is_some();
+    let is_replaced = arguments.program.reading.nodes.is_some() || arguments.program.compare.is_some();
     let unchanged = match &read.sources.files().map(|(_, file)| &file.text).collect::<Vec<_>>()[..] {
         [only] if !is_replaced => (*only).clone(),
         _ => rewrite(&program, &trees, &answered.channels, &Plan::Nothing).text,

@@ -29,6 +29,9 @@ pub struct Arguments {
     /// Files that make up the second program, after `--`
     #[arg(required = true, last = true, value_name = "OTHER")]
     second: Vec<OsString>,
+    /// Compare the facts of these relations instead of the declared outputs, such as `r,s`
+    #[arg(long, value_name = "RELATIONS")]
+    compare: Option<String>,
     #[command(flatten)]
     reading: ReadingOptions,
     #[command(flatten)]
@@ -42,8 +45,11 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     let misplaced: Vec<Diagnostic> = arguments.second.iter().filter_map(|word| misplaced_option(word)).collect();
     session.require(&SourceMap::new(), &misplaced)?;
     session.gap = Some(&gap::EQUIV);
-    let programs = [&arguments.first, &arguments.second]
-        .map(|files| ProgramOptions { files: files.clone(), reading: arguments.reading.clone() });
+    let programs = [&arguments.first, &arguments.second].map(|files| ProgramOptions {
+        files: files.clone(),
+        compare: arguments.compare.clone(),
+        reading: arguments.reading.clone(),
+    });
     let limits = session.valid(arguments.limits.limits())?;
     let budget = limits.budget(session);
     let [first, second] = programs.each_ref().map(|program| session.load_instance(program));

@@ -21,7 +21,7 @@ pub struct Arguments {
 /// Runs `watershed expand`. All files become one program without includes.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     arguments.resources.budget(session)?;
-    let (read, trees) = read_trees(&arguments.program.inputs(), &arguments.program.reading.resolving());
+    let (read, trees) = read_trees(&arguments.program.inputs(), &arguments.program.resolving());
     // Unknown inputs are printed as they are.
     let program = read.program.map(|(program, _)| program).or(read.open.map(|open| open.program));
     let Some(program) = program else {

@@ -13,9 +13,6 @@ pub struct Arguments {
     program: ProgramOptions,
     #[command(flatten)]
     question: QuestionOptions,
-    /// `explore` never uses theorems
-    #[arg(long)]
-    pub no_theorems: bool,
 }
 
 /// Runs `watershed explore`.

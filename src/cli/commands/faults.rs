@@ -3,7 +3,7 @@
 use crate::commands::Exit;
 use crate::session::answer;
 use crate::session::format::{Format, PageOptions};
-use crate::session::options::{Limits, ProgramOptions, RoundLimitOptions, count};
+use crate::session::options::{Limits, RoundLimitOptions, SourceOptions, count};
 use crate::session::{Session, no_nodes};
 use clap::ValueEnum;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -45,7 +45,7 @@ const SWEPT_ROUNDS: u64 = 10;
     a `finally never` property and run `watershed check --omissions 1 --crashes 1`.")]
 pub struct Arguments {
     #[command(flatten)]
-    program: ProgramOptions,
+    program: SourceOptions,
     /// Number of rounds (EOT, end of time). The specification is checked in the last round [default: 3; 10 with
     /// `--sweep`]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
@@ -58,7 +58,7 @@ pub struct Arguments {
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     crashes: Option<String>,
     /// Effect of a crash
-    #[arg(long = "crash-effect", alias = "crash", value_enum, value_name = "EFFECT", default_value_t = Crash::Sends)]
+    #[arg(long = "crash-effect", value_enum, value_name = "EFFECT", default_value_t = Crash::Sends)]
     crash: Crash,
     /// Condition under which a run is a counterexample
     #[arg(long, value_enum, default_value_t = Judging::Invariant)]
@@ -100,14 +100,14 @@ pub enum Judging {
 
 /// Runs `watershed faults`.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
-    let names = arguments.program.names();
+    let names = arguments.program.options().names();
     let mut wrong = Vec::new();
     let specification = specification(arguments, &mut wrong);
     let limits = arguments.limits.limits(&mut wrong);
     session.report_without_span(&wrong);
     let specification = specification.filter(|_| wrong.is_empty())?;
     let budget = limits.budget(session);
-    let options = resolve::Options { synchronous: true, ..session.resolving(&arguments.program.reading) };
+    let options = resolve::Options { synchronous: true, ..session.resolving(&arguments.program.options()) };
     let (sources, program) = read_as(arguments, &options, session)?;
     session.require(&sources, &unfit(&program, options.nodes.is_some()))?;
     let asked = arguments.why.as_deref().map(|text| parse_global_fact(&program, "--why", text)).transpose();
@@ -137,7 +137,7 @@ fn read_as(arguments: &Arguments, options: &resolve::Options, session: &mut Sess
         let finding = Diagnostic::new(codes::USAGE, "`faults` does not accept `--valuation`");
         return session.reject(finding.help("write the values into the program, or give all facts with `--instance`"));
     }
-    let inputs = arguments.program.inputs();
+    let inputs = arguments.program.options().inputs();
     let read = match &arguments.program.reading.instance {
         None => read(&inputs, options),
         Some(instance) => read_given(&inputs, options, instance),

@@ -110,7 +110,7 @@ fn load(options: &mut ProgramOptions, budget: &Budget, session: &mut Session) ->
     if reading.instance.is_some() || reading.nodes.is_some() || reading.valuation.is_some() {
         return Some((session.load(options)?, None));
     }
-    let (mut read, bare) = read_bare(&options.inputs(), &session.resolving(reading));
+    let (mut read, bare) = read_bare(&options.inputs(), &session.resolving(options));
     let Some(open) = read.open.take() else { return Some((session.loaded(read)?, bare)) };
     read.diagnostics.retain(|finding| finding.code != codes::VALUES_NEEDED);
     let valued = if cfg!(feature = "z3") { question::choose_values(&open, budget) } else { Err(Box::new(no_solver())) };

@@ -61,7 +61,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     let (Ok(limits), true) = (limits, wrong.is_empty()) else { return None };
     let budget = limits.budget(session);
     session.gap = Some(&gap::RECLAIM);
-    let (read, trees) = read_trees(&arguments.program.inputs(), &session.resolving(reading));
+    let (read, trees) = read_trees(&arguments.program.inputs(), &session.resolving(&arguments.program));
     session.report(&read.sources, &read.diagnostics);
     let (program, analysis) = read.program.filter(|_| session.check_outputs_are_not_inputs(&read.sources))?;
     if program.nodes.is_empty() {

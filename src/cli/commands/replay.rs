@@ -6,7 +6,7 @@
 use crate::commands::Exit;
 use crate::session::answer::Answer;
 use crate::session::format::PageOptions;
-use crate::session::options::{LimitOptions, ProgramOptions};
+use crate::session::options::{ProgramOptions, StepLimitOptions};
 use crate::session::{Loaded, Session};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{LocatedFact, Program, PropertyKind};
@@ -45,7 +45,7 @@ pub struct Arguments {
     #[command(flatten)]
     page: PageOptions,
     #[command(flatten)]
-    limits: LimitOptions,
+    limits: StepLimitOptions,
     /// Replay this witness file, or this schedule, such as `n1 ; s{m(#s, a)} loop: n1 ; s`
     #[arg(long, help_heading = None, value_name = "FILE|STRING", allow_hyphen_values = true)]
     schedule: OsString,

@@ -81,7 +81,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         |error| vec![Diagnostic::new(codes::CANNOT_READ, format!("cannot find the file of this executable: {error}"))];
     let file = session.valid(std::env::current_exe().map_err(lost))?;
     let tool = super::command();
-    let has_threads = |option: &clap::Arg| option.get_long() == Some("threads") && !option.is_hide_set();
+    let has_threads = |option: &clap::Arg| option.get_long() == Some("threads");
     let threaded = tool.get_subcommands().filter(|command| command.get_arguments().any(has_threads));
     let threaded: Vec<&str> = threaded.map(clap::Command::get_name).collect();
     let artifacts = load(&directory, &names, arguments, &answering(&tool), session)?;

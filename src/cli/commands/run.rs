@@ -6,7 +6,7 @@ use crate::commands::Exit;
 use crate::commands::check::runtime_error_finding;
 use crate::session::answer::Answer;
 use crate::session::format::PageOptions;
-use crate::session::options::{LimitOptions, ProgramOptions, count};
+use crate::session::options::{ProgramOptions, RunLimitOptions, count};
 use crate::session::{Loaded, Session};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
@@ -44,7 +44,7 @@ pub struct Arguments {
     #[command(flatten)]
     page: PageOptions,
     #[command(flatten)]
-    limits: LimitOptions,
+    limits: RunLimitOptions,
     /// Deliver messages at random, with this seed, and then in rounds as with `--fifo`
     #[arg(long, help_heading = None, value_name = "N", allow_hyphen_values = true, conflicts_with = "fifo")]
     seed: Option<String>,

@@ -30,7 +30,7 @@ pub struct ClusterOptions {
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     processes: Option<String>,
     /// Number of this process, counted from 0. Process 0 prints the answer [default: 0]
-    #[arg(long, alias = "process", value_name = "N", allow_hyphen_values = true)]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
     rank: Option<String>,
     /// Read the addresses of the processes from this file, one `machine:port` on each line [default: localhost:2101,
     /// localhost:2102, …]

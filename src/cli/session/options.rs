@@ -23,9 +23,30 @@ pub struct ProgramOptions {
     /// Files that make up one program; `-` reads standard input
     #[arg(required = true, value_name = "FILE")]
     pub files: Vec<OsString>,
+    /// Compare the facts of these relations instead of the declared outputs, such as `r,s`
+    #[arg(long, value_name = "RELATIONS")]
+    pub compare: Option<String>,
     #[command(flatten)]
     /// Options that change how the program is read.
     pub reading: ReadingOptions,
+}
+
+/// [`ProgramOptions`] without `--compare`, for commands that do not compare outcomes.
+#[derive(Debug, Clone, Args)]
+pub struct SourceOptions {
+    /// Files that make up one program; `-` reads standard input
+    #[arg(required = true, value_name = "FILE")]
+    pub files: Vec<OsString>,
+    #[command(flatten)]
+    /// Options that change how the program is read.
+    pub reading: ReadingOptions,
+}
+
+impl SourceOptions {
+    /// Returns the options in the form that a [`Session`] loads.
+    pub fn options(&self) -> ProgramOptions {
+        ProgramOptions { files: self.files.clone(), compare: None, reading: self.reading.clone() }
+    }
 }
 
 /// Options that change how a program is read.
@@ -37,9 +58,6 @@ pub struct ReadingOptions {
     /// Give another value to a `const`, such as `n=5`. Can be repeated
     #[arg(long = "const", value_name = "NAME=VALUE")]
     pub constants: Vec<String>,
-    /// Compare the facts of these relations instead of the declared outputs, such as `r,s`
-    #[arg(long = "compare", alias = "output", value_name = "RELATIONS")]
-    pub output: Option<String>,
     /// Replace the network and the input facts of the program, such as `nodes a, b; r(#a, 1);`
     #[arg(long, value_name = "TEXT")]
     pub instance: Option<String>,
@@ -174,7 +192,7 @@ impl ProgramOptions {
             ("--instance", &self.reading.instance),
             ("--valuation", &self.reading.valuation),
             ("--nodes", &self.reading.nodes),
-            ("--compare", &self.reading.output),
+            ("--compare", &self.compare),
         ] {
             if let Some(value) = value {
                 words.extend([option.to_string(), escape::shell(value)]);
@@ -194,22 +212,21 @@ impl ProgramOptions {
         }
         words
     }
-}
 
-impl ReadingOptions {
     /// Returns the options in the form that the resolver takes.
     pub fn resolving(&self) -> resolve::Options {
         let list = |text: &Option<String>| {
             text.as_ref().map(|text| list::items(text).into_iter().map(str::to_string).collect::<Vec<_>>())
         };
+        let reading = &self.reading;
         resolve::Options {
-            nodes: list(&self.nodes),
-            outputs: list(&self.output),
-            symbols: self.symbols.clone(),
-            order: self.network,
-            serial: self.delivery.as_ref().map(|delivery| delivery == "one"),
-            drift: self.drift,
-            faults: self.faults.clone(),
+            nodes: list(&reading.nodes),
+            outputs: list(&self.compare),
+            symbols: reading.symbols.clone(),
+            order: reading.network,
+            serial: reading.delivery.as_ref().map(|delivery| delivery == "one"),
+            drift: reading.drift,
+            faults: reading.faults.clone(),
             synchronous: false,
             gap: None,
         }
@@ -246,6 +263,69 @@ impl ResourceOptions {
     }
 }
 
+/// Options that limit a command that takes given steps.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Limits")]
+pub struct StepLimitOptions {
+    /// Maximum number of facts in one local step [default: 1000000]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    pub max_facts: Option<String>,
+    #[command(flatten)]
+    /// Options that limit memory and time.
+    pub resources: ResourceOptions,
+}
+
+impl StepLimitOptions {
+    /// Parses the options.
+    ///
+    /// # Errors
+    /// Returns one diagnostic for each invalid option.
+    pub fn limits(&self) -> Result<Limits, Vec<Diagnostic>> {
+        let mut wrong = Vec::new();
+        let limits = self.parse(&mut wrong);
+        if wrong.is_empty() { Ok(limits) } else { Err(wrong) }
+    }
+
+    fn parse(&self, wrong: &mut Vec<Diagnostic>) -> Limits {
+        Limits { max_facts: count("--max-facts", &self.max_facts, wrong), ..self.resources.limits(wrong) }
+    }
+}
+
+/// Options that limit a command that looks for a single run.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Limits")]
+pub struct RunLimitOptions {
+    /// Maximum number of states to explore [default: no limit]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    pub max_states: Option<String>,
+    /// Maximum number of transitions to explore [default: no limit]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    pub max_transitions: Option<String>,
+    #[command(flatten)]
+    /// Options that limit each step, memory and time.
+    pub steps: StepLimitOptions,
+}
+
+impl RunLimitOptions {
+    /// Parses the options.
+    ///
+    /// # Errors
+    /// Returns one diagnostic for each invalid option.
+    pub fn limits(&self) -> Result<Limits, Vec<Diagnostic>> {
+        let mut wrong = Vec::new();
+        let limits = self.parse(&mut wrong);
+        if wrong.is_empty() { Ok(limits) } else { Err(wrong) }
+    }
+
+    fn parse(&self, wrong: &mut Vec<Diagnostic>) -> Limits {
+        Limits {
+            max_states: count("--max-states", &self.max_states, wrong),
+            max_transitions: count("--max-transitions", &self.max_transitions, wrong),
+            ..self.steps.parse(wrong)
+        }
+    }
+}
+
 /// Options that limit a search.
 ///
 /// The values are strings here. [`LimitOptions::limits`] parses them, so that an invalid number is an ordinary
@@ -253,18 +333,9 @@ impl ResourceOptions {
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Limits")]
 pub struct LimitOptions {
-    /// Maximum number of states to explore [default: no limit]
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    pub max_states: Option<String>,
-    /// Maximum number of transitions to explore [default: no limit]
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    pub max_transitions: Option<String>,
-    /// Maximum number of facts in one local step [default: 1000000]
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    pub max_facts: Option<String>,
     #[command(flatten)]
-    /// Options that limit memory and time.
-    pub resources: ResourceOptions,
+    /// Options that limit states, steps, memory and time.
+    pub runs: RunLimitOptions,
     /// Maximum number of outcomes or counterexamples to list [default: 1000]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     pub max_models: Option<String>,
@@ -329,13 +400,10 @@ impl LimitOptions {
     pub fn limits(&self) -> Result<Limits, Vec<Diagnostic>> {
         let mut wrong = Vec::new();
         let limits = Limits {
-            max_states: count("--max-states", &self.max_states, &mut wrong),
-            max_transitions: count("--max-transitions", &self.max_transitions, &mut wrong),
-            max_facts: count("--max-facts", &self.max_facts, &mut wrong),
             max_models: count("--max-models", &self.max_models, &mut wrong),
             reductions: self.reductions(&mut wrong),
             threads: threads(&self.threads, &mut wrong),
-            ..self.resources.limits(&mut wrong)
+            ..self.runs.parse(&mut wrong)
         };
         if wrong.is_empty() { Ok(limits) } else { Err(wrong) }
     }

@@ -74,7 +74,7 @@ fn explore((_, executable, threads, processes): Setting<'_>, folder: &Path, stat
             --max-transitions 1000000000 --max-memory 8GiB --timeout 600"
         );
         if processes > 0 {
-            line += &format!(" --processes {processes} --process {process} --hostfile hosts");
+            line += &format!(" --processes {processes} --rank {process} --hostfile hosts");
         }
         let mut command = Command::new(executable.canonicalize()?);
         children.push(command.args(line.split(' ')).current_dir(folder).stdout(Stdio::piped()).spawn()?);

@@ -57,11 +57,6 @@ table! {
          `never two` or `key log`. The program has no property with this name.\n\n\
          wrong: watershed check --property tow p.ded   where p.ded has `never two;`\n\
          right: watershed check --property two p.ded";
-    OPTION_WITHOUT_EFFECT = "W0606", "an option that this command does not have",
-        "Earlier versions accepted all common options for every command. A command line with such an option still runs, but\n\
-         the option has no effect.\n\n\
-         wrong: watershed run --threads 2 program.ded\n\
-         right: watershed run program.ded";
     PROPERTIES_UNCHECKED = "W0641", "properties that this command does not check",
         "Properties are about the steps of runs. The stratified model is not a run, so `run --semantics stratified`\n\
          says nothing about them.\n\n\

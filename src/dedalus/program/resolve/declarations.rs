@@ -148,7 +148,7 @@ fn given_outputs(
                         codes::UNKNOWN_RELATION,
                         format!("`--compare` names `{name}`, but the program has no such relation"),
                     )
-                    .help("`--compare`, or `--output`, selects relations; `-o FILE` writes the answer to a file"),
+                    .help("`--compare` selects the relations whose facts are the outcome"),
                 ),
             ),
         }
