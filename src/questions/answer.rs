@@ -28,9 +28,7 @@ mod tests_run;
 mod valuations;
 mod why;
 
-pub use classification::{
-    ChannelObject, ClassificationObject, EdbObject, MeetingObject, PointObject, ReasonObject, reasons,
-};
+pub use classification::{ChannelObject, ClassificationObject, EdbObject, MeetingObject, PointObject, ReasonObject};
 pub use conform::ConformObject;
 pub use coordinate::CoordinateObject;
 pub use diagnostic::{DiagnosticObject, PlaceObject};

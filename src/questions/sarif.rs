@@ -1,4 +1,4 @@
-//! Converts answers to SARIF 2.1.0, a format for code scanning tools.
+//! Converts the answers of `check` and `test` to SARIF 2.1.0, a format for code scanning tools.
 //!
 //! These are the places of the results:
 //!
@@ -6,18 +6,12 @@
 //!   are none
 //! - `violated` and `unreachable`: the declaration of the property
 //! - an expectation that is not met: its line
-//! - a reason why the program is not in a smaller class: the literal, rule or fact
 
-use crate::answer::{DiagnosticObject, PlaceObject, ReasonObject, TestedProgram};
+use crate::answer::{DiagnosticObject, PlaceObject, TestedProgram};
 use crate::check::Case;
 use crate::check::vacuous::unreached;
 use crate::check::view::points::{findings, unexplained};
 use crate::check::view::vacuous::why_unreached;
-use crate::faults;
-use crate::faults::Question;
-use crate::flow::contents::Found;
-use crate::flow::question;
-use crate::flow::question::{Described, Examined};
 use crate::view::advice;
 use dedalus::diagnostic::{Code, Diagnostic};
 use dedalus::escape::uri;
@@ -76,7 +70,7 @@ fn of_diagnostic(diagnostic: &DiagnosticObject) -> Finding {
     }
 }
 
-/// Returns the findings of `check` and `explore`.
+/// Returns the findings of `check`.
 pub fn of_verdict(case: &Case<'_>) -> Vec<Finding> {
     let (program, answer) = (case.program, case.answer);
     let place = |span| PlaceObject::new(case.sources, span);
@@ -119,7 +113,7 @@ pub fn of_verdict(case: &Case<'_>) -> Vec<Finding> {
 }
 
 /// Returns a result for each violated property.
-pub fn of_violations(program: &Program, sources: &SourceMap, violations: &[ReplayedViolation]) -> Vec<Finding> {
+fn of_violations(program: &Program, sources: &SourceMap, violations: &[ReplayedViolation]) -> Vec<Finding> {
     let finding = |ReplayedViolation { property, schedule, .. }: &ReplayedViolation| Finding {
         rule: "violated",
         title: "a run violates a property of the program".to_string(),
@@ -145,60 +139,6 @@ fn of_points(case: &Case<'_>) -> Vec<Finding> {
     all.map(of).collect()
 }
 
-/// Returns the findings of `faults`.
-pub fn of_faults(program: &Program, question: &Question, answer: &faults::Answer) -> Vec<Finding> {
-    let (rule, title, level) = match answer.verdict {
-        faults::Verdict::Certified => return Vec::new(),
-        faults::Verdict::Inconclusive(bound) => return vec![of_bound(bound)],
-        faults::Verdict::Counterexample => ("counterexample", "a run with faults violates the specification", "error"),
-        faults::Verdict::Vacuous => ("vacuous", "the run without faults has nothing to check", "warning"),
-    };
-    let headline = faults::view::headline(program, question, answer);
-    let message = format!("{}: {}", headline.verdict, headline.meaning);
-    vec![Finding { rule, title: title.to_string(), level, message, places: Vec::new() }]
-}
-
-/// Returns the anomalies of a component graph, and the streams whose contents differ between two runs.
-pub fn of_flow(described: &Described, sources: &SourceMap, examined: &Examined) -> Vec<Finding> {
-    let graph = described.graph();
-    let of_strategy = |strategy: &crate::flow::strategy::Strategy| {
-        let path = &graph.components[strategy.component].paths[strategy.path];
-        let first = strategy.measures.first();
-        let what = first.map_or_else(String::new, |(first, _)| {
-            format!("; {}", crate::flow::view::words(graph, strategy.component, first))
-        });
-        Finding {
-            rule: "anomaly",
-            title: "from here on, the contents of streams depend on when messages arrive".to_string(),
-            level: "error",
-            message: format!(
-                "{}: the contents depend on when messages arrive{what}",
-                graph.path_name(strategy.component, strategy.path)
-            ),
-            places: vec![PlaceObject::new(sources, path.span)],
-        }
-    };
-    let mut findings: Vec<Finding> = examined.answer.plan.strategies.iter().map(of_strategy).collect();
-    if let Described::Derived(white) = described {
-        for (stream, evidence) in graph.streams.iter().zip(examined.evidence.iter().flatten()) {
-            let Found::Different(difference) = &evidence.contents.found else { continue };
-            let fact = white.program.show_fact(difference.fact.node, &difference.fact.fact);
-            let [first, second] = difference.schedules.each_ref().map(|schedule| schedule.show(&white.program));
-            findings.push(Finding {
-                rule: "contents",
-                title: "the contents of a stream depend on when messages arrive".to_string(),
-                level: "error",
-                message: format!("{} differs in {fact} between the fair runs {first} and {second}", stream.name),
-                places: vec![PlaceObject::new(sources, stream.span)],
-            });
-        }
-    }
-    if let question::Verdict::Inconclusive(bound) = examined.verdict() {
-        findings.push(of_bound(bound));
-    }
-    findings
-}
-
 /// Returns the finding for a limit that ended a command.
 pub fn of_bound(bound: Bound) -> Finding {
     Finding {
@@ -220,19 +160,6 @@ pub fn of_tests(tested: &[TestedProgram]) -> Vec<Finding> {
             level: "error",
             message: failure.message.clone(),
             places: vec![failure.place.clone()],
-        })
-        .collect()
-}
-
-/// Returns the reasons why a program is not in a smaller class.
-pub fn of_reasons(reasons: Vec<ReasonObject>) -> Vec<Finding> {
-    (reasons.into_iter())
-        .map(|reason| Finding {
-            rule: reason.kind,
-            title: format!("the program is not in {}", reason.keeps_out_of),
-            level: "note",
-            message: format!("{}; {}", reason.message, reason.remedy),
-            places: vec![reason.place],
         })
         .collect()
 }

@@ -25,8 +25,6 @@ fn a_counterexample_names_its_faults_and_shows_both_runs() {
     assert!(json["runs"].as_u64().is_some_and(|runs| runs > 1));
     let all = faults("retry", &[&options[..], &["--all", "--format", "json"]].concat()).json();
     assert_eq!((all["counterexamples"].as_array().map(Vec::len), &all["complete"]), (Some(2), &true.into()));
-    let sarif = faults("retry", &[&options[..], &["--format", "sarif"]].concat()).json();
-    assert_eq!(sarif["runs"][0]["results"][0]["ruleId"], "counterexample");
 }
 
 #[test]

@@ -248,7 +248,9 @@ fn output_has_no_hidden_characters() {
         let output = check(&["check", NAME, "--format", format]);
         assert_eq!(output.code, Some(1), "{format}: {output:#?}");
         check(&["check", &format!("bad{NAME}"), "--format", format]);
-        check(&["run", NAME, "--format", format]);
+        if format != "sarif" {
+            check(&["run", NAME, "--format", format]);
+        }
     }
     let sarif = run_in(at, &["check", NAME, "--format", "sarif"]).json().to_string();
     assert!(sarif.contains("a%1B%5B2J%1B%5D0%3Bt%07%0Aerror%3A%20forged%E2%80%AE%E2%80%8B.ded"), "{sarif}");

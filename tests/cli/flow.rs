@@ -18,8 +18,6 @@ fn an_anomaly_is_a_no_with_its_derivation_and_its_remedy() {
     assert_eq!(json["labels_after"]["response"], "Async");
     assert_eq!(json["strategies"][0]["measures"][0]["streams"][0], "click");
     assert_eq!(json["strategies"][0]["measures"][0]["key"][0], "id");
-    let sarif = watershed(&["flow", &file, "--format", "sarif"]).json();
-    assert_eq!(sarif["runs"][0]["results"][0]["ruleId"], "anomaly");
     let dot = watershed(&["flow", &file, "--format", "dot"]);
     assert!(dot.stdout.starts_with("digraph") && dot.stdout.contains("answer: Inst"), "{}", dot.stdout);
 }
@@ -82,14 +80,6 @@ fn a_program_comes_with_the_runs_that_bear_its_labels_out() {
         replayed.stdout.contains("answer(#c1, ad)")
     });
     assert_eq!(carried, [true, false]);
-    let sarif = watershed(&["flow", &file, "--format", "sarif"]).json();
-    let rules: Vec<&str> = sarif["runs"][0]["results"]
-        .as_array()
-        .expect("results")
-        .iter()
-        .filter_map(|one| one["ruleId"].as_str())
-        .collect();
-    assert!(rules.contains(&"anomaly") && rules.contains(&"contents"), "{rules:?}");
     let dot = watershed(&["flow", &file, "--format", "dot"]);
     assert!(dot.stdout.contains("answer: Inst") && dot.stdout.contains("peripheries=2"), "{}", dot.stdout);
     let verbose = watershed(&["flow", &file, "-v"]);

@@ -31,6 +31,8 @@ fn usage_errors_have_exit_code_2() {
         &["check"],
         &["check", &file, "--max-state", "3"],
         &["check", &file, "--format", "yaml"],
+        &["explore", &file, "--format", "sarif"],
+        &["classify", &file, "--format", "sarif"],
         &["replay", &file],
         &["run", &file, "--seed", "1", "--fifo"],
         &["check", &file, "-q", "-v"],

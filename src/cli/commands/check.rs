@@ -30,6 +30,7 @@ use verify::{Answer, Plan, Problem, RuntimeFailure};
 /// The arguments of `watershed check`.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example: watershed check --restarts 1 -o page.html program.ded")]
+#[command(mut_arg("format", with_sarif))]
 pub struct Arguments {
     #[command(flatten)]
     pub(super) program: ProgramOptions,
@@ -57,6 +58,12 @@ pub struct Arguments {
         ],
     )]
     instances: Option<String>,
+}
+
+/// Adds SARIF to the option `--format`, which `check` otherwise shares with `explore`.
+fn with_sarif(format: clap::Arg) -> clap::Arg {
+    let formats = [Format::Sarif].into_iter().chain(Format::with_runs());
+    format.value_parser(Format::among(formats))
 }
 
 /// The options that `check` and `explore` share.

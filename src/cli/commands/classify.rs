@@ -6,10 +6,8 @@ use crate::session::format::GraphOptions;
 use crate::session::options::{ProgramOptions, ResourceOptions};
 use crate::session::{Input, Loaded, Session};
 use analysis::dot::to_dot;
-use questions::answer;
 use questions::answer::ClassificationObject;
 use questions::answer::{DiagnosticObject, Statistics};
-use questions::sarif;
 use questions::view::classification;
 use report::document::Document;
 use serde::Serialize;
@@ -52,10 +50,6 @@ impl Answer for Classified {
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
         let Classified(files, Loaded { sources, program, analysis }) = self;
         ClassificationObject::new(files.clone(), program, sources, analysis, diagnostics, statistics)
-    }
-
-    fn findings(&self) -> Vec<sarif::Finding> {
-        sarif::of_reasons(answer::reasons(&self.1.program, &self.1.sources, &self.1.analysis))
     }
 
     fn graph(&self) -> Option<String> {

@@ -39,7 +39,7 @@ pub struct Arguments {
     #[command(flatten)]
     program: ProgramOptions,
     /// Output format
-    #[arg(long, default_value = "text", value_parser = Format::among([Format::Sarif, Format::Html]))]
+    #[arg(long, default_value = "text", value_parser = Format::among([Format::Html]))]
     format: Format,
     #[command(flatten)]
     faults: FaultOptions,

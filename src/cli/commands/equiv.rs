@@ -12,7 +12,6 @@ use questions::answer::EquivObject;
 use questions::answer::{DiagnosticObject, Statistics};
 use questions::equiv::question::{Comparison, NotComparable, Side, align, compare};
 use questions::equiv::{EquivCase, view};
-use questions::sarif;
 use report::document::Document;
 use serde::Serialize;
 use std::ffi::{OsStr, OsString};
@@ -113,12 +112,5 @@ impl Answer for EquivCase {
         let mut figures = SearchStatistics::default();
         self.compared.figures.iter().for_each(|one| figures.add(one));
         figures
-    }
-
-    fn findings(&self) -> Vec<sarif::Finding> {
-        match self.compared.comparison {
-            Comparison::Open(bound) => vec![sarif::of_bound(bound)],
-            _ => Vec::new(),
-        }
     }
 }

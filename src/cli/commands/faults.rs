@@ -20,7 +20,6 @@ use questions::faults::{
     Answer, CrashMode, Failure, FaultSet, PATIENCE, Question, Specification, Sweep, Verdict, VerdictRule, investigate,
     sweep,
 };
-use questions::sarif;
 use report::document::Document;
 use report::formats::Drawable;
 use semantics::budget::Budget;
@@ -325,10 +324,6 @@ impl answer::Answer for Found {
         let why =
             why.as_ref().map(|Explained { fact, run, why }| WhyObject::new(program, sources, fact.clone(), run, why));
         FaultsObject { why, ..object.with_sweep(sweep.as_ref()) }
-    }
-
-    fn findings(&self) -> Vec<sarif::Finding> {
-        sarif::of_faults(&self.program, &self.question, &self.answer)
     }
 
     fn runs(&self) -> Option<(&Program, Vec<Drawable<'_>>)> {

@@ -14,7 +14,6 @@ use questions::answer::{DiagnosticObject, Statistics};
 use questions::flow::dot::to_dot;
 use questions::flow::question::{Described, Examined, Read, Verdict, examine, read};
 use questions::flow::view;
-use questions::sarif;
 use report::document::Document;
 use serde::Serialize;
 use std::ffi::OsString;
@@ -95,10 +94,6 @@ impl Answer for Labelled {
 
     fn figures(&self) -> SearchStatistics {
         self.examined.figures
-    }
-
-    fn findings(&self) -> Vec<sarif::Finding> {
-        sarif::of_flow(&self.described, &self.sources, &self.examined)
     }
 
     fn graph(&self) -> Option<String> {

@@ -16,7 +16,6 @@ use questions::prove::proof::Proof;
 use questions::prove::question;
 use questions::prove::recheck::{Objection, recheck};
 use questions::prove::view;
-use questions::sarif;
 use questions::view::runs;
 use report::document::Document;
 use report::formats::Drawable;
@@ -175,9 +174,5 @@ impl Answer for Proof<'_> {
 
     fn figures(&self) -> SearchStatistics {
         Proof::figures(self)
-    }
-
-    fn findings(&self) -> Vec<sarif::Finding> {
-        if self.exit() == Exit::No { sarif::of_verdict(&self.case()) } else { Vec::new() }
     }
 }

@@ -15,7 +15,6 @@ use dedalus::source::SourceMap;
 use dedalus::syntax::load::{Input, read_text};
 use questions::answer::{DiagnosticObject, Statistics};
 use questions::answer::{ReplayObject, ReplayedRun, SCHEMA, nodes, outputs};
-use questions::sarif;
 use questions::view;
 use questions::view::advice;
 use questions::view::runs::{Requested, document};
@@ -357,10 +356,6 @@ impl Answer for Replay {
         };
         let (verdict, tone, _) = self.verdict();
         Headline::new(verdict, tone, meaning)
-    }
-
-    fn findings(&self) -> Vec<sarif::Finding> {
-        self.bound.map(sarif::of_bound).into_iter().collect()
     }
 
     fn runs(&self) -> Option<(&Program, Vec<Drawable<'_>>)> {

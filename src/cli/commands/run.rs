@@ -16,7 +16,6 @@ use dedalus::source::SourceMap;
 use questions::answer::{CostObject, RunObject, SCHEMA, nodes, outputs};
 use questions::answer::{DiagnosticObject, Statistics};
 use questions::check::view::violated;
-use questions::sarif;
 use questions::view;
 use questions::view::advice;
 use questions::view::runs::{Requested, document};
@@ -292,14 +291,6 @@ impl Answer for Ran<'_> {
     fn headline(&self) -> Headline {
         let (verdict, tone, meaning, _) = self.verdict();
         Headline::new(verdict, tone, meaning)
-    }
-
-    fn findings(&self) -> Vec<sarif::Finding> {
-        let mut findings = sarif::of_violations(&self.loaded.program, &self.loaded.sources, &self.violations);
-        if let End::Stopped(bound) = self.run.end {
-            findings.push(sarif::of_bound(bound));
-        }
-        findings
     }
 
     fn runs(&self) -> Option<(&Program, Vec<Drawable<'_>>)> {

@@ -10,7 +10,7 @@ pub mod faults;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::Answer;
-use crate::session::format::FormatOptions;
+use crate::session::format::Format;
 use crate::session::list;
 use crate::session::options::LimitOptions;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -42,8 +42,9 @@ pub struct Arguments {
     /// Files with one program each, and directories that are searched for `*.ded` files
     #[arg(required = true, value_name = "FILE")]
     files: Vec<OsString>,
-    #[command(flatten)]
-    format: FormatOptions,
+    /// Output format
+    #[arg(long, default_value = "text", value_parser = Format::among([Format::Sarif]))]
+    format: Format,
     #[command(flatten)]
     limits: LimitOptions,
     /// Search for the answer even if a theorem gives it

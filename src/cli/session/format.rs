@@ -14,7 +14,7 @@ pub enum Format {
     Text,
     /// One JSON object.
     Json,
-    /// SARIF 2.1.0, for code scanning tools.
+    /// SARIF 2.1.0, for code scanning tools. Only `check` and `test` have it.
     Sarif,
     /// A web page.
     Html,
@@ -30,6 +30,12 @@ impl Format {
         let all: Vec<Format> = [Format::Text, Format::Json].into_iter().chain(others).collect();
         PossibleValuesParser::new(all.iter().map(|format| format.value()))
             .map(move |name| all.iter().copied().find(|format| format.value().get_name() == name).unwrap_or_default())
+    }
+
+    /// Returns the formats that draw or export the runs of an answer.
+    pub fn with_runs() -> Vec<Format> {
+        let runs = (0..FORMATS.len()).map(Format::Runs);
+        [Format::Html].into_iter().chain(runs).collect()
     }
 
     fn value(self) -> PossibleValue {
@@ -49,7 +55,7 @@ impl Format {
 #[derive(Debug, Clone, Args)]
 pub struct FormatOptions {
     /// Output format
-    #[arg(long, default_value = "text", value_parser = Format::among([Format::Sarif]))]
+    #[arg(long, default_value = "text", value_parser = Format::among([]))]
     pub format: Format,
 }
 
@@ -57,7 +63,7 @@ pub struct FormatOptions {
 #[derive(Debug, Clone, Args)]
 pub struct GraphOptions {
     /// Output format
-    #[arg(long, default_value = "text", value_parser = Format::among([Format::Sarif, Format::Graph]))]
+    #[arg(long, default_value = "text", value_parser = Format::among([Format::Graph]))]
     pub format: Format,
 }
 
@@ -65,8 +71,7 @@ pub struct GraphOptions {
 #[derive(Debug, Clone, Args)]
 pub struct PageOptions {
     /// Output format
-    #[arg(long, default_value = "text")]
-    #[arg(value_parser = Format::among([Format::Sarif, Format::Html].into_iter().chain((0..FORMATS.len()).map(Format::Runs))))]
+    #[arg(long, default_value = "text", value_parser = Format::among(Format::with_runs()))]
     pub format: Format,
     /// Write the answer to this file, such as `page.html`
     ///

@@ -44,7 +44,7 @@ pub fn explain(error: &clap::Error, arguments: &[OsString], meter: Meter) -> Exi
     session.refuse()
 }
 
-/// Returns the last `--format json` or `--format sarif` of an invalid command line.
+/// Returns the last `--format json` or `--format sarif` of an invalid command line, if its command has this format.
 fn asked_format(arguments: &[OsString]) -> Option<Format> {
     let named = |name: &str| {
         [("json", Format::Json), ("sarif", Format::Sarif)].into_iter().find(|one| one.0 == name).map(|one| one.1)
@@ -59,5 +59,6 @@ fn asked_format(arguments: &[OsString]) -> Option<Format> {
         }
         before = argument == "--format";
     }
-    asked
+    let has_sarif = arguments.iter().any(|word| word == "check" || word == "test");
+    asked.filter(|&format| format != Format::Sarif || has_sarif)
 }

@@ -235,7 +235,7 @@ fn rows(program: &Program, strata: &[usize]) -> Vec<Vec<RelationId>> {
 }
 
 /// Returns the reasons why a program is not in a smaller class.
-pub fn reasons(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<ReasonObject> {
+pub(super) fn reasons(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<ReasonObject> {
     (analysis.classification.reasons.iter())
         .map(|reason| ReasonObject {
             keeps_out_of: reason.keeps_out_of.name(),

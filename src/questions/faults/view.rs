@@ -39,7 +39,7 @@ pub struct FaultsCase<'a> {
 }
 
 /// Returns the first line of the answer.
-pub fn headline(program: &Program, question: &Question, answer: &Answer) -> Headline {
+fn headline(program: &Program, question: &Question, answer: &Answer) -> Headline {
     let specification = &question.specification;
     let (eot, eff) = (specification.eot, specification.eff);
     let crashes = counted(specification.crashes as u64, "crash");

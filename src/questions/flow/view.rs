@@ -120,7 +120,7 @@ fn coordination(graph: &Graph, sources: &SourceMap, strategy: &Strategy) -> Vec<
 }
 
 /// Returns a measure in words.
-pub fn words(graph: &Graph, component: usize, measure: &Measure) -> String {
+fn words(graph: &Graph, component: usize, measure: &Measure) -> String {
     let component = &graph.components[component].name;
     match measure {
         Measure::Seal { streams, key } => {

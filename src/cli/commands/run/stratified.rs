@@ -13,7 +13,6 @@ use dedalus::program::{Program, RuleId};
 use dedalus::source::SourceMap;
 use questions::answer::RunObject;
 use questions::answer::{DiagnosticObject, Statistics};
-use questions::sarif;
 use questions::view;
 use questions::view::advice;
 use questions::view::runs::{Requested, document};
@@ -107,10 +106,6 @@ impl Answer for Evaluated<'_> {
         };
         let ultimate_model = self.model.clone().ok();
         RunObject { ultimate_model, ..super::object(self.arguments, self.loaded, verdict, diagnostics, statistics) }
-    }
-
-    fn findings(&self) -> Vec<sarif::Finding> {
-        self.model.as_ref().err().map(|&bound| sarif::of_bound(bound)).into_iter().collect()
     }
 
     fn sources(&self) -> Option<&SourceMap> {
