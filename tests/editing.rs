@@ -133,8 +133,10 @@ fn shells_and_manuals_know_the_commands() {
     assert_eq!(call(&["completions", "tcsh"], "").2, 2);
     let (page, _, exit) = call(&["man"], "");
     assert!(exit == 0 && page.contains(".TH watershed 1") && page.contains("classify"), "{page}");
+    assert!(page.contains("completions"), "the manual has the commands that the help omits: {page}");
     let (page, _, exit) = call(&["man", "check"], "");
     assert!(exit == 0 && page.contains("watershed\\-check") && page.contains("max\\-states"), "{page}");
+    assert!(page.contains("facts in one local step"), "the manual describes the options that `-h` omits: {page}");
     let (_, errors, exit) = call(&["man", "chekc"], "");
     assert!(exit == 2 && errors.contains("E0606") && errors.contains("classify"), "{errors}");
 }

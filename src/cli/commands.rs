@@ -209,14 +209,15 @@ pub struct Meter {
     pub peak: fn() -> usize,
 }
 
-/// The commands by their use, in the order of `watershed --help`.
-const GROUPS: [(&str, &[&str]); 5] = [
-    ("Start here", &["check", "prove", "run", "replay", "test"]),
-    ("Other questions", &["explore", "faults", "conform", "equiv", "classify", "flow"]),
-    ("Rewrite a program", &["coordinate", "reclaim", "expand", "fmt"]),
-    ("Edit and learn", &["serve", "lsp", "explain", "reproduce"]),
-    ("Install", &["completions", "man", "help"]),
+/// The commands by their use, in the order of `watershed --help`. It omits `completions` and `man`, which are for packagers.
+const GROUPS: [(&str, &[&str]); 3] = [
+    ("Verify and debug", &["check", "prove", "test", "run", "replay", "serve", "conform", "explore", "equiv"]),
+    ("Edit and learn", &["fmt", "expand", "explain", "lsp", "help"]),
+    ("From research papers", &["classify", "faults", "coordinate", "flow", "reclaim", "reproduce"]),
 ];
+
+/// The options that few users need, so that no command lists them for `-h`. `--help` lists them.
+const ADVANCED: [&str; 3] = ["reduce", "max_transitions", "max_facts"];
 
 /// The options that `check -h` and `explore -h` list. `--help` lists all.
 const ESSENTIAL: [&str; 13] = [
@@ -250,7 +251,7 @@ pub fn command() -> clap::Command {
         let command =
             refused.iter().fold(command, |command, option| command.mut_arg(option, |argument| argument.hide(true)));
         let reports_warnings = !["serve", "lsp", "explain", "reproduce", "completions", "man"].contains(&&*name);
-        command.args(reports_warnings.then(deny_option))
+        command.mut_args(hide_if_advanced).args(reports_warnings.then(deny_option))
     });
     let grouped = |(title, names): &(&str, &[&str])| {
         let about = |name| command.find_subcommand(name).and_then(clap::Command::get_about).map(ToString::to_string);
@@ -264,6 +265,16 @@ pub fn command() -> clap::Command {
     ));
     command.build();
     command.mut_subcommand("help", |help| help.about(HELP))
+}
+
+/// Hides an option from the short help if it is one of [`ADVANCED`].
+fn hide_if_advanced(option: Arg) -> Arg {
+    if !ADVANCED.contains(&option.get_id().as_str()) {
+        return option;
+    }
+    // A manual page describes such an option only if it has a long help.
+    let help = option.get_long_help().or(option.get_help()).cloned().unwrap_or_default();
+    option.long_help(help).hide_short_help(true)
 }
 
 /// Returns the option `--deny`, which [`Request`] reads.

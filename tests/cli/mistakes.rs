@@ -240,12 +240,29 @@ fn a_command_rejects_the_options_that_would_have_no_effect() {
 }
 
 #[test]
-fn the_help_lists_the_commands_in_groups() {
+fn the_help_lists_everyday_commands_first_and_omits_those_for_packagers() {
     let help = watershed(&["--help"]).stdout;
-    let commands = ["check", "prove", "run", "replay", "test", "explore"];
-    let places: Vec<_> = commands.iter().map(|command| help.find(&format!("\n  {command} "))).collect();
-    assert!(places.is_sorted() && places[0].is_some(), "{help}");
-    for command in watershed::commands::command().get_subcommands() {
-        assert!(help.contains(&format!("\n  {} ", command.get_name())), "no group has `{}`", command.get_name());
+    let groups = help.lines().take_while(|&line| line != "Options:");
+    let first_words = groups.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
+    let listed: Vec<&str> = first_words.filter(|name| !name.is_empty()).collect();
+    let everyday = "check prove test run replay serve conform explore equiv fmt expand explain lsp help";
+    assert_eq!(listed.join(" "), format!("{everyday} classify faults coordinate flow reclaim reproduce"));
+    let tool = watershed::commands::command();
+    let names = tool.get_subcommands().map(clap::Command::get_name);
+    let omitted: Vec<&str> = names.filter(|name| !listed.contains(name)).collect();
+    assert_eq!(omitted, ["completions", "man"], "every other command needs a group");
+}
+
+#[test]
+fn only_the_long_help_lists_advanced_options() {
+    let tool = watershed::commands::command();
+    for advanced in ["reduce", "max-transitions", "max-facts"] {
+        let has_it = |command: &&clap::Command| command.get_arguments().any(|one| one.get_long() == Some(advanced));
+        let commands: Vec<&str> = tool.get_subcommands().filter(has_it).map(clap::Command::get_name).collect();
+        assert!(commands.contains(&"check"), "{advanced}");
+        for command in commands {
+            let lists = |flag| watershed(&[command, flag]).stdout.contains(&format!("  --{advanced} <"));
+            assert!(lists("--help") && !lists("-h"), "{command} --{advanced}");
+        }
     }
 }
