@@ -8,7 +8,7 @@ OPTIONS = --locked $$(cat .z3/options)
 FUZZ = $(CARGO) run $(OPTIONS) --example fuzz --
 PEERS = benchmarks/peers/target/release
 
-.PHONY: help demo setup build install dist crates lint test quick browser book fuzz test-all bench
+.PHONY: help demo setup build install dist lint test quick browser book fuzz test-all bench
 
 help:
 	@echo "make demo      build watershed and run an example (four to five minutes)"
@@ -22,7 +22,6 @@ help:
 	@echo "make lint      check the formatting and the lints"
 	@echo "make bench     compare watershed with other model checkers, and update benchmarks/README.md (40 minutes)"
 	@echo "make dist      build an archive and a Python wheel for this platform in dist/, and test them"
-	@echo "make crates    check that the crates can be published, without publishing them"
 	@echo "make setup     install Z3, clingo and cvc5, and list the tools that are missing"
 
 setup:
@@ -53,10 +52,6 @@ dist:
 	WATERSHED_DIST=1 $(CARGO) build --locked --profile dist --target-dir target
 	PATH="$(CURDIR)/target/packaging/bin:$$PATH" python3 tools/packaging/dist.py target/dist/watershed
 
-crates:
-	@.ci/setup
-	$(CARGO) publish --locked --workspace --dry-run
-
 lint:
 	@.ci/setup
 	$(CARGO) fmt --check
@@ -70,7 +65,7 @@ test:
 
 quick:
 	@.ci/setup
-	$(CARGO) test $(OPTIONS) --workspace --exclude watershed-engine --lib
+	$(CARGO) test $(OPTIONS) --workspace --lib
 	$(CARGO) test $(OPTIONS) --test all -- eval:: corpus::
 
 browser:

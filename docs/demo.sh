@@ -38,7 +38,7 @@ sed -n '/^output/,$p' "$program"
 answers 0 classify "$program"
 answers 1 check "$program" --witness "$directory/marriage.json"
 
-say "The witness is a file, and replaying it needs the definition only, not the explorer:"
+say "The witness is a file, and replaying it needs the definition only, not the search:"
 answers 0 replay "$program" --schedule "$directory/marriage.json" --quiet
 
 say "A schedule that cannot happen is refused. Nothing is in flight to n1 in its first step:"

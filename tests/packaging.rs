@@ -1,12 +1,12 @@
-//! Checks the scripts of the GitHub Action, the pre-commit hook and the release workflow, and that each crate contains
-//! the files that it embeds. `make dist` and `make crates` test the packages themselves, which takes minutes.
+//! Checks the scripts of the GitHub Action, the pre-commit hook and the release workflow. `make dist` tests the packages
+//! themselves, which takes minutes.
 
 #![cfg(unix)]
 
 use crate::pages::commands;
 use serde_json::Value;
 use std::fs;
-use std::path::{Component, Path, PathBuf};
+use std::path::Path;
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const CONFLUENT: &str = "nodes a;\noutput p;\nq(#a);\np() :- q();\n";
@@ -52,31 +52,4 @@ fn only_the_current_version_has_release_notes() {
     let (printed, exit) = notes(env!("CARGO_PKG_VERSION"));
     assert_eq!(exit, 0, "{printed}");
     assert_eq!(notes("0.0.0").1, 1);
-}
-
-/// Removes `..` from a path. Symbolic links stay, because Cargo copies their targets into a package.
-fn normalize(path: &Path) -> PathBuf {
-    let mut normal = PathBuf::new();
-    for component in path.components() {
-        if component == Component::ParentDir {
-            normal.pop();
-        } else {
-            normal.push(component);
-        }
-    }
-    normal
-}
-
-#[test]
-fn crates_embed_only_their_own_files() {
-    let search = r#"grep -rEo --include='*.rs' 'include_(str|bytes)!\("[^"]+' src"#;
-    let (found, exit) = commands::run(search, 0, Path::new(ROOT));
-    assert_eq!(exit, 0, "{found}");
-    for line in found.lines() {
-        let (source, _) = line.split_once(':').expect("a file name");
-        let (_, embedded) = line.split_once('"').expect("a path");
-        let packaged = Path::new(source).iter().take(2).collect::<PathBuf>();
-        let path = normalize(&Path::new(source).with_file_name(embedded));
-        assert!(path.starts_with(&packaged), "{source} embeds {embedded}. Move or link this file into {packaged:?}");
-    }
 }

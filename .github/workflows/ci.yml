@@ -36,13 +36,3 @@ jobs:
         with:
           paths: benchmarks/programs/papers
           upload: false
-
-  crates:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v6
-        with:
-          persist-credentials: false
-      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
-      - run: make crates

@@ -30,10 +30,9 @@ fn main() {
     }
 }
 
-/// Writes the list of the files that `reproduce` needs. It is empty in the package on crates.io, which does not have them.
+/// Writes the list of the files that `reproduce` needs.
 fn embed_artifacts() -> std::io::Result<()> {
     let mut open: Vec<std::path::PathBuf> = ["paper-artifacts", "benchmarks/programs"].map(Into::into).into();
-    open.retain(|directory| directory.exists());
     open.iter().for_each(|directory| println!("cargo::rerun-if-changed={}", directory.display()));
     let mut entries = Vec::new();
     while let Some(path) = open.pop() {

@@ -1,7 +1,7 @@
 //! Formulas as typed terms. They are printed as SMT-LIB, and can be taken apart.
 //!
 //! ```
-//! use watershed_logic::terms::{Sort, Term};
+//! use logic::terms::{Sort, Term};
 //!
 //! let ballot = Term::variable("b", Sort::Int);
 //! let is_promised = Term::apply("promised", vec![ballot.clone()], Sort::Bool);

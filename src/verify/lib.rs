@@ -7,7 +7,7 @@
 //! ```
 //! use dedalus::syntax::load::Input;
 //! use semantics::budget::Budget;
-//! use watershed_verify::{Plan, Problem, Verdict, decide, read::read};
+//! use verify::{Plan, Problem, Verdict, decide, read::read};
 //!
 //! let text = "nodes a; never bad; start(#a)@1; bad() :- start();".to_string();
 //! let input = Input::Text { name: "bad.ded".to_string(), text };

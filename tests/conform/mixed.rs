@@ -6,7 +6,6 @@ use super::{logged, steps};
 use dedalus::program::{Affected, Fault, FaultKind, Kind, NodeId, Program, resolve};
 use dedalus::schedule::ScheduledStep;
 use dedalus::syntax::load::Input;
-use explorer::offers::{offers, step};
 use questions::conform::question::{Conformance, Explanation, conform};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
@@ -16,6 +15,7 @@ use semantics::budget::Budget;
 use semantics::log::{Ending, LoggedStep, Options};
 use semantics::{Simulation, StepRecord};
 use serde_json::{Value, json};
+use serve::offers::{offers, step};
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use verify::read::read;
 

@@ -20,7 +20,7 @@ pub struct Map(u32);
 /// A table of maps from numbers to numbers. A key without an entry has the value 0.
 ///
 /// ```
-/// use watershed_search::words::{Map, Maps};
+/// use search::words::{Map, Maps};
 ///
 /// let mut maps = Maps::default();
 /// let one = maps.with(Map::default(), 7, 1);

@@ -8,13 +8,13 @@ use dedalus::escape;
 use dedalus::program::PropertyKind;
 use dedalus::schedule::Schedule;
 use dedalus::syntax::load::Input;
-use explorer::walk::{Walk, walk};
 use questions::answer::Statistics;
 use questions::check::{Case, view};
 use report::style::Tone;
 use semantics::budget::Budget;
 use serde::Deserialize;
 use serde_json::json;
+use serve::walk::{Walk, walk};
 use std::collections::BTreeMap;
 use verify::valuations::Searched;
 
