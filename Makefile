@@ -55,7 +55,7 @@ dist:
 lint:
 	@.ci/setup
 	$(CARGO) fmt --check
-	$(CARGO) clippy $(OPTIONS) --workspace --all-targets -- -D warnings
+	$(CARGO) clippy $(OPTIONS) --features criterion --workspace --all-targets -- -D warnings
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(OPTIONS) --workspace --no-deps --quiet
 	@$(CARGO) metadata --locked --format-version 1 --manifest-path benchmarks/peers/Cargo.toml > /dev/null
 

@@ -346,7 +346,7 @@ pub fn panic_report(panic: &std::panic::PanicHookInfo<'_>) {
         return;
     }
     #[cfg(feature = "timely")]
-    if search::explore::distributed::is_lost_connection(std::thread::current().name(), &panic.to_string()) {
+    if cluster::is_lost_connection(std::thread::current().name(), &panic.to_string()) {
         return;
     }
     let _ = writeln!(

@@ -1,17 +1,15 @@
 //! Explores all states of a [`System`](crate::system::System), or as many as the limits allow.
 //!
 //! [`mod@reference`] defines the result: a graph, with the number of each state. [`breadth_first`] finds the same graph on
-//! all threads, and `distributed` on several machines.
+//! all threads, and the crate `cluster` on several machines.
 //!
 //! These modules know nothing about Datalog, local states or facts. They see states as words and choices as numbers.
 
 pub mod breadth_first;
 pub mod components;
-#[cfg(feature = "timely")]
-pub mod distributed;
 pub mod graph;
 pub mod label;
-mod part;
+pub mod part;
 pub mod reference;
 
 use crate::system::{MessageKey, PARTIAL_REDUCTIONS, Stop};
@@ -100,7 +98,8 @@ impl Statistics {
         self.violates_exactly |= expansion.label.has_exact_alarm();
     }
 
-    fn add(&mut self, more: &Statistics) {
+    /// Adds the statistics of another round, or of another worker.
+    pub fn add(&mut self, more: &Statistics) {
         self.states += more.states;
         self.expansions += more.expansions;
         self.again += more.again;

@@ -18,8 +18,6 @@ mod orbits;
 mod recount;
 pub mod searcher;
 pub(crate) mod target;
-#[cfg(feature = "timely")]
-pub mod workers;
 
 use crate::attempts::with_attempts;
 use crate::instance::coarse::Coarse;

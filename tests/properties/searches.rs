@@ -87,9 +87,8 @@ fn compare(program: &Program, budget: &Budget, options: Options, seed: u64, tall
     }
     #[cfg(feature = "timely")]
     {
-        let layout =
-            search::explore::distributed::Layout { workers: workers.get(), process: 0, connections: vec![None] };
-        let mut crew = verify::instance::workers::Workers::start(budget, layout)?;
+        let layout = cluster::Layout { workers: workers.get(), process: 0, connections: vec![None] };
+        let mut crew = cluster::Workers::start(budget, layout)?;
         let mut distributed = Recorder { searcher: Some(&mut crew), ..Recorder::default() };
         // A distributed search has no sample of its states, from which advice could say what varies most.
         let text = |statistics, findings| format!("{statistics:?}, {:?}", Knowledge { variety: None, ..findings });

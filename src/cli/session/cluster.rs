@@ -146,7 +146,7 @@ pub enum Cluster {
     Alone(Alone),
     /// The workers of a timely computation share the search. The list has the address of each process.
     #[cfg(feature = "timely")]
-    Workers(Box<verify::instance::workers::Workers>, Vec<String>),
+    Workers(Box<cluster::Workers>, Vec<String>),
 }
 
 /// The role of this process in a distributed search.
@@ -235,10 +235,10 @@ impl Searcher for Cluster {
 /// In all processes except process 0, this function returns only when process 0 is finished.
 #[cfg(feature = "timely")]
 pub fn join(shape: &Shape, loaded: &Loaded, question: &str, budget: &Budget, session: &mut Session) -> Role {
-    use search::explore::distributed::connect::{Greeting, Unconnected, connect};
-    use search::explore::distributed::{Layout, Left};
+    use cluster::Workers;
+    use cluster::connect::{Greeting, Unconnected, connect};
+    use cluster::{Layout, Left};
     use semantics::budget::Bound;
-    use verify::instance::workers::Workers;
     let number = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
     let greeting = Greeting {
         process: number(shape.process),

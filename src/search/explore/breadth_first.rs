@@ -55,7 +55,7 @@ pub fn explore_until(
 
 /// The states that a round expands, in ascending order.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) enum Sources {
+pub enum Sources {
     /// The first states of the frontier.
     Frontier(Range<u32>),
     /// Partially expanded states.
@@ -79,7 +79,7 @@ impl Sources {
 }
 
 /// Has the graph of a search, and expands its states.
-pub(super) trait Store {
+pub trait Store {
     /// Expands `sources`, as far as the allowance goes. Returns the statistics of this round, and why the search ends.
     fn expand(&mut self, search: &Search, sources: Sources, allowance: Allowance) -> (Statistics, Option<Stopped>);
 
@@ -107,7 +107,8 @@ const MAX_STATES: usize = 15 << 28;
 
 /// Everything that a search knows between two rounds, except the graph.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Search {
+pub struct Search {
+    /// The numbers of states and transitions so far.
     pub statistics: Statistics,
     /// The end of the level that is being expanded.
     level_end: usize,

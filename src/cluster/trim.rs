@@ -3,8 +3,8 @@
 //! A state is removed after all its successors except itself. So no state on a cycle of several states is ever removed,
 //! and it is safe to stop at any time. If all runs stabilize, nothing remains.
 
-use super::dataflow::Mail;
-use super::worker::Worker;
+use crate::dataflow::Mail;
+use crate::worker::Worker;
 use std::hint::select_unpredictable;
 
 /// A sweep removes at least one state of each path that leads to no cycle. Longer paths are left to process 0.

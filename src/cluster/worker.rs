@@ -1,15 +1,15 @@
 //! The part of the graph that one worker owns, and the commands that it carries out.
 
-use super::ahead::{Ahead, Piece};
-use super::balance::Balance;
-use super::dataflow::{Letter, Mail};
-use super::dictionary::{Decoder, Encoder};
-use super::directory::{Directory, Fingerprints, Key, home};
-use super::excerpt::Selection;
-use crate::explore::Graph;
-use crate::explore::breadth_first::Sources;
-use crate::explore::part::Allowance;
-use crate::system::portable::Portable;
+use crate::ahead::{Ahead, Piece};
+use crate::balance::Balance;
+use crate::dataflow::{Letter, Mail};
+use crate::dictionary::{Decoder, Encoder};
+use crate::directory::{Directory, Fingerprints, Key, home};
+use crate::excerpt::Selection;
+use search::explore::Graph;
+use search::explore::breadth_first::Sources;
+use search::explore::part::Allowance;
+use search::system::portable::Portable;
 use semantics::budget::Budget;
 use semantics::threads::Threads;
 use serde::{Deserialize, Serialize};

@@ -3,7 +3,7 @@
 //! **How the work is divided.** Each state belongs to one worker, usually the one that found it ([`balance`]). Only that
 //! worker stores the state and its transitions. To learn whether a successor is new, a worker sends only its fingerprint
 //! to a [`directory`] that all workers share. Process 0 plans the same rounds as a search on threads
-//! ([`super::breadth_first`]), and sends each as a command to all workers ([`coordinator`]). The workers exchange
+//! ([`search::explore::breadth_first`]), and sends each as a command to all workers ([`coordinator`]). The workers exchange
 //! fingerprints and numbers in a timely dataflow ([`dataflow`], [`round`]), and work [`ahead`] while they wait.
 //!
 //! **Why the numbers are the same.** All copies of the system number facts alike, so a state has the same choices in
@@ -15,6 +15,8 @@
 //! receives only the states that the answer depends on ([`excerpt`]).
 //!
 //! The search for `never` divides its states in another way ([`store`]).
+//!
+//! This is a crate of its own, so that a build without `timely` shares all other crates with a build that has it.
 
 mod ahead;
 mod balance;
@@ -26,10 +28,12 @@ mod dictionary;
 mod directory;
 mod excerpt;
 mod round;
+mod searcher;
 mod store;
 mod trim;
 mod worker;
 
 pub use cluster::{Cluster, Layout, Left, is_lost_connection};
 pub use excerpt::Wanted;
+pub use searcher::Workers;
 pub use store::Shared;

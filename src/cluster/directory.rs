@@ -6,8 +6,8 @@
 //! function, their fingerprints are therefore equal with probability 2⁻¹²⁸, whatever the program is. A search has fewer
 //! than 2³² states, and so fewer than 2⁶³ pairs. The probability of any collision is below 2⁻⁶⁵, or 3 · 10⁻²⁰.
 
-use crate::system::portable::Portable;
-use crate::words::{Index, WINDOW, read_ahead};
+use search::system::portable::Portable;
+use search::words::{Index, WINDOW, read_ahead};
 use siphasher::sip128::{Hasher128 as _, SipHasher13};
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
 

@@ -7,10 +7,10 @@
 //! If a connection breaks, timely reports that by panicking in one thread after another. The channel of worker 0 then
 //! closes. The states of the lost process exist nowhere else, so the search ends with [`Bound::Process`].
 
-use super::dataflow::{Letter, Mail};
-use super::store::Own;
-use super::worker::{Command, Worker};
-use crate::system::portable::Portable;
+use crate::dataflow::{Letter, Mail};
+use crate::store::Own;
+use crate::worker::{Command, Worker};
+use search::system::portable::Portable;
 use semantics::budget::{Bound, Budget};
 use semantics::threads::{Threads, lock};
 use std::io;
@@ -152,7 +152,7 @@ impl Cluster {
     }
 
     /// The number of workers in this process.
-    pub(super) fn own_workers(&self) -> usize {
+    pub(crate) fn own_workers(&self) -> usize {
         self.here
     }
 
@@ -162,13 +162,13 @@ impl Cluster {
     }
 
     /// Limits the wait for rounds to halfway between the deadline of a search and that of the answer.
-    pub(super) fn begin_search(&mut self, deadline: Option<Instant>) {
+    pub(crate) fn begin_search(&mut self, deadline: Option<Instant>) {
         let halfway = |(search, answer): (Instant, Instant)| search + answer.saturating_duration_since(search) / 2;
         self.for_rounds.deadline = deadline.zip(self.budget.deadline).map(halfway);
     }
 
     /// Sends a command to all workers, and returns their replies.
-    pub(super) fn ask(&mut self, command: &Command) -> Result<Vec<Letter>, Bound> {
+    pub(crate) fn ask(&mut self, command: &Command) -> Result<Vec<Letter>, Bound> {
         self.failed.map_or(Ok(()), Err)?;
         let _ = self.commands.send(Letter::new(command, []));
         // Workers end a round when the time for the search is over. If one stays silent, keep time for an answer.
@@ -194,7 +194,7 @@ impl Cluster {
     }
 
     /// Checks the memory limit of this process.
-    pub(super) fn check_memory(&self) -> Result<(), Bound> {
+    pub(crate) fn check_memory(&self) -> Result<(), Bound> {
         if self.budget.check() == Err(Bound::Memory) { Err(Bound::Memory) } else { Ok(()) }
     }
 

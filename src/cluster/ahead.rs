@@ -4,10 +4,10 @@
 //! The transitions of a state depend only on the state, and on whether reductions apply. A round takes a piece from here
 //! only if it is complete, and has exactly the states that the round would expand. So timing does not affect the result.
 
-use super::dataflow::{Letter, Mail};
-use super::directory::Fingerprint;
-use super::worker::Worker;
-use crate::explore::part::{Allowance, Part};
+use crate::dataflow::{Letter, Mail};
+use crate::directory::Fingerprint;
+use crate::worker::Worker;
+use search::explore::part::{Allowance, Part};
 use std::collections::VecDeque;
 use std::ops::Range;
 

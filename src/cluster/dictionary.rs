@@ -3,7 +3,7 @@
 //! Packing a whole state takes longer than computing it. But most states consist of local states and buffers that
 //! other states have too. So a worker sends its own words, and defines each word only when it first sends it to a worker.
 
-use crate::system::portable::Portable;
+use search::system::portable::Portable;
 
 /// Marks a word that a table has no entry for.
 const UNKNOWN: u32 = u32::MAX;

@@ -17,12 +17,12 @@
 //!
 //! **Approximated counts.** If states may contain ω, the answer needs the paths without ω. Then all states are selected.
 
-use super::dataflow::{Letter, Mail};
-use super::worker::Worker;
-use crate::explore::label::Label;
-use crate::system::Stop;
-use crate::words::{Batch, Rows, Slices, hash};
+use crate::dataflow::{Letter, Mail};
+use crate::worker::Worker;
 use bitvec::vec::BitVec;
+use search::explore::label::Label;
+use search::system::Stop;
+use search::words::{Batch, Rows, Slices, hash};
 use semantics::threads::Threads;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;

@@ -1,12 +1,12 @@
-//! The states of a search for `never` ([`crate::cover`]), stored by all workers.
+//! The states of a search for `never` ([`search::cover`]), stored by all workers.
 //!
 //! Process 0 expands the states, and needs its memory for the tables of the system. So if there are other processes, only their
 //! workers store states. Each stores some classes, and compares whole states, not fingerprints.
 
-use super::Cluster;
-use super::dataflow::{Letter, Mail};
-use super::worker::Command;
-use crate::cover::{Added, Address, Fetched, Offer, Order, Shards, Store};
+use crate::Cluster;
+use crate::dataflow::{Letter, Mail};
+use crate::worker::Command;
+use search::cover::{Added, Address, Fetched, Offer, Order, Shards, Store};
 use semantics::budget::{Bound, Budget};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

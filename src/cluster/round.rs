@@ -9,14 +9,14 @@
 //!
 //! Every worker learns every reason for a cut, so all of them drop the same transitions.
 
-use super::ahead::{Ahead, Piece};
-use super::dataflow::{Letter, Mail};
-use super::directory::home;
-use super::worker::Worker;
-use crate::explore::breadth_first::Sources;
-use crate::explore::part::{Allowance, Cut, Position};
-use crate::explore::{Statistics, Stopped};
-use crate::words::WINDOW;
+use crate::ahead::{Ahead, Piece};
+use crate::dataflow::{Letter, Mail};
+use crate::directory::home;
+use crate::worker::Worker;
+use search::explore::breadth_first::Sources;
+use search::explore::part::{Allowance, Cut, Position};
+use search::explore::{Statistics, Stopped};
+use search::words::WINDOW;
 use semantics::budget::Bound;
 
 /// The approximate number of bytes that the exchange of a successor needs, besides three copies of its words.

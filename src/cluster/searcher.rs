@@ -2,17 +2,17 @@
 //!
 //! The searched program is often a variant of the user's program. So the workers receive it for each search.
 
-use crate::instance::searcher::{Searcher, Task};
+use crate::{Cluster, Layout, Wanted};
 use dedalus::program::{Feature, Program};
 use engine::eval::ground::Ground;
 use engine::reduce::Reductions;
 use engine::system::asynchronous::{Asynchronous, Counting};
 use engine::tables::{End, TableSearch};
-use search::explore::distributed::{Cluster, Layout, Wanted};
 use search::explore::{Exploration, Supervisor, explore_until};
 use search::system::portable::Portable;
 use semantics::budget::Budget;
 use std::fmt::Debug;
+use verify::instance::searcher::{Searcher, Task};
 
 /// The workers of this process, which are connected to all others.
 #[derive(Debug)]

@@ -1,17 +1,17 @@
 //! The search as process 0 sees it: it sends commands to the workers, and finally assembles an excerpt of the graph.
 
-use super::Cluster;
-use super::dataflow::Letter;
-use super::dictionary::Decoder;
-use super::directory::random_key;
-use super::excerpt::{Counts, Selection, Wanted};
-use super::worker::{Command, Setup};
-use crate::explore::breadth_first::{Search, Sources, Store};
-use crate::explore::label::Label;
-use crate::explore::part::Allowance;
-use crate::explore::{Exploration, Graph, Omitted, Statistics, Stopped, Supervisor};
-use crate::system::Stop;
-use crate::system::portable::Portable;
+use crate::Cluster;
+use crate::dataflow::Letter;
+use crate::dictionary::Decoder;
+use crate::directory::random_key;
+use crate::excerpt::{Counts, Selection, Wanted};
+use crate::worker::{Command, Setup};
+use search::explore::breadth_first::{Search, Sources, Store};
+use search::explore::label::Label;
+use search::explore::part::Allowance;
+use search::explore::{Exploration, Graph, Omitted, Statistics, Stopped, Supervisor};
+use search::system::Stop;
+use search::system::portable::Portable;
 use semantics::budget::{Bound, Budget};
 use semantics::threads::Threads;
 use std::time::Instant;
@@ -26,7 +26,7 @@ impl Cluster {
     /// Explores `system` with all workers, which create their copies of it from `task`. States must have at least one
     /// word.
     ///
-    /// The statistics are those of [`explore`](crate::explore::explore). The graph is an excerpt with the same answer.
+    /// The statistics are those of [`explore`](search::explore::explore). The graph is an excerpt with the same answer.
     /// If a process is lost, or a limit is reached before the excerpt is complete, it has only the initial state.
     pub fn explore(
         &mut self,
