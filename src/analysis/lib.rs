@@ -22,9 +22,9 @@ pub mod infinite;
 pub mod order;
 pub mod persistence;
 pub mod polarity;
-pub mod ranges;
+mod ranges;
 pub mod recurrence;
-pub mod safety;
+mod safety;
 pub mod strata;
 pub mod theorem;
 

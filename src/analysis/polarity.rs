@@ -178,7 +178,7 @@ mod fixpoint;
 mod granted;
 mod late;
 mod settled;
-pub mod thresholds;
+mod thresholds;
 mod wording;
 
 pub use granted::Granted;

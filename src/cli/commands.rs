@@ -6,27 +6,27 @@
 //! To add a command, write a file with `Arguments` (clap) and `run`. Then add it to [`Command`], to its `run`, and to a group of
 //! the help.
 
-pub mod check;
-pub mod classify;
-pub mod completions;
-pub mod conform;
-pub mod coordinate;
-pub mod equiv;
-pub mod expand;
-pub mod explain;
-pub mod explore;
-pub mod faults;
-pub mod flow;
-pub mod fmt;
+mod check;
+mod classify;
+mod completions;
+mod conform;
+mod coordinate;
+mod equiv;
+mod expand;
+mod explain;
+mod explore;
+mod faults;
+mod flow;
+mod fmt;
 mod instances;
-pub mod lsp;
-pub mod man;
-pub mod prove;
-pub mod reclaim;
-pub mod replay;
+mod lsp;
+mod man;
+mod prove;
+mod reclaim;
+mod replay;
 pub mod reproduce;
-pub mod run;
-pub mod serve;
+mod run;
+mod serve;
 pub mod test;
 mod valuations;
 

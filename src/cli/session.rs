@@ -1,19 +1,19 @@
 //! One invocation of the tool: its output options, the diagnostics so far, and the resources that it uses.
 
-pub mod answer;
-pub mod checkpoint;
-pub mod cluster;
-pub mod console;
-pub mod format;
-pub mod list;
-pub mod machine;
-pub mod options;
+pub(crate) mod answer;
+pub(crate) mod checkpoint;
+pub(crate) mod cluster;
+pub(crate) mod console;
+pub(crate) mod format;
+pub(crate) mod list;
+mod machine;
+pub(crate) mod options;
 pub mod outputs;
-pub mod progress;
-pub mod quantity;
-pub mod signals;
-pub mod usage;
-pub mod watchdog;
+pub(crate) mod progress;
+pub(crate) mod quantity;
+mod signals;
+pub(crate) mod usage;
+mod watchdog;
 
 use crate::commands::{Exit, Meter};
 use crate::session::console::{Color, Verbosity, width, write_stderr, write_stdout};

@@ -20,7 +20,7 @@
 
 mod ahead;
 mod balance;
-pub mod cluster;
+mod cluster;
 pub mod connect;
 mod coordinator;
 mod dataflow;

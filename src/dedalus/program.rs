@@ -6,17 +6,17 @@
 
 pub mod binding;
 pub mod clauses;
-pub mod delivery;
+mod delivery;
 pub mod environment;
-pub mod fact;
-pub mod faults;
+mod fact;
+mod faults;
 pub mod feature;
 pub mod gap;
-pub mod names;
-pub mod order;
+mod names;
+mod order;
 pub mod premises;
-pub mod property;
-pub mod relation;
+mod property;
+mod relation;
 pub mod resolve;
 pub mod rule;
 pub mod scalar;

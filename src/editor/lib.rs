@@ -4,14 +4,14 @@
 //! them ([`names`]). A thread of its own finds the programs ([`program`]), and a process with limits analyzes each
 //! ([`worker`]). So typing never waits for it. The server changes no files: it sends edits to the client.
 
-pub mod check;
-pub mod completion;
-pub mod diagnostics;
-pub mod document;
-pub mod hover;
-pub mod names;
-pub mod navigation;
-pub mod program;
+mod check;
+mod completion;
+mod diagnostics;
+mod document;
+mod hover;
+mod names;
+mod navigation;
+mod program;
 pub mod server;
-pub mod text;
+mod text;
 pub mod worker;

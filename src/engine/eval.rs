@@ -7,6 +7,6 @@
 
 pub mod ground;
 pub mod incremental;
-pub mod plan;
+mod plan;
 pub mod seminaive;
 pub mod store;

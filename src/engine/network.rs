@@ -19,8 +19,8 @@
 //! Some messages are delivered at most once ([`crate::reduce::once`]). Then the buffer has a mark instead of a count,
 //! and drops further copies.
 
-pub mod fifo;
-pub mod traffic;
+pub(crate) mod fifo;
+pub(crate) mod traffic;
 
 use rustc_hash::FxHashSet;
 use search::checkpoint::{Reader, Writer};

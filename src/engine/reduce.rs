@@ -39,15 +39,15 @@
 //! But transitions that a sleep set leaves out are missing in the graph. Fairness, permanent facts and `never`
 //! relations are all decided on transitions. Each of them would need a further argument.
 
-pub mod absorbed;
-pub mod atoms;
-pub mod dead;
-pub mod eager;
-pub mod idle;
+pub(crate) mod absorbed;
+pub(crate) mod atoms;
+pub(crate) mod dead;
+pub(crate) mod eager;
+mod idle;
 pub mod names;
-pub mod observed;
-pub mod once;
-pub mod persistent;
+pub(crate) mod observed;
+pub(crate) mod once;
+pub(crate) mod persistent;
 pub mod symmetry;
 mod thresholds;
 

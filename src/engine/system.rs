@@ -3,5 +3,5 @@
 //! [`local`] takes the steps of single nodes, and [`asynchronous`] connects the nodes by a network.
 
 pub mod asynchronous;
-pub mod cache;
-pub mod local;
+pub(crate) mod cache;
+pub(crate) mod local;

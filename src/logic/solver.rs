@@ -1,11 +1,11 @@
 //! Calls external solvers. No other module of this crate names one.
 
-pub mod answer;
+pub(crate) mod answer;
 pub mod cvc5;
 #[cfg_attr(not(feature = "z3"), path = "solver/no_ground.rs")]
-pub mod ground;
+pub(crate) mod ground;
 pub mod least;
 #[cfg_attr(not(feature = "z3"), path = "solver/no_smt.rs")]
 pub mod smt;
 #[cfg_attr(not(feature = "z3"), path = "solver/no_stack.rs")]
-pub mod stack;
+pub(crate) mod stack;

@@ -53,5 +53,5 @@ pub mod condition;
 pub mod oracle;
 pub mod possible;
 pub mod reach;
-pub mod term;
+mod term;
 pub mod values;

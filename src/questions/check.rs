@@ -1,6 +1,6 @@
 //! Answers whether the outcome of a program depends on when messages arrive, and shows the answer.
 
-pub mod environment;
+mod environment;
 pub mod explained;
 pub mod points;
 pub mod vacuous;

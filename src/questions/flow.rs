@@ -15,13 +15,13 @@ pub mod derive;
 pub mod dot;
 pub mod graph;
 pub mod infer;
-pub mod keys;
-pub mod label;
+mod keys;
+mod label;
 pub mod question;
 pub mod read;
 pub mod strategy;
 pub mod view;
-pub mod yaml;
+mod yaml;
 
 pub use derive::{Derived, derive};
 pub use graph::{Annotation, Component, Gate, Graph, Key, Path, Port, Stream};

@@ -13,6 +13,6 @@ pub mod flow;
 pub mod prove;
 pub mod reclaim;
 pub mod reproduce;
-pub mod rewrite;
+mod rewrite;
 pub mod sarif;
 pub mod view;

@@ -40,13 +40,13 @@
 //! **What is checked.** The keys and seals are checked on P, and the programs are compared on the instance
 //! ([`question`]). A difference is an internal error. Nodes that restart without their state are not covered.
 
-pub mod clause;
+pub(crate) mod clause;
 pub mod question;
-pub mod ranges;
+mod ranges;
 pub mod relations;
-pub mod replaced;
-pub mod select;
+mod replaced;
+mod select;
 pub mod storage;
 pub mod uses;
 pub mod view;
-pub mod write;
+mod write;

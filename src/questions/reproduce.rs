@@ -6,10 +6,10 @@
 //! computed is the one in the paper. A file `authors.toml` has rows for the authors' own programs, which are not part
 //! of this repository.
 
-pub mod artifact;
-pub mod judge;
+mod artifact;
+mod judge;
 pub mod reproduced;
-pub mod rows;
+mod rows;
 pub mod view;
 
 pub use artifact::{Artifact, Chart, Figure, Kind, Row, Source, file_name, find, read};

@@ -2,7 +2,7 @@
 //!
 //! The text is parsed and checked again like any other program, so no answer relies on a rewrite being correct.
 
-pub mod names;
+pub(crate) mod names;
 
 use dedalus::program::{Delivery, Program, resolve};
 use dedalus::source::{FileId, SourceMap, Span};

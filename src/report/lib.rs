@@ -6,7 +6,7 @@
 
 pub mod document;
 pub mod formats;
-pub mod itf;
+mod itf;
 pub mod page;
 pub mod picture;
 pub mod reasons;

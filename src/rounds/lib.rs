@@ -23,7 +23,7 @@ pub mod judge;
 mod lineage;
 pub mod rounds;
 mod sat;
-pub mod search;
+mod search;
 pub mod specification;
 pub mod sweep;
 pub mod unroll;

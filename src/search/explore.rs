@@ -7,7 +7,7 @@
 
 pub mod breadth_first;
 pub mod components;
-pub mod graph;
+mod graph;
 pub mod label;
 pub mod part;
 pub mod reference;

@@ -12,7 +12,7 @@
 //! returns one state for all states that are symmetric to it.
 
 pub mod portable;
-pub mod team;
+pub(crate) mod team;
 
 use crate::checkpoint::{Reader, Writer};
 use dedalus::program::RuleId;

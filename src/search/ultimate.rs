@@ -24,7 +24,7 @@
 pub mod fairness;
 pub mod lasso;
 mod quiescent;
-pub mod rates;
+mod rates;
 mod snapshots;
 
 use crate::explore::components::components;

@@ -3,9 +3,9 @@
 //! To add a method, write its file, and name it in the plans that use it ([`crate::plan`]) and in [`ALL`].
 
 pub mod proof;
-pub mod run_axioms;
+pub(crate) mod run_axioms;
 pub mod sampling;
-pub mod short_search;
+pub(crate) mod short_search;
 pub mod theorem;
 
 use crate::knowledge::{Knowledge, Reason, Status};

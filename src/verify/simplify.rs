@@ -3,13 +3,13 @@
 //! Here, a problem is a program: its goals are its properties and, if it has outputs, its outcome. Each file says why its
 //! answer is the same, and which results carry over. To add a simplification, write its file, and name it in [`ALL`].
 
-pub mod bounded;
-pub mod choice;
-pub mod invariants;
-pub mod needed_faults;
-pub mod relaxation;
-pub mod relevant;
-pub mod tables;
+pub(crate) mod bounded;
+pub(crate) mod choice;
+mod invariants;
+mod needed_faults;
+pub(crate) mod relaxation;
+pub(crate) mod relevant;
+mod tables;
 
 use crate::instance::figures::SearchStatistics;
 use crate::instance::searcher::Searcher;

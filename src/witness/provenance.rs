@@ -3,8 +3,8 @@
 //! Everything here refers to one *moment*, a set of facts that hold at the same time. A moment is a round of a
 //! synchronous run with faults, a local step of a run ([`crate::why`]), or the snapshot that observer rules see.
 
-pub mod moment;
-pub mod reasons;
+mod moment;
+mod reasons;
 pub mod rules;
 
 pub use moment::Moment;

@@ -6,7 +6,7 @@ use dedalus::program::{Order, Program};
 use engine::reduce::{Condition, Mutation};
 use rayon::prelude::*;
 
-/// The conditions of the reduction ([`engine::reduce::once`]). Each has the seed of a program whose answer is wrong
+/// The conditions of the reduction (`engine::reduce::once`). Each has the seed of a program whose answer is wrong
 /// without it.
 const NEEDED: [(Condition, u64); 10] = [
     (Condition::Single, 1196),

@@ -4,8 +4,8 @@
 //! files. The programs in a directory may include each other.
 
 pub mod examine;
-pub mod expectation;
-pub mod faults;
+mod expectation;
+mod faults;
 
 use crate::commands::Exit;
 use crate::session::Session;

@@ -7,9 +7,9 @@
 //! write anywhere, so nothing in the program can capture it or refer to it.
 
 mod constants;
-pub mod environment;
+pub(crate) mod environment;
 mod once;
-pub mod premises;
+pub(crate) mod premises;
 pub mod promises;
 mod roles;
 mod table;

@@ -6,7 +6,7 @@
 //! to the first one that can fail. From there on, the order matters: the bindings that reach an expression determine
 //! which errors occur. So everything else follows after the last loop, in the order of the rule.
 
-pub mod order;
+mod order;
 
 use super::store::step::StepFacts;
 use dedalus::program::rule::Comparator;

@@ -4,7 +4,7 @@
 //! A search meets the same few facts millions of times. So a fact is hashed only when it is derived. Everywhere else,
 //! it is a number of 32 bits.
 
-pub mod step;
+pub(crate) mod step;
 
 use dedalus::program::{Fact, RelationId, Value};
 use hashbrown::HashTable;

@@ -6,7 +6,7 @@
 //! exactly if these numbers are equal, because the future of a node depends on nothing else.
 
 mod batches;
-pub mod dropping;
+mod dropping;
 mod history;
 mod incidents;
 pub(crate) mod ledger;

@@ -1,8 +1,8 @@
 //! The answer of `check` and `explore` as a document.
 
-pub mod points;
+pub(crate) mod points;
 mod size;
-pub mod vacuous;
+pub(crate) mod vacuous;
 mod valuations;
 
 use crate::answer::Statistics;

@@ -10,13 +10,13 @@
 //! - [`seal`] writes seals, and [`vote`] those of channels that feed each other.
 //! - [`order`] writes queues that fix the order of deliveries.
 
-pub mod channels;
-pub mod order;
-pub mod plan;
+mod channels;
+pub(crate) mod order;
+mod plan;
 pub mod seal;
-pub mod surgery;
-pub mod vote;
-pub mod writer;
+mod surgery;
+mod vote;
+mod writer;
 
 pub use channels::{Channel, Channels, Group, Point};
 pub use plan::{Acknowledge, Copies, Plan, Queue, Sealing};

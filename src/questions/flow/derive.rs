@@ -15,11 +15,11 @@
 //! component waits for the seal, and a sealed partition is complete. [`super::question`] explores the instance to check
 //! the label.
 
-pub mod copies;
-pub mod owners;
-pub mod paths;
-pub mod races;
-pub mod trace;
+mod copies;
+mod owners;
+mod paths;
+pub(crate) mod races;
+mod trace;
 
 use crate::flow::graph::{Annotation, Component, Gate, Graph, Key, Path, Port, Stream};
 use crate::flow::infer::{Coordination, infer};

@@ -12,7 +12,7 @@
 //! Both arguments are true no matter which messages count as pumped. So all messages of a relation do if one does. Then the
 //! searches start over once for each relation, and not once for each message.
 //!
-//! If all nodes are `serial`, both searches drop dead messages ([`engine::system::asynchronous::dropping`]). That may add fair
+//! If all nodes are `serial`, both searches drop dead messages (`engine::system::asynchronous::dropping`). That may add fair
 //! runs too. So a counterexample is completed with the dropped deliveries, and counts only if it replays.
 
 use super::figures::SearchStatistics;

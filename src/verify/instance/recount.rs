@@ -1,8 +1,8 @@
 //! The deliveries of a run that the search leaves open.
 //!
 //! The search does not count the copies of eager messages, and drops those that change nothing
-//! ([`engine::reduce::eager`]). It delivers some messages at most once, and drops further copies
-//! ([`engine::reduce::once`]), or as soon as they change nothing ([`engine::reduce::absorbed`]). But a fair run delivers every copy. So the run is simulated in the whole program, to
+//! (`engine::reduce::eager`). It delivers some messages at most once, and drops further copies
+//! (`engine::reduce::once`), or as soon as they change nothing (`engine::reduce::absorbed`). But a fair run delivers every copy. So the run is simulated in the whole program, to
 //! find out which copies are in flight.
 
 use dedalus::program::{Fact, LocatedFact, NodeId, Program};
