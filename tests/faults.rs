@@ -2,6 +2,7 @@
 //! fault sets.
 
 mod asynchronous;
+mod brute;
 mod complete;
 mod definition;
 mod dialect;

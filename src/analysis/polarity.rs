@@ -389,11 +389,6 @@ impl Polarity {
         &self.standing[relation.0 as usize]
     }
 
-    /// Returns a rule that may make a local step infinite, if there is one.
-    pub fn infinite_step(&self) -> Option<RuleId> {
-        self.infinite_step
-    }
-
     /// Returns whether the flags are correct: each local step is finite, and the lemma covers the columns that merge.
     ///
     /// The lemma does not cover synchronous rounds. So the result is false if rules join across nodes or name a round.

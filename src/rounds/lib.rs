@@ -6,14 +6,12 @@
 //! set leads to a bad outcome.
 //!
 //! - [`rounds`] simulates a program with one fault set on the reference evaluator. [`judge`] decides whether the
-//!   outcome is bad. [`brute`] tries all fault sets of a small specification. These three modules define the correct
-//!   results.
+//!   outcome is bad. These two modules define the correct results, and the tests apply them to all fault sets.
 //! - [`unroll`] converts the rounds to a Boolean [`circuit`] whose inputs are the faults. [`search`] looks for a bad
 //!   fault set, and learns from the lineage of good runs.
 //! - [`why`] explains which facts hold in a run, and which do not.
 //! - [`sweep()`] checks one specification after another, with increasing limits.
 
-pub mod brute;
 pub mod circuit;
 mod encoding;
 mod enumerate;

@@ -43,15 +43,6 @@ impl Verdict {
             Verdict::Inconclusive => "inconclusive",
         }
     }
-
-    /// The exit code of the command.
-    pub fn exit_code(self) -> u8 {
-        match self {
-            Verdict::Confluent | Verdict::Holds => 0,
-            Verdict::Diffluent | Verdict::Violated => 1,
-            Verdict::Inconclusive => 3,
-        }
-    }
 }
 
 /// The instances to which a verdict applies.

@@ -157,7 +157,7 @@ fn names_of_flags_are_those_of_the_reports() {
     let m = program.relation_named("m").expect("a relation");
     assert_eq!(polarity.flags(m).names(), ["up", "occurs"]);
     assert_eq!(*polarity.standing(m), Standing::Flagged);
-    assert_eq!(polarity.infinite_step(), None);
+    assert!(polarity.is_valid(&program));
 }
 
 #[test]

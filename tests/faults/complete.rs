@@ -1,11 +1,11 @@
 //! Compares the search with an enumeration of all fault sets. Both must find the same minimal counterexamples. If some
 //! run fails with a runtime error, both must report it.
 
+use crate::faults::brute::minimal_counterexamples;
 use crate::faults::random::{self, Choices, Fragment};
 use crate::faults::text::program;
 use dedalus::program::Program;
 use proptest::prelude::*;
-use questions::faults::brute::minimal_counterexamples;
 use questions::faults::global::Global;
 use questions::faults::{
     Answer, CrashMode, FaultSet, Judgement, Question, Specification, Verdict, VerdictRule, investigate, run,

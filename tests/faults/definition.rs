@@ -1,11 +1,11 @@
 //! Tests synchronous runs with faults. They are compared with results that were derived by hand, and with the local
 //! steps of each node.
 
+use crate::faults::brute::{fault_sets, minimal_counterexamples};
 use crate::faults::random::{self, Choices, Fragment};
 use crate::faults::text::{node, outcome, program, round, run_of, specification};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, When};
 use proptest::prelude::*;
-use questions::faults::brute::{fault_sets, minimal_counterexamples};
 use questions::faults::global::Global;
 use questions::faults::specification::Fault;
 use questions::faults::{Crash, CrashMode, FaultSet, Judgement, Omission, Specification, VerdictRule, run};

@@ -120,8 +120,6 @@ pub struct FaultLimits {
     pub duplications: u32,
     /// The nodes whose steps can have faults. `None` if all nodes can fail.
     pub nodes: Option<Vec<NodeId>>,
-    /// The channels (sender, addressee) that have no omissions, sorted. This divides the runs among several searches.
-    pub spared: Vec<(NodeId, NodeId)>,
 }
 
 impl FaultLimits {
@@ -133,21 +131,12 @@ impl FaultLimits {
 
     /// Returns whether a message from one node to another can be lost.
     pub fn can_lose(&self, from: NodeId, to: NodeId) -> bool {
-        self.omissions > 0 && from != to && self.allow(from) && self.spared.binary_search(&(from, to)).is_err()
+        self.omissions > 0 && from != to && self.allow(from)
     }
 
     /// Returns the maximum number of faults of a kind.
     pub fn max(&self, kind: FaultKind) -> u32 {
         [self.omissions, self.crashes, self.restarts, self.duplications][kind as usize]
-    }
-
-    /// Returns these limits without omissions on some further channels.
-    #[must_use]
-    pub fn sparing(&self, channels: impl IntoIterator<Item = (NodeId, NodeId)>) -> FaultLimits {
-        let mut limits = self.clone();
-        limits.spared.extend(channels);
-        limits.spared.sort_unstable();
-        limits
     }
 
     /// Returns whether a step of this node can have faults.

@@ -2,7 +2,6 @@
 
 use super::{Constant, Fact, NodeId, Program, RelationId, Spelling, Value};
 use crate::syntax::ast::TermKind;
-pub use crate::value::quote;
 use std::fmt::Write as _;
 
 impl Program {

@@ -157,11 +157,6 @@ impl Atoms {
         self.guarded.len()
     }
 
-    /// Whether there are no atoms.
-    pub fn is_empty(&self) -> bool {
-        self.guarded.is_empty()
-    }
-
     /// The atoms of a node.
     pub fn of_node(&self, node: u32) -> std::ops::Range<Atom> {
         self.first[node as usize]..self.first[node as usize + 1]

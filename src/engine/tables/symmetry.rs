@@ -57,8 +57,6 @@ pub enum Difference {
     Serial,
     /// One node can fail, and the other cannot.
     Faulty,
-    /// Different channels of two nodes can lose messages.
-    Lossy,
     /// A rule, a type or a declared function names one of them.
     Named,
     /// `<`, `<=`, `>` or `>=` compares them.
@@ -90,9 +88,7 @@ impl Obstacle {
             Difference::Applied => "passes them to a function that can distinguish them",
             Difference::Merged => "merges them with a type that can distinguish them",
             Difference::Compared | Difference::Selected => "orders them",
-            Difference::Facts | Difference::Network | Difference::Serial | Difference::Faulty | Difference::Lossy => {
-                "distinguishes them"
-            }
+            Difference::Facts | Difference::Network | Difference::Serial | Difference::Faulty => "distinguishes them",
         }
     }
 }

@@ -52,8 +52,6 @@ pub struct Shown {
 pub struct Picture {
     /// The facts, in the order in which they were noted.
     pub facts: Vec<Shown>,
-    /// The cost that the round has reached.
-    pub depth: u32,
 }
 
 /// How a noted fact is known to the round.
@@ -154,7 +152,7 @@ impl<'r> Round<'r> {
     }
 
     pub fn picture(self) -> Picture {
-        Picture { facts: self.facts, depth: self.cost }
+        Picture { facts: self.facts }
     }
 
     fn schedule(&mut self, delay: u32, event: Event) {

@@ -65,7 +65,7 @@ impl Restrictions {
             self.faults.clone().unwrap_or_default();
         let nodes =
             faulty.map(|names| program.node_ids().filter(|&node| names.contains(&program.show_node(node))).collect());
-        FaultLimits { omissions, crashes, restarts, duplications, nodes, spared: Vec::new() }
+        FaultLimits { omissions, crashes, restarts, duplications, nodes }
     }
 
     /// Replaces the restrictions of `program`, except for the order of deliveries.

@@ -5,8 +5,8 @@
 //! circuit with simulated runs. If a row has too many fault sets, messages can be lost in fewer of its rounds.
 
 use super::table::{ROWS, Row, checked};
+use crate::faults::brute::{fault_sets, number_of_fault_sets};
 use dedalus::program::{Program, Value};
-use rounds::brute::{fault_sets, number_of_fault_sets};
 use rounds::circuit::{Aggregated, Circuit, Gate, GateId, Literal, Switch};
 use rounds::global::Global;
 use rounds::specification::Fault;

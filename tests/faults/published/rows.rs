@@ -5,7 +5,7 @@
 //! fewer of its rounds.
 
 use super::table::{ROWS, Row, checked};
-use rounds::brute::{minimal_counterexamples, number_of_fault_sets};
+use crate::faults::brute::{minimal_counterexamples, number_of_fault_sets};
 use rounds::global::Global;
 use rounds::{CrashMode, FaultSet, Judgement, PATIENCE, Question, Specification, VerdictRule, investigate, run};
 use semantics::budget::Budget;

@@ -123,7 +123,7 @@ pub fn limits(
     let members = |name| role(name).map_or(std::slice::from_ref(name), |role| &role.nodes);
     let nodes = named.as_ref().map(|names| names.iter().flat_map(members).filter_map(&mut node).collect());
     let [omissions, crashes, restarts, duplications] = [*omissions, *crashes, *restarts, *duplications];
-    FaultLimits { omissions, crashes, restarts, duplications, nodes, spared: Vec::new() }
+    FaultLimits { omissions, crashes, restarts, duplications, nodes }
 }
 
 fn unknown(term: &Term, nodes: &[Value], constants: &Constants<'_>) -> Diagnostic {

@@ -151,12 +151,6 @@ impl GroundSteps {
         &self.engine
     }
 
-    /// All facts and their numbers. The facts that can hold at some node come first. Their order depends only on the
-    /// program.
-    pub fn facts(&self) -> &FactTable {
-        &self.facts
-    }
-
     /// Returns the atom of a fact at a node. Returns `None` if the fact can never hold there.
     pub fn atom(&self, node: u32, fact: u32) -> Option<u32> {
         self.nodes[node as usize].atoms.get(&fact).copied()

@@ -103,12 +103,8 @@ impl Instance<'_> {
             (Some(a), Some(b)) => (a, b),
             (a, b) => return same(Difference::Network, a == b),
         };
-        let image = |node: NodeId| [(a, b), (b, a)].into_iter().find(|pair| pair.0 == node).map_or(node, |pair| pair.1);
-        let spared = &program.faults.spared;
-        let keeps = |&(from, to): &(NodeId, NodeId)| spared.binary_search(&(image(from), image(to))).is_ok();
         same(Difference::Serial, program.is_serial(a) == program.is_serial(b))
             && same(Difference::Faulty, program.faults.allow(a) == program.faults.allow(b))
-            && same(Difference::Lossy, spared.iter().all(keeps))
     }
 
     /// Returns whether an exchange maps each fact with one of its symbols to a fact. Returns `false` if no work is left.

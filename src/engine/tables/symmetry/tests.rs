@@ -148,15 +148,10 @@ fn nodes_must_have_the_same_restrictions_and_faults() {
     for (program, difference) in [
         (with(|program| program.delivery.serial = vec![false, true, false]), Difference::Serial),
         (with(|program| program.faults.nodes = Some(vec![NodeId(2)])), Difference::Faulty),
-        (with(|program| spare(program, &[(1, 0)])), Difference::Lossy),
-        (with(|program| spare(program, &[(0, 2)])), Difference::Lossy),
-        (with(|program| spare(program, &[(1, 2)])), Difference::Lossy),
     ] {
         assert_eq!(shown(&program, None), "u,v");
         assert_eq!(shown(&program, Some(Mutation::Overlooked(difference))), "u,v worker1,worker2");
     }
-    let both = with(|program| spare(program, &[(1, 2), (2, 1)]));
-    assert_eq!(shown(&both, None), "u,v worker1,worker2");
 }
 
 #[test]
@@ -192,8 +187,4 @@ fn protocols_have_the_expected_classes() {
         assert_eq!(shown(&program, None), expected, "{name}");
         assert!(is_sound(&program, None), "{name}");
     }
-}
-
-fn spare(program: &mut Program, channels: &[(u32, u32)]) {
-    program.faults = program.faults.sparing(channels.iter().map(|&(from, to)| (NodeId(from), NodeId(to))));
 }

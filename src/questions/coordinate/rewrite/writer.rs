@@ -94,11 +94,6 @@ impl<'p> Writer<'p> {
         self.names.fresh(wish)
     }
 
-    /// Returns the number of rules written so far.
-    pub fn rules(&self) -> usize {
-        self.rules
-    }
-
     /// Writes an empty line and a comment, and wraps the comment.
     pub fn comment(&mut self, text: &str) {
         self.text.push('\n');

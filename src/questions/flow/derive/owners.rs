@@ -41,8 +41,6 @@ pub struct Owners {
 pub struct Carried {
     /// The relation.
     pub relation: RelationId,
-    /// The component that derives the relation.
-    pub from: Option<usize>,
     /// Whether the relation comes from outside, possibly in addition to a component.
     pub external: bool,
 }
@@ -107,7 +105,7 @@ impl Owners {
             let crosses = self.readers[at].iter().any(|&reader| from != Some(reader));
             let inside = from.is_some() || !self.readers[at].is_empty();
             if inside && (self.sent[at] || crosses || (leaves && from.is_some())) {
-                streams.push(Carried { relation, from, external });
+                streams.push(Carried { relation, external });
             }
         }
         streams

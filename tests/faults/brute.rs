@@ -1,11 +1,11 @@
 //! Simulates all fault sets of a specification. The results are the reference for the search. The time is exponential
 //! in the number of faults.
 
-use super::global::Global;
-use super::judge::Judgement;
-use super::rounds::{RunError, run};
-use super::specification::{Fault, FaultSet, Specification};
 use dedalus::program::Program;
+use rounds::global::Global;
+use rounds::judge::Judgement;
+use rounds::rounds::{RunError, run};
+use rounds::specification::{Fault, FaultSet, Specification};
 use semantics::budget::Budget;
 
 /// Iterates over all fault sets that a specification allows. The empty set comes first.
