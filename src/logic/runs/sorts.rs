@@ -5,6 +5,7 @@
 //! same formulas as the integers. Arithmetic on these values is a runtime error, which no run that counts has.
 
 use crate::terms::{Function, Head, Sort, Term};
+use petgraph::unionfind::UnionFind;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -16,7 +17,6 @@ const MAX_DEPTH: usize = 4;
 
 #[derive(Debug, Clone, Default)]
 struct Class {
-    parent: usize,
     is_ordered: bool,
     is_number: bool,
     /// The classes of the fields of its tuples, by their number and index. The key (0, 0) is for the elements of its sets.
@@ -25,34 +25,39 @@ struct Class {
 
 /// The classes so far. Until they are complete, the sort of a term is the number of its class.
 #[derive(Debug)]
-pub struct Classes(Vec<Class>);
+pub struct Classes {
+    sets: UnionFind<usize>,
+    /// For the representative of each set, its least member. That is the root, so that [`NODES`] stays one.
+    least: Vec<usize>,
+    /// The properties of each root.
+    classes: Vec<Class>,
+}
 
 impl Classes {
     pub fn new() -> Self {
-        Classes(vec![Class::default()])
+        Classes { sets: UnionFind::new(1), least: vec![NODES], classes: vec![Class::default()] }
     }
 
     pub fn fresh(&mut self) -> usize {
-        self.0.push(Class { parent: self.0.len(), ..Class::default() });
-        self.0.len() - 1
+        self.least.push(self.classes.len());
+        self.classes.push(Class::default());
+        self.sets.new_set()
     }
 
-    pub fn root(&self, mut class: usize) -> usize {
-        while self.0[class].parent != class {
-            class = self.0[class].parent;
-        }
-        class
+    pub fn root(&self, class: usize) -> usize {
+        self.least[self.sets.find(class)]
     }
 
     pub fn unite(&mut self, one: usize, other: usize) {
         let mut open = vec![(one, other)];
         while let Some((one, other)) = open.pop() {
             let (root, child) = (self.root(one).min(self.root(other)), self.root(one).max(self.root(other)));
-            if root != child {
-                let old = std::mem::replace(&mut self.0[child], Class { parent: root, ..Class::default() });
-                let class = &mut self.0[root];
-                (class.is_ordered, class.is_number) =
-                    (class.is_ordered | old.is_ordered, class.is_number | old.is_number);
+            if self.sets.union(root, child) {
+                self.least[self.sets.find(root)] = root;
+                let old = std::mem::take(&mut self.classes[child]);
+                let class = &mut self.classes[root];
+                class.is_ordered |= old.is_ordered;
+                class.is_number |= old.is_number;
                 open.extend(old.parts.into_iter().map(|(key, part)| (*class.parts.entry(key).or_insert(part), part)));
             }
         }
@@ -61,13 +66,14 @@ impl Classes {
     /// Notes that rules order the values of a class, or that it has numbers.
     pub fn order(&mut self, class: usize, is_number: bool) {
         let root = self.root(class);
-        (self.0[root].is_ordered, self.0[root].is_number) = (true, self.0[root].is_number | is_number);
+        self.classes[root].is_ordered = true;
+        self.classes[root].is_number |= is_number;
     }
 
     /// Returns the class of a field in tuples with this many.
     pub fn field(&mut self, class: usize, fields: usize, index: usize) -> usize {
         let (root, fresh) = (self.root(class), self.fresh());
-        *self.0[root].parts.entry((fields, index)).or_insert(fresh)
+        *self.classes[root].parts.entry((fields, index)).or_insert(fresh)
     }
 
     pub fn elements(&mut self, class: usize) -> usize {
@@ -75,11 +81,11 @@ impl Classes {
     }
 
     pub fn is_number(&self, class: usize) -> bool {
-        self.0[self.root(class)].is_number
+        self.classes[self.root(class)].is_number
     }
 
     pub fn is_compound(&self, class: usize) -> bool {
-        !self.0[self.root(class)].parts.is_empty()
+        !self.classes[self.root(class)].parts.is_empty()
     }
 
     /// Returns what stands for the sort of a class.
@@ -98,8 +104,8 @@ impl Classes {
 
     fn nested_sort(&self, class: usize, depth: usize) -> Sort {
         let root = self.root(class);
-        match self.0[root].parts.get(&(0, 0)) {
-            _ if self.0[root].is_ordered => Sort::Int,
+        match self.classes[root].parts.get(&(0, 0)) {
+            _ if self.classes[root].is_ordered => Sort::Int,
             _ if root == NODES => Sort::Named("Node".into()),
             Some(&elements) if depth < MAX_DEPTH => set_of(&[self.nested_sort(elements, depth + 1)]),
             _ => Sort::Named(format!("Value{root}").into()),

@@ -16,6 +16,7 @@ use dedalus::program::rule::{Behavior, Comparator, Pattern};
 use dedalus::program::{
     Condition, Constant, Destination, Expr, HeadTerm, NegatedTerm, Program, RelationId, Rule, Term, Value, VariableId,
 };
+use petgraph::unionfind::UnionFind;
 use std::collections::BTreeSet;
 
 /// The class of locations.
@@ -39,16 +40,17 @@ pub struct Class {
 pub struct Columns {
     /// For each relation, the number of its first column.
     first: Vec<usize>,
-    parent: Vec<usize>,
+    places: UnionFind<usize>,
+    /// The class of each place that represents its set.
     classes: Vec<Class>,
 }
 
 impl Columns {
     /// Finds the classes. Reads the operational rules, and the facts of derived relations.
     pub fn of(program: &Program) -> Self {
-        let mut columns = Columns { first: Vec::new(), parent: vec![LOCATION], classes: vec![Class::default()] };
+        let mut columns = Columns { first: Vec::new(), places: UnionFind::new(1), classes: vec![Class::default()] };
         for relation in &program.relations {
-            columns.first.push(columns.parent.len());
+            columns.first.push(columns.classes.len());
             (0..relation.arity).for_each(|_| _ = columns.new_place());
         }
         Reader { columns: &mut columns, program }.read_program();
@@ -63,10 +65,10 @@ impl Columns {
 
     /// Marks the parts of ordered values as ordered, because the order of values depends on their parts.
     fn order_parts(&mut self) {
-        let is_ordered = |&root: &usize| self.root(root) == root && self.classes[root].ordered;
-        let mut open: Vec<usize> = (0..self.parent.len()).filter(is_ordered).collect();
+        let is_ordered = |&root: &usize| self.places.find(root) == root && self.classes[root].ordered;
+        let mut open: Vec<usize> = (0..self.classes.len()).filter(is_ordered).collect();
         while let Some(root) = open.pop() {
-            let Some(parts) = self.classes[root].parts.map(|parts| self.root(parts)) else { continue };
+            let Some(parts) = self.classes[root].parts.map(|parts| self.places.find(parts)) else { continue };
             if !std::mem::replace(&mut self.classes[parts].ordered, true) {
                 open.push(parts);
             }
@@ -79,7 +81,7 @@ impl Columns {
 
     /// Returns the number and the properties of a column's class.
     pub fn class(&self, relation: RelationId, column: usize) -> (usize, &Class) {
-        let root = self.root(self.place(relation, column));
+        let root = self.places.find(self.place(relation, column));
         (root, &self.classes[root])
     }
 
@@ -90,7 +92,7 @@ impl Columns {
 
     /// Returns the number and the properties of the class of locations.
     pub fn location(&self) -> (usize, &Class) {
-        let root = self.root(LOCATION);
+        let root = self.places.find(LOCATION);
         (root, &self.classes[root])
     }
 
@@ -99,23 +101,16 @@ impl Columns {
         self.classes.iter().flat_map(|class| &class.constants)
     }
 
-    fn root(&self, mut place: usize) -> usize {
-        while self.parent[place] != place {
-            place = self.parent[place];
-        }
-        place
-    }
-
     fn join(&mut self, a: usize, b: usize) {
         let mut open = vec![(a, b)];
         while let Some((a, b)) = open.pop() {
-            let (a, b) = (self.root(a), self.root(b));
-            if a == b {
+            let (a, b) = (self.places.find(a), self.places.find(b));
+            if !self.places.union(a, b) {
                 continue;
             }
-            let joined = std::mem::take(&mut self.classes[b]);
-            self.parent[b] = a;
-            let class = &mut self.classes[a];
+            let root = self.places.find(a);
+            let joined = std::mem::take(&mut self.classes[if root == a { b } else { a }]);
+            let class = &mut self.classes[root];
             class.ordered |= joined.ordered;
             class.integer |= joined.integer;
             class.constants.extend(joined.constants);
@@ -126,7 +121,7 @@ impl Columns {
 
     /// The place for everything in the tuples, sets and maps of a place.
     fn parts(&mut self, place: usize) -> usize {
-        let root = self.root(place);
+        let root = self.places.find(place);
         if let Some(parts) = self.classes[root].parts {
             return parts;
         }
@@ -142,21 +137,20 @@ impl Columns {
                 let inside = self.parts(place);
                 open.extend(parts.iter().map(|part| (inside, part.clone())));
             }
-            let root = self.root(place);
+            let root = self.places.find(place);
             self.classes[root].constants.insert(name);
         }
     }
 
     fn mark(&mut self, place: usize, integer: bool) {
-        let root = self.root(place);
+        let root = self.places.find(place);
         self.classes[root].ordered = true;
         self.classes[root].integer |= integer;
     }
 
     fn new_place(&mut self) -> usize {
-        self.parent.push(self.parent.len());
         self.classes.push(Class::default());
-        self.parent.len() - 1
+        self.places.new_set()
     }
 }
 
