@@ -402,21 +402,7 @@ impl<W: Write> Server<W> {
             }
             "textDocument/formatting" => written(&formatted(document, encoding)),
             "textDocument/documentSymbol" => written(&symbols(document, encoding)),
-            "textDocument/codeAction" => {
-                let is_wanted = |kind: &str| {
-                    let only = params.pointer("/context/only").and_then(Value::as_array);
-                    only.is_none_or(|kinds| kinds.iter().any(|wanted| wanted == kind))
-                };
-                let CodeActionParams { range, .. } = parsed(params.clone())?;
-                let program = self.analyzed.program(name).filter(|_| is_wanted("quickfix"));
-                let mut actions =
-                    program.map_or_else(Vec::new, |program| diagnostics::actions(program, document, encoding, range));
-                // Helix and Emacs show no code lenses.
-                if is_wanted("source") {
-                    actions.push(json!({ "title": "Check", "kind": "source", "command": check_command(document) }));
-                }
-                written(&actions)
-            }
+            "textDocument/codeAction" => self.code_actions(name, document, &params)?,
             "textDocument/codeLens" => {
                 let first = document.syntax().items.first().map(|item| encoding.range(text, item.start..item.start));
                 let command = check_command(document);
@@ -424,6 +410,22 @@ impl<W: Write> Server<W> {
             }
             _ => return Err((ErrorCode::MethodNotFound, format!("`{method}` is not supported"))),
         })
+    }
+
+    fn code_actions(&self, name: &str, document: &Document, params: &Value) -> Answered {
+        let is_wanted = |kind: &str| {
+            let only = params.pointer("/context/only").and_then(Value::as_array);
+            only.is_none_or(|kinds| kinds.iter().any(|wanted| wanted == kind))
+        };
+        let CodeActionParams { range, .. } = parsed(params.clone())?;
+        let program = self.analyzed.program(name).filter(|_| is_wanted("quickfix"));
+        let mut actions =
+            program.map_or_else(Vec::new, |program| diagnostics::actions(program, document, self.encoding, range));
+        // Helix and Emacs show no code lenses.
+        if is_wanted("source") {
+            actions.push(json!({ "title": "Check", "kind": "source", "command": check_command(document) }));
+        }
+        Ok(written(&actions))
     }
 
     /// Returns the start of the file that the text includes at an offset.

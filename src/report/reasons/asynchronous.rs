@@ -4,7 +4,7 @@ use crate::document::{Piece, Target, Text};
 use crate::reasons::{Reasons, nothing_derives, show_pattern};
 use crate::run::MAX_STEPS;
 use dedalus::program::{Fact, Fault, Program};
-use dedalus::source::SourceMap;
+use dedalus::source::{SourceMap, Span};
 use semantics::StepRecord;
 use witness::why::{Claim, How, Moments, Reason, Why};
 
@@ -66,16 +66,7 @@ pub fn sentence(
         Claim::Holds(fact, at) => {
             let input = program.input_rule(fact.relation).map(|_| program.input_of(fact));
             let shown = Text::from(program.show_global_fact(input.as_ref().unwrap_or(fact))).and(when(*at));
-            match reason.how {
-                How::Given => shown.and(": given"),
-                How::Rule(span) => shown.and(": ").and(rule(span)),
-                How::Sent(from, span) => shown.and(": delivered, sent in ").and(step(from)).and(" by ").and(rule(span)),
-                How::Input(span) => shown.and(": an input, ").and(rule(span)),
-                How::Recorded(at, span) => shown.and(": recorded in ").and(step(at)).and(" by ").and(rule(span)),
-                How::Kept(since, span) => shown.and(": kept since ").and(step(since)).and(", ").and(rule(span)),
-                How::Cut => shown.and(": not explained further"),
-                How::Nothing | How::NoRule | How::Literal => shown,
-            }
+            with_cause(shown, &reason.how, step, rule)
         }
         Claim::Absent(pattern, at) => {
             let shown = show_pattern(program, pattern).unwrap_or_default();
@@ -92,16 +83,7 @@ pub fn sentence(
             rule(rules[*index].span).and(" derives none").and(when(*at))
         }
         Claim::Supplies { fact, missed, sent, at } => {
-            let shown = program.show_global_fact(fact);
-            if sent >= missed {
-                return Text::from(format!("{shown} is not sent before ")).and(step(*sent));
-            }
-            let start = Text::from(format!("{shown}, sent in ")).and(step(*sent));
-            match at {
-                None => start.and(", is in flight to the end of these steps"),
-                Some(at) if at < missed => start.and(", was delivered in ").and(step(*at)),
-                Some(at) => start.and(", is delivered only in ").and(step(*at)),
-            }
+            supply(&program.show_global_fact(fact), *sent, *missed, *at, step)
         }
         Claim::Later(fact, at, span) => {
             let node = program.show_node(records[*at].node);
@@ -119,6 +101,33 @@ pub fn sentence(
         Claim::Condition(span) => {
             Text::linked(format!("`{}`", sources.text(*span)), sources, *span).and(" does not hold")
         }
+    }
+}
+
+/// Adds to the text of a fact why it holds. `step` and `rule` name a step and a rule.
+fn with_cause(shown: Text, how: &How, step: impl Fn(usize) -> Text, rule: impl Fn(Span) -> Text) -> Text {
+    match *how {
+        How::Given => shown.and(": given"),
+        How::Rule(span) => shown.and(": ").and(rule(span)),
+        How::Sent(from, span) => shown.and(": delivered, sent in ").and(step(from)).and(" by ").and(rule(span)),
+        How::Input(span) => shown.and(": an input, ").and(rule(span)),
+        How::Recorded(at, span) => shown.and(": recorded in ").and(step(at)).and(" by ").and(rule(span)),
+        How::Kept(since, span) => shown.and(": kept since ").and(step(since)).and(", ").and(rule(span)),
+        How::Cut => shown.and(": not explained further"),
+        How::Nothing | How::NoRule | How::Literal => shown,
+    }
+}
+
+/// Says why a message that the step `sent` sends is not there in the step `missed`. It is delivered in the step `at`.
+fn supply(shown: &str, sent: usize, missed: usize, at: Option<usize>, step: impl Fn(usize) -> Text) -> Text {
+    if sent >= missed {
+        return Text::from(format!("{shown} is not sent before ")).and(step(sent));
+    }
+    let start = Text::from(format!("{shown}, sent in ")).and(step(sent));
+    match at {
+        None => start.and(", is in flight to the end of these steps"),
+        Some(at) if at < missed => start.and(", was delivered in ").and(step(at)),
+        Some(at) => start.and(", is delivered only in ").and(step(at)),
     }
 }
 

@@ -90,16 +90,7 @@ pub fn read(
             | Declaration::Clause(_) => {}
         }
     }
-    for (entry, relation) in drafts.relations.iter().zip(relations) {
-        if relation.kind != Kind::Idb {
-            continue;
-        }
-        for (declared, word) in [(entry.declared_event, "event"), (entry.declared_input, "input")] {
-            if let Some(at) = declared {
-                diagnostics.push(derived(relation, word, at, entry.derived));
-            }
-        }
-    }
+    check_not_derived(drafts, relations, diagnostics);
     observed(&mut outputs, relations, "an output", diagnostics);
     observed(&mut choices, relations, "a choice", diagnostics);
     let declared_outputs = outputs.clone();
@@ -119,6 +110,20 @@ pub fn read(
     properties.retain(|property: &Property| known.insert((property.kind, property.relation)));
     super::derivable::warnings(drafts, &declared_outputs, &properties, diagnostics);
     Declared { outputs, outputs_declared, choices, properties }
+}
+
+/// Reports the events and inputs that rules derive.
+fn check_not_derived(drafts: &Drafts<'_>, relations: &[Relation], diagnostics: &mut Vec<Diagnostic>) {
+    for (entry, relation) in drafts.relations.iter().zip(relations) {
+        if relation.kind != Kind::Idb {
+            continue;
+        }
+        for (declared, word) in [(entry.declared_event, "event"), (entry.declared_input, "input")] {
+            if let Some(at) = declared {
+                diagnostics.push(derived(relation, word, at, entry.derived));
+            }
+        }
+    }
 }
 
 /// Finds the relations that `--compare` names. They have no position.

@@ -61,14 +61,7 @@ pub fn assign<'a>(
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Roles {
     let relations = drafts.relations.len();
-    let mut readers: Vec<Vec<u32>> = vec![Vec::new(); relations];
-    let mut derivers: Vec<Vec<u32>> = vec![Vec::new(); relations];
-    for (i, draft) in drafts.rules.iter().enumerate() {
-        derivers[index(draft.head.relation)].push(i as u32);
-        for atom in draft.atoms() {
-            readers[index(atom.relation)].push(i as u32);
-        }
-    }
+    let [readers, derivers] = readers_and_derivers(drafts);
     let needed = needed(drafts, &derivers);
     let crash = crash(drafts);
     let observed = observed(drafts, &derivers);
@@ -133,6 +126,19 @@ pub fn assign<'a>(
     }
     check_mixtures(drafts, &roles, &derivers, diagnostics);
     roles
+}
+
+/// Returns for each relation the rules that read it, and the rules that derive it.
+fn readers_and_derivers(drafts: &Drafts<'_>) -> [Vec<Vec<u32>>; 2] {
+    let mut readers: Vec<Vec<u32>> = vec![Vec::new(); drafts.relations.len()];
+    let mut derivers: Vec<Vec<u32>> = vec![Vec::new(); drafts.relations.len()];
+    for (i, draft) in drafts.rules.iter().enumerate() {
+        derivers[index(draft.head.relation)].push(i as u32);
+        for atom in draft.atoms() {
+            readers[index(atom.relation)].push(i as u32);
+        }
+    }
+    [readers, derivers]
 }
 
 /// Returns the names in `never` and `finally` declarations.

@@ -382,23 +382,7 @@ pub(super) fn sealed(
     let needed = channels.needed(plan.points.iter().copied());
     let channel_of: BTreeMap<RuleId, usize> =
         needed.iter().map(|&index| (channels.channels[index].rule, index)).collect();
-    let mut guards: BTreeMap<RuleId, Vec<Guard>> = BTreeMap::new();
-    let mut done: BTreeMap<RelationId, Awaits> = BTreeMap::new();
-    for &index in &plan.points {
-        let point = &channels.points[index];
-        let mine = guards.entry(point.rule).or_default();
-        if plan.by_sender.contains(&index)
-            && let Some(sender) = named_sender(program, channels, index)
-        {
-            let channel = *point.reads[0].1.channels.first().expect("a named sender has a channel");
-            mine.push(Guard { relation: context.part(channel, "whole"), columns: vec![sender] });
-            continue;
-        }
-        for (relation, awaits) in &point.reads {
-            done.insert(*relation, awaits.clone());
-            mine.push(Guard { relation: context.done(*relation), columns: Vec::new() });
-        }
-    }
+    let (guards, done) = guards(context, plan);
     // If events become permanent, their messages would be sent forever. So the channels without a seal send each
     // message only once.
     let once: BTreeSet<usize> = match lacking(program).is_empty() {
@@ -442,6 +426,45 @@ pub(super) fn sealed(
     if needed.iter().any(|&channel| channels.awaits_events(channel)) || done.values().any(|awaits| awaits.events) {
         input_ends(context, writer);
     }
+    write_seals(context, plan, &needed, &done, writer);
+    kept
+}
+
+/// Returns the guards of the rules that wait, and what each relation awaits until it is complete.
+fn guards(
+    context: &RewriteContext<'_>,
+    plan: &Sealing,
+) -> (BTreeMap<RuleId, Vec<Guard>>, BTreeMap<RelationId, Awaits>) {
+    let RewriteContext { program, channels, .. } = context;
+    let mut guards: BTreeMap<RuleId, Vec<Guard>> = BTreeMap::new();
+    let mut done: BTreeMap<RelationId, Awaits> = BTreeMap::new();
+    for &index in &plan.points {
+        let point = &channels.points[index];
+        let mine = guards.entry(point.rule).or_default();
+        if plan.by_sender.contains(&index)
+            && let Some(sender) = named_sender(program, channels, index)
+        {
+            let channel = *point.reads[0].1.channels.first().expect("a named sender has a channel");
+            mine.push(Guard { relation: context.part(channel, "whole"), columns: vec![sender] });
+            continue;
+        }
+        for (relation, awaits) in &point.reads {
+            done.insert(*relation, awaits.clone());
+            mine.push(Guard { relation: context.done(*relation), columns: Vec::new() });
+        }
+    }
+    (guards, done)
+}
+
+/// Writes the rules that seal the `needed` channels.
+fn write_seals(
+    context: &RewriteContext<'_>,
+    plan: &Sealing,
+    needed: &BTreeSet<usize>,
+    done: &BTreeMap<RelationId, Awaits>,
+    writer: &mut Writer<'_>,
+) {
+    let channels = &context.channels;
     // If inductive rules keep `@next`, a message may be due in one step only. It is kept, so that later steps can count
     // and acknowledge it.
     // The same is true of values that merge: when the last one is due, the earlier ones must still be counted.
@@ -460,7 +483,7 @@ pub(super) fn sealed(
         awaited_by_points.contains(&channel) || by_channels()
     };
     let mut voted = BTreeSet::new();
-    for &channel in &needed {
+    for &channel in needed {
         if let Some(group) = channels.channels[channel].group {
             if voted.insert(group) {
                 channels.groups[group].channels.iter().for_each(|&channel| said_stays(channel, writer));
@@ -491,7 +514,6 @@ pub(super) fn sealed(
             }
         }
     }
-    kept
 }
 
 /// Returns the relations of events and messages that do not have their exact persistence rule.
