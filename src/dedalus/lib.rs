@@ -6,6 +6,7 @@ pub mod escape;
 pub mod files;
 pub mod function;
 pub mod lattice;
+pub mod mutation;
 pub mod program;
 pub mod schedule;
 pub mod source;

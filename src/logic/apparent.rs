@@ -37,6 +37,7 @@ use crate::prover::{Mutation, Prover};
 use crate::terms::Term;
 use analysis::polarity::Granted;
 use analysis::{Flags, Polarity};
+use dedalus::mutation::is_planted;
 use dedalus::program::{Program, RelationId, RuleId, RuleKind, When};
 use std::collections::BTreeSet;
 
@@ -173,7 +174,7 @@ impl Group<'_> {
         } else if self.deductive.only[relation.0 as usize] && !self.deductive.cyclic[relation.0 as usize] {
             // Even if the relation has flags, the proof may need its connection to the relations it is derived from.
             Reading::Through
-        } else if self.mutation == Some(Mutation::Unknowns) && !flags.up && !flags.down {
+        } else if is_planted(self.mutation, Mutation::Unknowns) && !flags.up && !flags.down {
             Reading::Constant
         } else {
             Reading::Given

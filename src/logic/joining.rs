@@ -78,6 +78,7 @@ use crate::solver::smt::Answer;
 use crate::terms::Term;
 use analysis::polarity::{Cause, Granted, Standing};
 use analysis::{Flags, Polarity};
+use dedalus::mutation::is_planted;
 use dedalus::program::{Program, RelationId, RuleKind};
 use std::collections::BTreeSet;
 
@@ -245,8 +246,8 @@ fn discharge(steps: &Steps<'_>, attempt: &mut Attempt, prover: &mut Prover<'_>) 
     let mut claims = claims(steps);
     claims.retain(|claim| match claim {
         Claim::IdleKeeps(_) | Claim::IdleSends(_) => true,
-        Claim::Joins { .. } => prover.mutation != Some(Mutation::Joins),
-        Claim::Sends { .. } => prover.mutation != Some(Mutation::Sends),
+        Claim::Joins { .. } => !is_planted(prover.mutation, Mutation::Joins),
+        Claim::Sends { .. } => !is_planted(prover.mutation, Mutation::Sends),
     });
     let mut sought = false;
     let mut next = 0;

@@ -3,6 +3,7 @@
 use crate::polarity::distributive::reads_distributively;
 use crate::polarity::thresholds::{Use, ValueColumn, use_of_atom, use_of_negated};
 use crate::polarity::{Flags, Mutation};
+use dedalus::mutation::is_planted;
 use dedalus::program::{Program, RelationId, Rule};
 use dedalus::source::Span;
 
@@ -35,8 +36,8 @@ pub fn literals(
         negated: false,
         read: use_of_atom(columns, rule, index),
         late: false,
-        exact: atom.exact && mutation != Some(Mutation::Exactness),
-        distributive: mutation == Some(Mutation::Distribution) || reads_distributively(program, rule, index),
+        exact: atom.exact && !is_planted(mutation, Mutation::Exactness),
+        distributive: is_planted(mutation, Mutation::Distribution) || reads_distributively(program, rule, index),
         span: atom.span,
     });
     let negative = rule.negative.iter().zip(late).map(|(atom, &late)| Literal {
@@ -55,13 +56,13 @@ pub fn literals(
 pub fn of_literal(literal: &Literal, rows: Flags, groups: Flags, mutation: Option<Mutation>) -> Flags {
     let read = match literal.read {
         Use::Rows => rows,
-        Use::Place if mutation != Some(Mutation::Thresholds) => rows,
+        Use::Place if !is_planted(mutation, Mutation::Thresholds) => rows,
         Use::Group | Use::Threshold | Use::Place => rows.or(Flags { occurs: false, ..groups }),
     };
     if literal.exact && !read.is_constant() {
         return Flags { timed: read.timed, ..Flags::default() };
     }
-    if !literal.negated || mutation == Some(Mutation::Negation) {
+    if !literal.negated || is_planted(mutation, Mutation::Negation) {
         return Flags { occurs: read.occurs && literal.distributive, ..read };
     }
     Flags { up: read.down, down: read.up, timed: read.timed, occurs: false }
@@ -78,14 +79,14 @@ pub fn of_body(literals: impl Iterator<Item = Flags>, mutation: Option<Mutation>
         }
         all = all.and(Flags { occurs: true, ..flags });
     }
-    let alone = changing == 1 || mutation == Some(Mutation::Meetings);
+    let alone = changing == 1 || is_planted(mutation, Mutation::Meetings);
     all.occurs = all.up || all.timed || (alone && occurring == changing);
     all
 }
 
 /// Returns the flags of the facts that a rule derives, given those of its body.
 pub fn of_derived(rule: &Rule, body: Flags, mutation: Option<Mutation>) -> Flags {
-    if !rule.head.is_aggregated() || mutation == Some(Mutation::Aggregates) {
+    if !rule.head.is_aggregated() || is_planted(mutation, Mutation::Aggregates) {
         return body;
     }
     let constant = body.is_constant();

@@ -6,6 +6,7 @@ use crate::polarity::bodies::{Literal, literals, of_body, of_derived, of_literal
 use crate::polarity::late::late;
 use crate::polarity::thresholds::value_columns;
 use crate::polarity::{Flags, Granted, Mutation};
+use dedalus::mutation::is_planted;
 use dedalus::program::{Kind, Program, RelationId, RuleKind, When};
 
 #[derive(Debug)]
@@ -116,27 +117,27 @@ impl Shape {
         match self.kind {
             Kind::Static => return Flags::ALL,
             Kind::Event => {
-                return Flags { up: mutation == Some(Mutation::Events), down: false, timed: true, occurs: true };
+                return Flags { up: is_planted(mutation, Mutation::Events), down: false, timed: true, occurs: true };
             }
             Kind::Idb => {}
         }
         let kept = if self.guarded {
-            common.occurs || mutation == Some(Mutation::Latches)
+            common.occurs || is_planted(mutation, Mutation::Latches)
         } else {
-            (!self.events || mutation == Some(Mutation::Events))
-                && (!self.has_async || mutation == Some(Mutation::Unkept))
+            (!self.events || is_planted(mutation, Mutation::Events))
+                && (!self.has_async || is_planted(mutation, Mutation::Unkept))
                 && common.up
         };
         let sources = self.all_deductive
             || (self.all_narrowing && !self.guarded)
-            || (mutation == Some(Mutation::Delays) && !self.has_async)
-            || (mutation == Some(Mutation::Narrowing) && !self.has_async);
+            || (is_planted(mutation, Mutation::Delays) && !self.has_async)
+            || (is_planted(mutation, Mutation::Narrowing) && !self.has_async);
         let down = !self.late_events
-            && (!self.guarded || mutation == Some(Mutation::Narrowing))
+            && (!self.guarded || is_planted(mutation, Mutation::Narrowing))
             && !self.has_async
             && sources
             && common.down;
-        let timed = (!self.has_async || mutation == Some(Mutation::Arrivals)) && common.timed;
+        let timed = (!self.has_async || is_planted(mutation, Mutation::Arrivals)) && common.timed;
         Flags { up: kept, down, timed, occurs: common.occurs }
     }
 }

@@ -17,6 +17,7 @@
 
 use super::Mutation;
 use crate::dependency::Dependencies;
+use dedalus::mutation::is_planted;
 use dedalus::program::{
     Destination, Expr, HeadTerm, Kind, NegatedTerm, Program, RelationId, Rule, RuleId, Term, Value, VariableId,
 };
@@ -51,7 +52,7 @@ struct Located {
 
 /// Returns for each rule whether its negated literals are late.
 pub fn late(program: &Program, dependencies: &Dependencies, mutation: Option<Mutation>) -> Vec<Vec<bool>> {
-    if mutation == Some(Mutation::Late) {
+    if is_planted(mutation, Mutation::Late) {
         let all = |rule: &Rule| vec![!rule.head.is_aggregated(); rule.negative.len()];
         return program.rules.iter().map(all).collect();
     }

@@ -6,6 +6,7 @@ use crate::polarity::bodies::Literal;
 use crate::polarity::fixpoint::Typed;
 use crate::polarity::{Flags, Mutation};
 use crate::recurrence::Recurrence;
+use dedalus::mutation::is_planted;
 use dedalus::program::{Program, RelationId, RuleId, RuleKind};
 use dedalus::source::Span;
 
@@ -105,7 +106,7 @@ pub fn standings(
     }
     search.spoil_locally(recurrence, mutation);
     search.spoil_cycles(dependencies, recurrence, mutation);
-    if mutation != Some(Mutation::Counters) {
+    if !is_planted(mutation, Mutation::Counters) {
         search.spoil_counters(dependencies, counters);
     }
     search.spread(recurrence);
@@ -164,7 +165,7 @@ impl SettlingSearch<'_> {
         for rule in self.loose_rules(recurrence) {
             let head = &self.program.rules[rule.0 as usize].head;
             let relation = head.relation;
-            if self.program.rules[rule.0 as usize].kind == RuleKind::Async && mutation != Some(Mutation::Endless) {
+            if self.program.rules[rule.0 as usize].kind == RuleKind::Async && !is_planted(mutation, Mutation::Endless) {
                 self.spoil(relation, Spoiler { cause: Cause::Unkept, rule, relation, literals: Vec::new() });
             }
         }
@@ -172,7 +173,7 @@ impl SettlingSearch<'_> {
 
     /// Finds cycles of relations without flags that contain an inductive rule.
     fn spoil_cycles(&mut self, dependencies: &Dependencies, recurrence: &Recurrence, mutation: Option<Mutation>) {
-        if mutation == Some(Mutation::Cycles) {
+        if is_planted(mutation, Mutation::Cycles) {
             return;
         }
         let loose: Vec<bool> = self.standing.iter().map(|standing| *standing == Standing::Settles).collect();

@@ -23,6 +23,7 @@
 //! argument.
 
 use super::Mutation;
+use dedalus::mutation::is_planted;
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
 
 /// Returns whether the argument above covers programs with a feature. With restarts, only `durable` relations absorb.
@@ -42,7 +43,7 @@ pub fn supports(feature: Feature) -> bool {
 
 /// Returns for each relation whether its messages can be absorbed. The result is empty if this is true of none.
 pub fn kept(program: &Program, mutation: Option<Mutation>) -> Vec<bool> {
-    let mut kept = vec![mutation == Some(Mutation::Absorbed); program.relations.len()];
+    let mut kept = vec![is_planted(mutation, Mutation::Absorbed); program.relations.len()];
     if !program.is_within(supports) {
         return Vec::new();
     }

@@ -26,6 +26,7 @@ use crate::eval::store::FactId;
 use crate::network::EMPTY;
 use crate::network::traffic::Traffic;
 use crate::system::local::LocalSteps;
+use dedalus::mutation::is_planted;
 use dedalus::program::{NodeId, Program};
 use rustc_hash::{FxHashMap, FxHashSet};
 use semantics::budget::{Bound, Budget};
@@ -73,7 +74,7 @@ pub struct DeadMessages {
 impl DeadMessages {
     /// Creates the tables for a program, or returns `None` if none of its nodes can drop messages.
     pub fn new(program: &Program, budget: &Budget, mutation: Option<Mutation>) -> Option<Self> {
-        let drops = |node: NodeId| program.is_serial(node) || mutation == Some(Mutation::DeadInBatch);
+        let drops = |node: NodeId| program.is_serial(node) || is_planted(mutation, Mutation::DeadInBatch);
         let drops: Vec<bool> = program.node_ids().map(drops).collect();
         let relations = (0..program.relations.len() as u32).map(dedalus::program::RelationId);
         drops.contains(&true).then(|| DeadMessages {
@@ -85,7 +86,7 @@ impl DeadMessages {
             dropped: Vec::new(),
             is_dropped: FxHashSet::default(),
             pruned: FxHashMap::default(),
-            compares_outputs: !program.outputs.is_empty() && mutation != Some(Mutation::DeadOutputs),
+            compares_outputs: !program.outputs.is_empty() && !is_planted(mutation, Mutation::DeadOutputs),
             epoch: 0,
             tests: 0,
             budget: budget.clone(),
@@ -153,7 +154,7 @@ impl DeadMessages {
     pub fn confirm(&mut self, steps: &mut LocalSteps) -> Result<bool, Bound> {
         self.epoch += 1;
         for at in 0..self.dropped.len() {
-            if !self.is_dead(steps, self.dropped[at])? && self.mutation != Some(Mutation::Unconfirmed) {
+            if !self.is_dead(steps, self.dropped[at])? && !is_planted(self.mutation, Mutation::Unconfirmed) {
                 self.dropped.clear();
                 self.is_dropped.clear();
                 self.pruned.clear();
@@ -223,7 +224,7 @@ impl DeadMessages {
         }
         // No run may have this step, so an error in it is no error of the program.
         let is_quiet = match (steps.moved(node, local, 0, &[]), steps.moved_anew(node, local, &[fact])) {
-            (Ok(idle), Ok(moved)) if self.mutation == Some(Mutation::DeadUnseen) => {
+            (Ok(idle), Ok(moved)) if is_planted(self.mutation, Mutation::DeadUnseen) => {
                 (idle.next, idle.sent) == (moved.next, moved.sent)
             }
             // Steps that violate properties may violate different ones.

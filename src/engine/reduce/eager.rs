@@ -94,6 +94,7 @@ use super::atoms::{Atom, Atoms, Rule};
 use super::observed::{Reading, is_order_unobserved, lasting, readings, relations};
 use super::once::answered;
 use crate::eval::ground::Ground;
+use dedalus::mutation::is_planted;
 use dedalus::program::{Feature, NodeId, Order, Program, RelationId, RuleKind};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -330,7 +331,7 @@ impl Draft<'_> {
             let orderly = self.is_orderly(rule, |atom| self.is_early(atom));
             let kept = match rule.kind {
                 RuleKind::Deductive => orderly || !self.atoms.is_guarded(rule.head),
-                RuleKind::Inductive => orderly || self.mutation == Some(Mutation::Latches),
+                RuleKind::Inductive => orderly || is_planted(self.mutation, Mutation::Latches),
                 RuleKind::Async => {
                     let is_once = self.atoms.is_pulse(rule)
                         || rule.needs_only().is_some_and(|atom| self.is_early(atom) && self.atoms.is_once(atom));
@@ -349,14 +350,14 @@ impl Draft<'_> {
             let settled = self.flags[*atom as usize] & SETTLED > 0;
             let output = up || down || settled || (self.is_early(*atom) && self.atoms.is_once(*atom));
             let Reading { needed, forbidden } = self.observed.get(relation).copied().unwrap_or_default();
-            (output || !is_marked(&self.outputs, relation) || self.mutation == Some(Mutation::Shown))
+            (output || !is_marked(&self.outputs, relation) || is_planted(self.mutation, Mutation::Shown))
                 && (up || self.is_early(*atom) || !is_marked(&self.nevers, relation))
                 && (up || !needed)
                 && (down || !forbidden)
         };
         let touched = (0..self.atoms.len() as Atom).filter(|&atom| self.touched[atom as usize]);
         broken.extend(touched.filter(|atom| !shown_in_order(atom)));
-        for channel in self.channels.iter().filter(|_| self.mutation != Some(Mutation::Channels)) {
+        for channel in self.channels.iter().filter(|_| !is_planted(self.mutation, Mutation::Channels)) {
             self.break_channel(channel, &mut broken);
         }
         broken
@@ -366,7 +367,7 @@ impl Draft<'_> {
     /// later step. One step sends one copy of a message. So if both rules fire in one step of r' but in two steps of
     /// r, then r' sends fewer copies.
     fn may_coincide(&self, rule: &Rule) -> bool {
-        if self.mutation == Some(Mutation::Coinciding) {
+        if is_planted(self.mutation, Mutation::Coinciding) {
             return false;
         }
         let sender = |rule: &Rule| rule.reads().next().map(|atom| self.atoms.node_of(atom));
@@ -443,7 +444,9 @@ impl Draft<'_> {
             let relation = self.relation[atom as usize].0 as usize;
             let Reading { needed, forbidden } = self.observed.get(relation).copied().unwrap_or_default();
             let sends = self.atoms.readers(atom).any(|rule| rule.kind == RuleKind::Async);
-            if (sends && self.mutation != Some(Mutation::Silent)) || ((needed || forbidden) && !self.order_unobserved) {
+            if (sends && !is_planted(self.mutation, Mutation::Silent))
+                || ((needed || forbidden) && !self.order_unobserved)
+            {
                 return false;
             }
             open.extend(self.atoms.readers(atom).filter(|rule| rule.kind != RuleKind::Async).map(|rule| rule.head));

@@ -65,6 +65,7 @@ use super::atoms::{Atom, Atoms, Rule};
 use super::observed::{lasting, readings, relations};
 use super::{Condition, Mutation};
 use crate::eval::ground::Ground;
+use dedalus::mutation::is_planted;
 use dedalus::program::{Feature, NodeId, Program, RuleKind};
 use std::collections::BTreeMap;
 
@@ -92,7 +93,7 @@ const MAX_LOOKS: usize = 1 << 24;
 
 /// Returns for each atom whether it is a repeatable message: the greatest set Q.
 pub fn repeatable(program: &Program, ground: &Ground, atoms: &Atoms, mutation: Option<Mutation>) -> Vec<bool> {
-    let ignored = |condition| mutation == Some(Mutation::Repeated(condition));
+    let ignored = |condition| is_planted(mutation, Mutation::Repeated(condition));
     if !program.is_within(supports) && !ignored(Condition::Network) {
         return vec![false; atoms.len()];
     }
@@ -198,7 +199,7 @@ pub fn answered(
 ) -> Vec<bool> {
     let mut derivable: BTreeMap<Atom, Vec<bool>> = BTreeMap::new();
     let mut looks = 0;
-    let ignored = |condition| mutation == Some(Mutation::Repeated(condition));
+    let ignored = |condition| is_planted(mutation, Mutation::Repeated(condition));
     let mut is_answered = |rule: &Rule| {
         let guards = || rule.negative.iter().filter(|&&atom| !atoms.is_down(atom));
         let applies = rule.kind == RuleKind::Async

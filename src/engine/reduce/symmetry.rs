@@ -29,6 +29,7 @@
 
 use super::Mutation;
 use crate::eval::ground::{Aggregation, Ground};
+use dedalus::mutation::is_planted;
 use dedalus::program::rule::Behavior;
 use dedalus::program::{
     Condition, Expr, Fact, Feature, HeadTerm, LocatedFact, NegatedTerm, NodeId, Program, Rule, RuleKind, Term, Value,
@@ -314,9 +315,9 @@ fn swap(
         alike
             && events == ground.events(to)
             && messages == ground.messages(to)
-            && (mutation == Some(Mutation::Alike) || renamed(ground, node, &atom, &image) == rules[to.0 as usize])
+            && (is_planted(mutation, Mutation::Alike) || renamed(ground, node, &atom, &image) == rules[to.0 as usize])
     });
-    (same && (mutation == Some(Mutation::Aggregated) || aggregates_alike(ground, &swap))).then_some(swap)
+    (same && (is_planted(mutation, Mutation::Aggregated) || aggregates_alike(ground, &swap))).then_some(swap)
 }
 
 /// Whether a swap maps aggregates to aggregates.

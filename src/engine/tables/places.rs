@@ -34,6 +34,7 @@ use crate::reduce::dead::DeadMessages;
 use crate::reduce::observed::{Reading, is_seen_early, readings};
 use crate::system::asynchronous::Asynchronous;
 use crate::system::asynchronous::parts::Part;
+use dedalus::mutation::is_planted;
 use dedalus::program::Rule;
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::checkpoint::{Reader, Writer};
@@ -323,7 +324,7 @@ impl<'p> Places<'p> {
         let mut open = vec![[node, from, to]];
         while let Some([node, from, to]) = open.pop() {
             if dead.note_step(node, from, to)
-                && let Some(renaming) = renaming.as_mut().filter(|_| self.mutation != Some(Mutation::DeadImages))
+                && let Some(renaming) = renaming.as_mut().filter(|_| !is_planted(self.mutation, Mutation::DeadImages))
             {
                 open.extend(renaming.swapped_steps(system, [node, from, to]));
                 if dead.known_steps() > max_steps {
@@ -353,7 +354,7 @@ impl<'p> Places<'p> {
                 continue;
             }
             let mut after = self.of(&next, node);
-            let is_hidden = self.mutation == Some(Mutation::DeadAfterRestart) && choice.incidents != 0;
+            let is_hidden = is_planted(self.mutation, Mutation::DeadAfterRestart) && choice.incidents != 0;
             if !self.system.has_stopped(&next, node) && !is_hidden {
                 self.note_step(node, local, after[1])?;
             }
@@ -365,7 +366,8 @@ impl<'p> Places<'p> {
             let grows = after[2] != buffer && most(after[2]) > most(buffer).max(1);
             let is_loud = !sent.is_empty()
                 || after[3..] != before[3..]
-                || self.mutation != Some(Mutation::SilentHistory) && self.system.may_record_later(&state, choice)?;
+                || !is_planted(self.mutation, Mutation::SilentHistory)
+                    && self.system.may_record_later(&state, choice)?;
             let kind = if is_loud {
                 Kind::Loud
             } else if grows {
@@ -430,7 +432,8 @@ impl<'p> Places<'p> {
         let (steps, mutation) = (self.system.local_steps(), self.mutation);
         let shows_more = |readings: &Vec<Reading>| {
             let (more, less) = (steps.snapshot(snapshot - 1), steps.snapshot(other - 1));
-            let ignores_negation = mutation == Some(Mutation::ShowsMore) && less.iter().all(|fact| more.contains(fact));
+            let ignores_negation =
+                is_planted(mutation, Mutation::ShowsMore) && less.iter().all(|fact| more.contains(fact));
             ignores_negation || !is_seen_early(readings, less, more, |fact| steps.fact(FactId(fact)).relation)
         };
         other == 0 || snapshot == other || snapshot != 0 && self.readings.as_ref().is_some_and(shows_more)
@@ -439,7 +442,7 @@ impl<'p> Places<'p> {
     /// Returns the number of a set of snapshots that stand for all those of the latest walk.
     fn silent_snapshots(&mut self) -> u32 {
         let mut snapshots = self.shown.clone();
-        snapshots.truncate(if self.mutation == Some(Mutation::SilentUnseen) { 1 } else { usize::MAX });
+        snapshots.truncate(if is_planted(self.mutation, Mutation::SilentUnseen) { 1 } else { usize::MAX });
         let all = self.set_of(snapshots);
         if self.readings.is_none() || self.lists.get(all).len() < 2 {
             return all;
@@ -499,7 +502,7 @@ impl<'p> Places<'p> {
             let later = self.silent_snapshots();
             let is_shown =
                 |snapshot| snapshot == 0 || self.lists.get(later).iter().any(|&one| self.stands_for(one, snapshot));
-            let ignores = self.mutation == Some(Mutation::MoveUnseen);
+            let ignores = is_planted(self.mutation, Mutation::MoveUnseen);
             let is_needed = |other: &Step| {
                 let is_seen = || self.stands_for(step.snapshot, other.snapshot) || is_shown(other.snapshot);
                 !(self.was_walked(other.to) && (ignores || is_seen()))

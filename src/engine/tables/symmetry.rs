@@ -29,6 +29,7 @@ mod pairs;
 mod tests;
 
 use crate::reduce::Mutation;
+use dedalus::mutation::is_planted;
 use dedalus::program::{Feature, Program, Value};
 use dedalus::source::Span;
 use dedalus::value::Shape;
@@ -138,7 +139,7 @@ fn analyze(program: &Program, mutation: Option<Mutation>) -> (Vec<Vec<Value>>, V
     }
     let overlooked = if let Some(Mutation::Overlooked(difference)) = mutation { Some(difference) } else { None };
     let is_node = |class: &[Value]| program.node_of(class[0]).is_some();
-    let named = if overlooked == Some(Difference::Named) { Default::default() } else { names::named(program) };
+    let named = if is_planted(overlooked, Difference::Named) { Default::default() } else { names::named(program) };
     let mut obstacles = Vec::new();
     let mut classes = facts::classes(program, overlooked);
     for class in &mut classes {

@@ -16,6 +16,7 @@ use crate::eval::store::FactId;
 use crate::network::traffic::Traffic;
 use crate::reduce::Mutation;
 use crate::system::asynchronous::parts::Part;
+use dedalus::mutation::is_planted;
 use rustc_hash::FxHashMap;
 use search::checkpoint::{Reader, Writer};
 use search::cover::{Expansion, Monotone};
@@ -250,7 +251,7 @@ impl Monotone for Tables<'_> {
     }
 
     fn multiset(&self, kind: u32, word: u32) -> Vec<[u32; 2]> {
-        let (system, is) = (&self.places.system, |mistake| self.places.mutation == Some(mistake));
+        let (system, is) = (&self.places.system, |mistake| is_planted(self.places.mutation, mistake));
         match (kind, system.traffic(), &system.ledger) {
             (BUFFER, Traffic::Any(buffers), _) => {
                 let max_copies = if is(Mutation::CoverCopies) { 1 } else { OMEGA };
@@ -272,7 +273,7 @@ impl Monotone for Tables<'_> {
 
     fn accelerate(&mut self, earlier: &[u32], later: &mut [u32]) -> bool {
         let (program, is_careless) =
-            (self.places.system.program(), self.places.mutation == Some(Mutation::Accelerated));
+            (self.places.system.program(), is_planted(self.places.mutation, Mutation::Accelerated));
         let (steps, Traffic::Any(buffers)) = self.places.system.tables_mut() else { return false };
         let mut is_changed = false;
         for at in (0..self.nodes as usize).map(|node| 2 * node + 1) {

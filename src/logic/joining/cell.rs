@@ -2,6 +2,7 @@
 
 use crate::prover::Mutation;
 use analysis::Polarity;
+use dedalus::mutation::is_planted;
 use dedalus::program::{Program, RelationId, Rule, RuleKind, When};
 use std::collections::BTreeSet;
 
@@ -79,7 +80,7 @@ impl Cell {
                         Role::Own
                     } else if flags.up {
                         Role::Kept
-                    } else if flags.occurs || mutation == Some(Mutation::Strangers) {
+                    } else if flags.occurs || is_planted(mutation, Mutation::Strangers) {
                         Role::Free
                     } else {
                         open.push(read);

@@ -10,6 +10,7 @@ use crate::reclaim::uses::Mutation;
 use crate::reclaim::write::{Rewrite, items};
 use crate::rewrite::names::Names;
 use analysis::Analysis;
+use dedalus::mutation::is_planted;
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
 use dedalus::syntax::load::Input;
@@ -111,7 +112,7 @@ impl Answer {
 /// Writes the program in which as many logs as possible lose entries. The text is not checked yet.
 pub fn write(program: &Program, trees: &[Ast], mutation: Option<Mutation>) -> Written {
     let mut relations = Relations::read(program, trees);
-    if mutation == Some(Mutation::Key) {
+    if is_planted(mutation, Mutation::Key) {
         relations.identify_by_last_columns();
     }
     let names = Names::of(program, trees);

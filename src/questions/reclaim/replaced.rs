@@ -29,6 +29,7 @@ use crate::reclaim::clause::{Atom, Clause, Column, Literal, When};
 use crate::reclaim::relations::Relations;
 use crate::reclaim::uses::Mutation;
 use crate::reclaim::write::{Line, clause};
+use dedalus::mutation::is_planted;
 use dedalus::program::{Order, Program};
 use dedalus::syntax::ast::{Item, ItemKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -171,7 +172,7 @@ impl<'a> Versions<'a> {
             let twins = self.twins(&shape, false).filter(|_| is_positive && !rule.is_aggregated).map(|(_, atom)| atom);
             twins.chain([atom]).for_each(|twin| logs.extend(self.feeding(&twin.relation, &[When::Now])));
         }
-        if self.mutation == Some(Mutation::OneReader) && logs.is_empty() {
+        if is_planted(self.mutation, Mutation::OneReader) && logs.is_empty() {
             logs.extend(self.covers.keys());
         }
         logs
@@ -259,7 +260,7 @@ impl<'a> Versions<'a> {
         };
         let is_stored = self.relations.relation(message).is_memory
             || readers.all(stores)
-            || self.mutation == Some(Mutation::Forgotten);
+            || is_planted(self.mutation, Mutation::Forgotten);
         let shape = self
             .shape(rule, at, true)
             .filter(|_| is_stored && !self.is_ordered && rule.body.iter().enumerate().all(is_lasting));

@@ -6,6 +6,7 @@
 use crate::reclaim::clause::{Atom, Clause, Column, Literal, When};
 use crate::reclaim::relations::{Placed, Relations};
 use crate::reclaim::uses::{Mutation, Reason, Receipt, Use, uses};
+use dedalus::mutation::is_planted;
 use dedalus::program::Program;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -180,7 +181,7 @@ impl<'a> Selection<'a> {
                     _ => continue,
                 };
                 match found {
-                    Ok(_) if self.mutation == Some(Mutation::OneReader) && !all.is_empty() => {}
+                    Ok(_) if is_planted(self.mutation, Mutation::OneReader) && !all.is_empty() => {}
                     Ok(uses) => uses.into_iter().for_each(|one| add(&mut all, one)),
                     Err(new) => reason = Some(reason.map_or(new, |old| old.min(new))),
                 }
@@ -204,7 +205,7 @@ impl<'a> Selection<'a> {
         let seen = key.iter().map(|&at| partner.columns[at].clone()).collect();
         let seen = Atom::here((self.name)(&partner.relation, Part::Seen), seen);
         let of = |rest| Use { entry: entry.clone(), rest: vec![rest], is_sealed: false };
-        let is_early = self.mutation == Some(Mutation::Early);
+        let is_early = is_planted(self.mutation, Mutation::Early);
         Some(std::iter::once(Literal::Fails(seen)).chain((!is_early).then_some(Literal::Holds(here))).map(of).collect())
     }
 
@@ -226,7 +227,7 @@ impl<'a> Selection<'a> {
         let names: BTreeSet<&String> = entry.variables().collect();
         let is_hidden = |column: &Column| matches!(column, Column::Variable(_)) && hidden.columns.contains(column);
         candidates.contains(&entry.relation)
-            && (!relation.is_event || self.mutation == Some(Mutation::Given))
+            && (!relation.is_event || is_planted(self.mutation, Mutation::Given))
             && self.can_refuse(&entry.relation)
             && relation.key().iter().all(|&at| is_hidden(&entry.columns[at]))
             && hidden.columns.iter().all(|column| match column {
@@ -248,7 +249,7 @@ impl<'a> Selection<'a> {
             let positive: Vec<&Atom> = std::iter::once(&one.entry).chain(one.rest.iter().filter_map(held)).collect();
             for literal in &one.rest {
                 let Literal::Fails(atom) = literal else { continue };
-                if !candidates.contains(&atom.relation) || self.mutation == Some(Mutation::Uses) {
+                if !candidates.contains(&atom.relation) || is_planted(self.mutation, Mutation::Uses) {
                     continue;
                 }
                 let reason = if one.is_sealed { Reason::Seal } else { Reason::Negated };
@@ -407,7 +408,7 @@ impl<'a> Selection<'a> {
         let clauses = self.relations.rules.iter().map(|rule| &rule.clause);
         let mut readers = clauses.filter(|clause| clause.positive().chain(clause.negative()).any(reads));
         relation.is_memory
-            || self.mutation == Some(Mutation::Forgotten)
+            || is_planted(self.mutation, Mutation::Forgotten)
             || (!relation.is_observed && readers.all(remembers))
     }
 }

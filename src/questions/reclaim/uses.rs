@@ -13,6 +13,7 @@
 
 use crate::reclaim::clause::{Atom, Clause, Column, Literal, When};
 use crate::reclaim::relations::Relations;
+use dedalus::mutation::is_planted;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Why a relation keeps its facts. The derived order says which of several reasons is reported.
@@ -146,7 +147,7 @@ pub fn uses(
 ) -> Result<Vec<Use>, Reason> {
     let Literal::Holds(atom) = &clause.body[at] else { unreachable!("internal error: a log is read in an atom") };
     if clause.is_aggregated || atom.exact {
-        return if mutation == Some(Mutation::Aggregated) { Ok(Vec::new()) } else { Err(Reason::Aggregated) };
+        return if is_planted(mutation, Mutation::Aggregated) { Ok(Vec::new()) } else { Err(Reason::Aggregated) };
     }
     let location = clause.here().filter(|here| **here != Column::Any).cloned();
     let entry = Atom { location, ..atom.without_gaps(&clause.names()) };
@@ -158,7 +159,7 @@ pub fn uses(
         others.clone().filter_map(|(_, one)| if let Literal::Holds(atom) = one { Some(atom) } else { None }).collect();
     let mut joined: Vec<Joined<'_>> = Vec::new();
     loop {
-        let is_constant = |atom: &&Atom| relations.is_constant(atom) || mutation == Some(Mutation::Complete);
+        let is_constant = |atom: &&Atom| relations.is_constant(atom) || is_planted(mutation, Mutation::Complete);
         let constant = open.iter().position(|atom| is_constant(atom) && !atom.is_computed());
         let next = constant.map(|index| (index, None)).or_else(|| {
             let complete = |atom: &&Atom| relations.completion(atom, &bound);
@@ -174,7 +175,7 @@ pub fn uses(
     let mut is_whole = open.is_empty();
     for (_, literal) in others.filter(|(_, one)| !matches!(one, Literal::Holds(_))) {
         let lasts = match literal {
-            Literal::Fails(atom) => relations.grows(atom) || mutation == Some(Mutation::Transient),
+            Literal::Fails(atom) => relations.grows(atom) || is_planted(mutation, Mutation::Transient),
             _ => true,
         };
         is_transient |= !lasts;

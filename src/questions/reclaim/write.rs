@@ -7,6 +7,7 @@ use crate::reclaim::relations::Relations;
 use crate::reclaim::select::{Acknowledged, Part, Plan};
 use crate::reclaim::uses::{Mutation, Use};
 use crate::rewrite::comments;
+use dedalus::mutation::is_planted;
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{Comment, Declaration, Item, ItemKind, Place};
 use dedalus::syntax::parser;
@@ -111,7 +112,7 @@ impl<'a> Rewrite<'a> {
     }
 
     fn refuses(&self, log: &str) -> bool {
-        let returns = matches!(self.mutation, Some(Mutation::Returns | Mutation::Key));
+        let returns = is_planted(self.mutation, Mutation::Returns) || is_planted(self.mutation, Mutation::Key);
         self.plan.guarded.contains(log) && !returns
     }
 

@@ -25,6 +25,7 @@ use crate::knowledge::{Knowledge, Status, StopReason};
 use crate::methods::LARGE;
 use crate::simplify::Solver;
 use crate::simplify::bounded::replaying;
+use dedalus::mutation::is_planted;
 use dedalus::program::{Feature, RelationId};
 use engine::reduce::{Mutation, Reductions};
 use engine::system::asynchronous::{Asynchronous, Counting};
@@ -70,7 +71,7 @@ pub(super) struct Coarse<'p> {
 
 impl<'p> Coarse<'p> {
     pub fn new(target: &'p Target<'p>, reductions: Reductions) -> Self {
-        let ends_at_cap = reductions.mutation == Some(Mutation::Capped);
+        let ends_at_cap = is_planted(reductions.mutation, Mutation::Capped);
         let counting = Counting { ends_at_cap, forgets_steps: true, ..Counting::default() };
         let drops = reductions.eager && target.program.node_ids().all(|node| target.program.is_serial(node));
         Coarse { target, counting, drops, system: None, figures: SearchStatistics::default(), known: None }

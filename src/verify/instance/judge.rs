@@ -8,6 +8,7 @@ use crate::instance::target::Target;
 use crate::knowledge::{Divergence, Ending, Knowledge, Model, Status, StopReason};
 use crate::methods::LARGE;
 use bitvec::vec::BitVec;
+use dedalus::mutation::is_planted;
 use dedalus::program::{LocatedFact, NodeId, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use engine::reduce::Mutation;
@@ -480,7 +481,7 @@ impl Judge<'_> {
     fn steps(&mut self, path: &[(u32, Choice)], swap: Option<usize>) -> Option<Vec<ScheduledStep>> {
         let (graph, system, program) = (&self.found.graph, &mut self.system, self.target.program);
         let mut renamings = system.renamings(path, |state| graph.states.get(state), swap).ok()?;
-        if self.options.reductions.mutation == Some(Mutation::Unrenamed) {
+        if is_planted(self.options.reductions.mutation, Mutation::Unrenamed) {
             renamings.iter_mut().for_each(BTreeMap::clear);
         }
         let step = |(&(state, choice), images): (&(u32, Choice), _)| {

@@ -12,6 +12,7 @@ use crate::reduce::persistent::Future;
 use crate::reduce::symmetry::Swap;
 use crate::reduce::{Mutation, Reductions, Selection};
 use crate::system::local::GroundSteps;
+use dedalus::mutation::is_planted;
 use dedalus::program::{NodeId, Program, RelationId, RuleKind};
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::words::Slices;
@@ -115,7 +116,7 @@ impl Reduced {
             eager,
         });
         let apart = wanted.persistent && program.nodes.len() > 1;
-        let observed = !is_order_unobserved(program, ground, &atoms) && wanted.mutation != Some(Mutation::Seen);
+        let observed = !is_order_unobserved(program, ground, &atoms) && !is_planted(wanted.mutation, Mutation::Seen);
         let future = apart.then(|| Box::new(Futures::new(program, ground, &atoms)));
         Reduced { eager, future, once, observed: observed.then(|| readings(program)), ..others }
     }
@@ -266,7 +267,7 @@ impl Reduced {
         senders: &mut Vec<usize>,
     ) {
         senders.clear();
-        if self.mutation == Some(Mutation::Senders) {
+        if is_planted(self.mutation, Mutation::Senders) {
             return;
         }
         if let Some(mut futures) = self.future.take() {

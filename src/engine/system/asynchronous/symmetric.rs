@@ -24,6 +24,7 @@ use crate::reduce::Mutation;
 use crate::reduce::names::{Colors, Names, Palette};
 use crate::reduce::symmetry::{NO_IMAGE, Swap, classes_of, exchange};
 use crate::system::local::LocalSteps;
+use dedalus::mutation::is_planted;
 use dedalus::program::{LocatedFact, NodeId, RelationId, Value};
 use rustc_hash::FxHashMap;
 use search::system::{Choice, Stop, System as _};
@@ -88,7 +89,7 @@ impl Symmetric {
             swaps,
             palette,
             recurring: counting.recurring.iter().copied().chain(timers).collect(),
-            is_careless: mutation == Some(Mutation::Folded),
+            is_careless: is_planted(mutation, Mutation::Folded),
             colors: vec![Vec::new(); parts.len()],
             parts,
             sums: Vec::new(),

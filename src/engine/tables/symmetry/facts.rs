@@ -6,7 +6,8 @@
 
 use super::{Difference, each_symbol, renamed};
 use crate::reduce::symmetry::exchange;
-use dedalus::program::{NodeId, Program, RelationId, Value, When};
+use dedalus::mutation::is_planted;
+use dedalus::program::{Program, RelationId, Value, When};
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use std::collections::BTreeMap;
 use std::hash::BuildHasher;
@@ -52,7 +53,7 @@ pub fn classes(program: &Program, overlooked: Option<Difference>) -> Vec<Vec<Val
     // Nodes come first, because the work is limited and their symmetry saves most.
     let (nodes, others): (Vec<_>, Vec<_>) = symbols.iter().partition(|(symbol, _)| program.node_of(**symbol).is_some());
     for (&symbol, own) in nodes.into_iter().chain(others) {
-        let alike = by_hash.entry(if overlooked == Some(Difference::Facts) { 0 } else { own.hash }).or_default();
+        let alike = by_hash.entry(if is_planted(overlooked, Difference::Facts) { 0 } else { own.hash }).or_default();
         let tries = if classes.len() <= MAX_THOROUGH_CLASSES { MAX_TRIES } else { 1 };
         let found = alike.iter().rev().take(tries).find(|&&class| {
             let pair = (classes[class][0], symbol);
@@ -98,7 +99,7 @@ impl Instance<'_> {
     /// Returns whether an exchange maps nodes to nodes with the same restrictions and faults.
     fn keeps_network(&self, pair: (Value, Value)) -> bool {
         let program = self.program;
-        let same = |difference, is_same: bool| is_same || self.overlooked == Some(difference);
+        let same = |difference, is_same: bool| is_same || is_planted(self.overlooked, difference);
         let (a, b) = match (program.node_of(pair.0), program.node_of(pair.1)) {
             (Some(a), Some(b)) => (a, b),
             (a, b) => return same(Difference::Network, a == b),
@@ -111,7 +112,7 @@ impl Instance<'_> {
     fn keeps_facts(&mut self, pair: (Value, Value), occurrences: [&Occurrences; 2]) -> bool {
         let image = |symbol| exchange(pair, symbol);
         let mut facts = occurrences.into_iter().flat_map(|own| &own.facts);
-        self.overlooked == Some(Difference::Facts)
+        is_planted(self.overlooked, Difference::Facts)
             || facts.all(|&index| {
                 let Some(work) = self.work.checked_sub(self.sizes[index]) else { return false };
                 self.work = work;

@@ -11,6 +11,7 @@
 use super::{Difference, pairs};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
+use dedalus::mutation::is_planted;
 use dedalus::program::rule::Behavior;
 use dedalus::program::{
     Comparator, Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, Program, RelationId, Rule, Term, Value,
@@ -173,7 +174,7 @@ fn contents_of(value: Value, class_of: &FxHashMap<Value, Classes>) -> Contents {
 impl Flow {
     fn distinguish(&mut self, classes: Classes, difference: Difference, span: Span) {
         for (at, first) in self.uses.iter_mut().enumerate() {
-            if classes >> at & 1 == 1 && self.overlooked != Some(difference) {
+            if classes >> at & 1 == 1 && !is_planted(self.overlooked, difference) {
                 first.get_or_insert((difference, span));
             }
         }
