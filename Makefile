@@ -3,6 +3,9 @@
 CARGO ?= cargo
 # Number of random programs in `test-all`. In `test`, each test has its own default.
 RANDOM_PROGRAMS ?= 200000
+# The seed of `test-all`, which is new each time. `make test-all SEED=N` repeats a run.
+SEED := $(strip $(shell od -An -N4 -tu4 /dev/urandom))
+RANDOMIZED = WATERSHED_SEED=$(SEED) PROPTEST_RNG_SEED=$(SEED) WATERSHED_RANDOM=$(RANDOM_PROGRAMS)
 # What `.ci/setup` found out: without the Z3 library, cargo builds without Z3.
 OPTIONS = --locked $$(cat .z3/options)
 FUZZ = $(CARGO) run $(OPTIONS) --example fuzz --
@@ -14,11 +17,11 @@ help:
 	@echo "make demo      build watershed and run an example (four to five minutes)"
 	@echo "make install   install the watershed command"
 	@echo "make quick     run the fast tests, for example after a change in the engine (about 2 minutes)"
-	@echo "make test      run all tests"
+	@echo "make test      run all tests, with fixed seeds"
 	@echo "make browser   test the web pages in a headless Chromium, which is installed if possible"
 	@echo "make book      render the book into target/book with mdBook, and check its links"
 	@echo "make fuzz      run each parser of user input on thousands of mutated inputs (2 minutes)"
-	@echo "make test-all  run all tests with $(RANDOM_PROGRAMS) random programs, and fuzz for a long time (hours)"
+	@echo "make test-all  run all tests with a new seed and $(RANDOM_PROGRAMS) random programs, and fuzz for a long time (hours)"
 	@echo "make lint      check the formatting and the lints"
 	@echo "make bench     compare watershed with other model checkers, and update benchmarks/README.md (40 minutes)"
 	@echo "make dist      build an archive and a Python wheel for this platform in dist/, and test them"
@@ -85,10 +88,11 @@ fuzz:
 
 test-all: lint
 	@.ci/setup --answer-sets --browser
-	WATERSHED_RANDOM=$(RANDOM_PROGRAMS) $(CARGO) test $(OPTIONS) --workspace --no-fail-fast
-	$(FUZZ) classify --inputs 1000000
-	$(FUZZ) check --inputs 100000
-	$(FUZZ) replay --inputs 100000
+	@echo "seed: $(SEED)"
+	$(RANDOMIZED) $(CARGO) test $(OPTIONS) --workspace --no-fail-fast
+	$(FUZZ) classify --inputs 1000000 --seed $(SEED)
+	$(FUZZ) check --inputs 100000 --seed $(SEED)
+	$(FUZZ) replay --inputs 100000 --seed $(SEED)
 
 bench: build
 	$(CARGO) build --locked --release --manifest-path benchmarks/peers/Cargo.toml

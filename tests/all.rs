@@ -48,6 +48,7 @@ mod rendering;
 mod replicated;
 mod resolve;
 mod sampling;
+mod seeds;
 mod serve;
 mod syntax;
 mod theorem;

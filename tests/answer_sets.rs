@@ -13,6 +13,7 @@ mod walk;
 
 use crate::answer_sets::asp::to_asp;
 use crate::properties::generator;
+use crate::seeds;
 use dedalus::diagnostic::{any_error, render};
 use dedalus::program::Program;
 use dedalus::program::resolve::{Options, resolve};
@@ -138,7 +139,7 @@ fn answer_sets_are_the_runs_of_the_corpus() {
 fn answer_sets_are_the_runs_of_random_selections() {
     let Some(mut solver) = Solver::find() else { return };
     let mut tally = Tally::default();
-    for seed in 0..40 {
+    for seed in seeds::range(40) {
         let text = pool::program(seed);
         compare(&mut solver, &text, &program(&text), &mut tally);
     }
@@ -149,7 +150,7 @@ fn answer_sets_are_the_runs_of_random_selections() {
 fn answer_sets_are_the_runs_of_random_programs() {
     let Some(mut solver) = Solver::find() else { return };
     let mut tally = Tally::default();
-    for seed in 0..100 {
+    for seed in seeds::range(100) {
         let text = generator::program(seed, Fragment::Dedalus).text();
         compare(&mut solver, &text, &program(&text), &mut tally);
     }

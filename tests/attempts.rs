@@ -1,6 +1,7 @@
 //! Tests the searches that are attempted beside large searches for fair runs, and states without snapshots. Their answers
 //! must be those of the search without reductions.
 
+use crate::seeds;
 use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
 use engine::reduce::{Mutation, Reductions};
@@ -134,9 +135,9 @@ fn random_program(seed: u64) -> String {
 
 #[test]
 fn random_programs_have_the_answers_of_the_search_without_reductions() {
-    let count = std::env::var("WATERSHED_RANDOM").map_or(Ok(150), |number| number.parse()).expect("a number");
+    let count = seeds::count(150);
     let (mut holding, mut failing) = (0, 0);
-    for seed in 0..count {
+    for seed in seeds::range(count) {
         let text = random_program(seed);
         let plain = Options { reductions: Reductions::NONE, ..Options::DEFAULT };
         let [Some(plain), Some(found)] = [plain, AT_ONCE].map(|options| answer(&text, options)) else { continue };

@@ -6,6 +6,7 @@
 mod mixed;
 
 use crate::cli::invocation::{Output, watershed};
+use crate::seeds;
 use dedalus::program::{Fact, Kind, Program, When, resolve};
 use dedalus::syntax::load::Input;
 use questions::conform::log::Log;
@@ -93,7 +94,7 @@ fn limited() -> Budget {
 fn logs_of_random_runs_are_accepted_without_half_of_their_lines() {
     let programs = corpus();
     let (mut accepted, mut refused, mut wrong) = (0, 0, Vec::new());
-    for seed in 0..200 {
+    for seed in seeds::range(200) {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let (name, program) = programs.choose(&mut random).expect("a program");
         let records = run(program, Policy::Seeded(seed), &limited()).records;
@@ -174,7 +175,7 @@ fn a_long_log_is_followed_without_detours() {
         assert!(transitions < Some(2 * lines), "{transitions:?} transitions for {lines} lines");
     }
     // Without half of its lines, the log still has all inputs.
-    let mut random = ChaCha8Rng::seed_from_u64(1);
+    let mut random = ChaCha8Rng::seed_from_u64(seeds::first() + 1);
     let half = log.lines().filter(|line| line.contains("\"input\"") || random.random_bool(0.5));
     assert_eq!(check(&half.collect::<Vec<_>>().join("\n"), &[]).code, Some(0));
 }

@@ -4,6 +4,7 @@
 //! One program contains many histories, each with a key of its own.
 
 use crate::cli::invocation::{strings, with_input};
+use crate::seeds;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use std::collections::BTreeSet;
@@ -106,8 +107,8 @@ fn facts(key: usize, history: &[Operation], schedule: &[usize]) -> String {
 fn ready_made_properties_are_their_definitions() {
     const PROGRAMS: usize = 40;
     let mut violated = [0; 3];
-    for seed in 0..PROGRAMS {
-        let mut rng = ChaCha8Rng::seed_from_u64(seed as u64);
+    for seed in seeds::range(PROGRAMS as u64) {
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let schedule: Vec<usize> = (0..STEPS).map(|_| rng.random_range(0..CLIENTS)).collect();
         let mut program = HEAD.to_string();
         let mut expected = BTreeSet::new();

@@ -3,6 +3,7 @@
 //! The outcome of the program shows whether a machine halts, or whether a formula is true. The rules are those of the
 //! programs in `papers/`. The tests generate only the facts.
 
+use crate::seeds;
 use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
 use rand::rngs::ChaCha8Rng;
@@ -111,7 +112,7 @@ const MOST: u64 = 6;
 #[test]
 fn a_program_is_diffluent_just_because_a_machine_halts() {
     let rules = rules("counter-machine-halts.ded", "// inc(Q, C, P)");
-    let mut rng = ChaCha8Rng::seed_from_u64(1);
+    let mut rng = ChaCha8Rng::seed_from_u64(seeds::first() + 1);
     let mut fates = [0; 3];
     for _ in 0..300 {
         let machine = machine(&mut rng);
@@ -142,7 +143,7 @@ fn a_machine_whose_counters_grow_is_never_answered() {
         .replace("dec(Q, two, P, _), succ(B2, B)", "dec(Q, two, P, _), B > 0, B2 == B - 1");
     assert!(!computed.contains("succ"), "{computed}");
     let budget = Budget { max_states: 500, ..Budget::default() };
-    let mut rng = ChaCha8Rng::seed_from_u64(2);
+    let mut rng = ChaCha8Rng::seed_from_u64(seeds::first() + 2);
     let mut fates = [0; 3];
     for _ in 0..60 {
         let machine = machine(&mut rng);
@@ -227,7 +228,7 @@ impl Formula {
 #[test]
 fn a_program_is_diffluent_just_because_a_formula_is_true() {
     let rules = rules("qbf-true.ded", "op(forall, 0, 0, 0);");
-    let mut rng = ChaCha8Rng::seed_from_u64(3);
+    let mut rng = ChaCha8Rng::seed_from_u64(seeds::first() + 3);
     for variables in 1..=5 {
         let mut truths = [0; 2];
         for _ in 0..60 {

@@ -2,6 +2,7 @@
 #![cfg(feature = "timely")]
 
 use crate::properties::generator::{self, Fragment};
+use crate::seeds;
 use serde_json::Value;
 use std::io::Write as _;
 use std::net::{TcpListener, TcpStream};
@@ -111,9 +112,9 @@ fn two_processes_answer_as_one() {
 
 #[test]
 fn two_processes_answer_as_one_about_random_programs() {
-    for seed in 1000..1012 {
+    for seed in seeds::range(12) {
         let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
-        file.write_all(random(seed).as_bytes()).expect("written");
+        file.write_all(random(1000 + seed).as_bytes()).expect("written");
         let file = file.path().to_str().expect("a name in UTF-8");
         compare(&[&["check", file, "--no-theorems", "--format", "json"][..], &BOUNDS].concat(), 2);
     }

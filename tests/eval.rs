@@ -101,7 +101,7 @@ fn ground_is_naive() {
 }
 
 fn runner(cases: u32) -> TestRunner {
-    TestRunner::new(ProptestConfig { cases, failure_persistence: None, ..ProptestConfig::default() })
+    TestRunner::new(ProptestConfig::with_cases(cases))
 }
 
 fn choices() -> impl Strategy<Value = Vec<u16>> {

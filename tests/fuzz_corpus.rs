@@ -53,10 +53,12 @@ fn campaign(target: Target, name: &str, mutants: usize, max_states: usize) -> Tr
     for seed in &seeds {
         run(seed);
     }
-    let mut mutator = Mutator::new(1, seeds, 16 << 10);
+    let mut mutator = Mutator::new(crate::seeds::first() + 1, seeds, 16 << 10);
+    // What the other targets reach depends on their time limit, so it must not change the later mutants.
+    let is_guided = target == Target::Classify;
     for _ in 0..mutants {
         let input = mutator.mutant();
-        if run(&input) && input.len() <= LONGEST_SEED {
+        if run(&input) && is_guided && input.len() <= LONGEST_SEED {
             mutator.add(&input);
         }
     }

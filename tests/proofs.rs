@@ -9,7 +9,7 @@ mod odd;
 mod programs;
 mod values;
 
-use crate::protocols::from_environment;
+use crate::seeds;
 use analysis::{Analysis, analyse};
 use dedalus::program::{FaultLimits, Program};
 use logic::runs::instances::Generator;
@@ -136,9 +136,8 @@ fn compare(sample: &Sample, theory: &str, work: u64) -> Result<Vec<&'static str>
     Ok(kinds)
 }
 
-fn seeds(default: u64) -> impl ParallelIterator<Item = u64> {
-    let first = from_environment("WATERSHED_SEED", 0);
-    (first..first + from_environment("WATERSHED_RANDOM", default)).into_par_iter()
+fn parallel_seeds(default: u64) -> impl ParallelIterator<Item = u64> {
+    seeds::range(seeds::count(default)).into_par_iter()
 }
 
 #[test]
@@ -148,7 +147,7 @@ fn no_axiom_contradicts_a_run() {
         let result = audit::check_run(task(&sample, RUNS), seed, RUN_WORK)?;
         Some(result.map_err(|script| println!("seed {seed}\n{}\n{script}", sample.text)))
     };
-    let results: Vec<Result<(), ()>> = seeds(180).filter_map(check).collect();
+    let results: Vec<Result<(), ()>> = parallel_seeds(180).filter_map(check).collect();
     println!("{} runs", results.len());
     assert!(results.iter().all(Result::is_ok) && !results.is_empty());
 }
@@ -157,7 +156,7 @@ fn no_axiom_contradicts_a_run() {
 fn no_search_refutes_what_is_proved() {
     let check =
         |seed| Some(compare(&sample(seed)?, RUNS, PROOF_WORK).map_err(|wrong| println!("seed {seed}: {wrong}")));
-    let (results, mut counts): (Vec<_>, _) = (seeds(300).filter_map(check).collect(), BTreeMap::new());
+    let (results, mut counts): (Vec<_>, _) = (parallel_seeds(300).filter_map(check).collect(), BTreeMap::new());
     results.iter().flatten().flatten().for_each(|&kind| *counts.entry(kind).or_insert(0) += 1);
     println!("{} programs: {counts:?}", results.len());
     assert!(results.iter().all(Result::is_ok));

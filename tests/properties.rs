@@ -39,6 +39,7 @@ mod terms;
 mod unknowns;
 mod why;
 
+use crate::seeds;
 use analysis::polarity::Mutation;
 use analysis::{Class, Dependencies, classify};
 use brute::{Excess, Explored, Limits, Refused, Ultimate};
@@ -500,14 +501,14 @@ fn a_planted_mistake_in_the_type_system_is_caught() {
 
 #[test]
 fn what_is_accepted_of_retry_loops_is_confluent() {
-    let count = std::env::var("WATERSHED_RANDOM").map_or(Ok(600), |count| count.parse()).expect("a number");
+    let count = seeds::count(600);
     let compare = |seed: u64| {
         let (text, mut tally) = (retries::program(seed), Tally::default());
         polarity::compare(&text, &mut tally).unwrap_or_else(|error| panic!("seed {seed}: {error}\n{text}"));
         ["accepted", "refused, and diffluent", "refused as invalid"].map(|what| tally.of(what))
     };
     let sum = |a: [u64; 3], b: [u64; 3]| [a[0] + b[0], a[1] + b[1], a[2] + b[2]];
-    let [accepted, diffluent, invalid] = (0..count).into_par_iter().map(compare).reduce(|| [0; 3], sum);
+    let [accepted, diffluent, invalid] = seeds::range(count).into_par_iter().map(compare).reduce(|| [0; 3], sum);
     println!("{count} programs: {accepted} accepted, {diffluent} refused and diffluent, {invalid} invalid");
     assert!(accepted * 10 >= count && diffluent * 10 >= count && invalid * 10 <= count);
     let is_caught = |seed: &u64| polarity::is_caught(&retries::program(*seed), Mutation::Late);

@@ -8,6 +8,7 @@ pub mod generate;
 mod questions;
 mod sizes;
 
+use crate::seeds;
 use dedalus::program::{Fact, Program, Value, resolve};
 use dedalus::syntax::load::Input;
 use engine::reduce::symmetry::exchange;
@@ -166,19 +167,15 @@ fn check(protocol: &Protocol, seed: u64, mutation: Option<Mutation>) -> Report {
     report
 }
 
-pub fn from_environment(name: &str, default: u64) -> u64 {
-    std::env::var(name).map_or(Ok(default), |number| number.parse()).expect("a number")
-}
-
 #[test]
 fn reductions_keep_all_answers() {
-    let (first, count) = (from_environment("WATERSHED_SEED", 0), from_environment("WATERSHED_RANDOM", 300));
+    let count = seeds::count(300);
     if count == 1 {
-        println!("{}", protocol(first).command());
+        println!("{}", protocol(seeds::first()).command());
     }
     let print = |report: &Report| report.failures.iter().take(1).for_each(|text| println!("{text}"));
     let reports: Vec<Report> =
-        (first..first + count).into_par_iter().map(|seed| check(&protocol(seed), seed, None)).inspect(print).collect();
+        seeds::range(count).into_par_iter().map(|seed| check(&protocol(seed), seed, None)).inspect(print).collect();
     let mut counts = std::collections::BTreeMap::new();
     reports.iter().flat_map(|report| &report.cases).for_each(|&case| *counts.entry(case).or_insert(0) += 1);
     counts.iter().for_each(|(case, count)| println!("{count:>7}  {case}"));
@@ -211,7 +208,7 @@ fn with_images(program: &Program, mut open: Vec<Vec<BTreeSet<Fact>>>) -> BTreeSe
 /// knows, and no snapshot stands for another one.
 #[test]
 fn the_search_on_tables_reaches_the_same_snapshots() {
-    let (first, count) = (from_environment("WATERSHED_SEED", 0), from_environment("WATERSHED_RANDOM", 300));
+    let count = seeds::count(300);
     let compare = |seed: u64| {
         let mut protocol = protocol(seed);
         protocol.text += "never unseen; unit(1); unseen(#A) :- unit(#A, X), unit(#B, Y), X + Y == 0;\n";
@@ -239,7 +236,7 @@ fn the_search_on_tables_reaches_the_same_snapshots() {
         );
         u64::from(is_complete && right.len() > 4)
     };
-    let compared: u64 = (first..first + count).into_par_iter().map(compare).sum();
+    let compared: u64 = seeds::range(count).into_par_iter().map(compare).sum();
     println!("{compared} programs with more than four snapshots have the same ones");
     assert!(count < 300 || compared * 5 > count, "only {compared} programs were compared");
 }

@@ -3,6 +3,7 @@
 //!
 //! `WATERSHED_BLESS=1 cargo test replicated::` writes the table in `docs/replicated-types.md`.
 
+use crate::seeds;
 #[cfg(feature = "z3")]
 use analysis::Class;
 use analysis::{Analysis, analyse};
@@ -219,7 +220,7 @@ fn no_random_instance_of_what_is_proved_is_diffluent() {
     let budget = Budget { max_states: 4_000, max_transitions: 60_000, ..Budget::default() };
     TYPES.par_iter().filter(|(_, _, proved)| *proved).for_each(|(name, file, _)| {
         let (program, _) = load(file);
-        let mut rng = ChaCha8Rng::seed_from_u64(name.len() as u64);
+        let mut rng = ChaCha8Rng::seed_from_u64(seeds::first() + name.len() as u64);
         let mut ended = 0;
         for number in 0..INSTANCES {
             let instance = random_instance(&program, &mut rng);

@@ -1,6 +1,7 @@
 //! Tests single runs that decide programs that are too large for a complete search.
 
 use crate::properties::generator;
+use crate::seeds;
 use dedalus::program::{Order, resolve};
 use dedalus::syntax::load::Input;
 use engine::reduce::Reductions;
@@ -137,10 +138,10 @@ fn a_distant_violation_ends_the_search_and_has_no_needless_step() {
 
 #[test]
 fn runs_never_say_more_than_a_whole_search_and_find_most_of_what_it_finds() {
-    let count = std::env::var("WATERSHED_RANDOM").ok().and_then(|count| count.parse().ok()).unwrap_or(120);
+    let count = seeds::count(120);
     let whole = Budget { max_states: 20_000, max_transitions: 100_000, max_facts: 10_000, ..Budget::default() };
     let (mut diffluent, mut shown) = (0, 0);
-    for seed in 0..count {
+    for seed in seeds::range(count) {
         let fragment = if seed % 4 == 0 { Fragment::DedalusS } else { Fragment::Dedalus };
         let text = generator::program(seed, fragment).text();
         let order = if seed % 5 == 4 { Order::Fifo } else { Order::Any };

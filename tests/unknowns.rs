@@ -10,7 +10,6 @@ use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Instant;
 use verify::read::open::Open;
 use verify::read::read;
 use verify::valuations::{FamilyAnswer, NoAnswer, search};
@@ -114,21 +113,17 @@ fn cases_say_what_the_order_types_of_three_writers_say() {
         [("writers.ded", &[Verdict::Confluent, Verdict::Diffluent][..]), ("writers-unique.ded", &[Verdict::Confluent])]
     {
         let open = open_file(file);
-        let start = Instant::now();
         let outcome = answer(&open, true);
-        let symbolic = start.elapsed();
         let found: BTreeSet<Verdict> = outcome.searched.cases.iter().map(|case| case.verdict).collect();
         assert_eq!(found, verdicts.iter().copied().collect(), "{file}");
-        let start = Instant::now();
         let (enumerated, types) = by_enumeration(&open);
         let counts = outcome.searched.counts;
         println!(
-            "{file}: {} cases in {symbolic:?}, {} conditions solved, {} cut, {} answered from the case; {types} order types in {:?} on two threads",
+            "{file}: {} cases, {} conditions solved, {} cut, {} answered from the case; {types} order types",
             outcome.searched.cases.len(),
             counts.solved,
             counts.cut,
-            counts.cached,
-            start.elapsed()
+            counts.cached
         );
         assert_eq!(enumerated, found, "{file}");
         assert!(outcome.searched.cases.len() * 50 < types);

@@ -1,7 +1,7 @@
 //! Validates the JSON output of each command for each program of the corpus. It must match the schema, and must not
 //! have other fields. Limits keep each command short, and an answer that reached a limit has the same schema.
 
-use crate::cli::invocation::{directory, watershed};
+use crate::cli::invocation::{corpus, directory, watershed};
 use crate::cli::schemas::{errors, strict};
 use jsonschema::Validator;
 use serde_json::Value;
@@ -43,6 +43,7 @@ struct Seen {
     validators: BTreeMap<&'static str, Validator>,
     /// The verdicts that occurred, with their commands.
     verdicts: Mutex<BTreeSet<String>>,
+    /// The number of commands without `replay`, which runs only if `check` has found a witness in time.
     printed: AtomicUsize,
     /// The validation errors.
     wrong: Mutex<Vec<String>>,
@@ -67,6 +68,7 @@ impl Seen {
         let command = words[0];
         self.validate(if command == "explore" { "check" } else { command }, &json, &words.join(" "));
         self.verdicts.lock().expect("no test panics here").insert(format!("{command} {}", json["verdict"]));
+        self.printed.fetch_add(usize::from(command != "replay"), Ordering::Relaxed);
     }
 
     fn validate(&self, schema: &str, json: &Value, of: &str) {
@@ -74,13 +76,12 @@ impl Seen {
         if !errors.is_empty() {
             self.wrong.lock().expect("no test panics here").push(format!("{of}: {errors:#?}"));
         }
-        self.printed.fetch_add(1, Ordering::Relaxed);
     }
 
     fn program(&self, at: usize, program: &str, witness: &Path) {
         let _ = std::fs::remove_file(witness);
         if program.ends_with(".yaml") {
-            return self.run("flow F --max-states 200 --timeout 0.2", program, witness);
+            return self.run("flow F --max-states 200", program, witness);
         }
         let faulty = program.contains("/faults/");
         let further =
@@ -145,11 +146,15 @@ fn what_the_corpus_prints_validates() {
             });
         }
     });
+    // On a busy machine, each `check` above may reach its time limit, so these verdicts come from commands without one.
+    for program in ["papers/flip-flop.ded", "papers/errors/aggregate-cycle.ded"] {
+        seen.run("check F", &corpus(program), Path::new("unused"));
+    }
     let wrong = seen.wrong.into_inner().expect("no test panics here");
     assert!(wrong.is_empty(), "{} are not as their schemas say:\n{}", wrong.len(), wrong.join("\n"));
     let printed = seen.printed.into_inner();
     let verdicts = seen.verdicts.into_inner().expect("no test panics here");
-    println!("{printed} objects; {verdicts:#?}");
+    println!("{printed} objects");
     assert!(printed >= 1200, "{printed} objects");
     for verdict in
         ["check \"confluent\"", "check null", "explore \"inconclusive\"", "flow \"anomaly\"", "run \"ended\""]

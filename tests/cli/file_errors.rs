@@ -158,6 +158,6 @@ fn every_call_fails_once_and_the_files_of_the_user_stay() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     let missing: Vec<String> = call_sites().into_iter().filter(|site| !made.contains(site)).collect();
     assert!(missing.is_empty(), "no command makes these calls: {missing:#?}");
-    println!("{failures} calls failed, from {} places in the sources", made.len());
+    println!("calls failed at {} places in the sources", made.len());
     assert!(failures > made.len(), "{failures} failures of {} calls", made.len());
 }

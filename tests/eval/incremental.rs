@@ -1,5 +1,6 @@
 //! Compares the incremental evaluator with the reference evaluator, on steps that follow each other in any order.
 
+use crate::seeds;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, When, resolve};
 use dedalus::syntax::load::Input;
 use engine::eval::incremental::{Incremental, Rules, Store};
@@ -63,7 +64,8 @@ fn parts_of_the_steps_of_the_corpus_have_the_same_results() {
             continue;
         };
         let budget = Budget { max_transitions: 30, max_facts: 500, ..Budget::default() };
-        let (mut random, mut naive) = (ChaCha8Rng::seed_from_u64(0), Naive::within(&program, budget.clone()));
+        let (mut random, mut naive) =
+            (ChaCha8Rng::seed_from_u64(seeds::first()), Naive::within(&program, budget.clone()));
         let records =
             if program.nodes.is_empty() { Vec::new() } else { run(&program, Policy::Seeded(1), &budget).records };
         for node in program.node_ids() {

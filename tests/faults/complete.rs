@@ -4,6 +4,7 @@
 use crate::faults::brute::minimal_counterexamples;
 use crate::faults::random::{self, Choices, Fragment};
 use crate::faults::text::program;
+use crate::seeds;
 use dedalus::program::Program;
 use proptest::prelude::*;
 use questions::faults::global::Global;
@@ -12,7 +13,6 @@ use questions::faults::{
 };
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 
 /// Compares both methods, and returns what they found.
 fn compare(program: &Program, specification: Specification, rule: VerdictRule) -> Result<&'static str, TestCaseError> {
@@ -66,8 +66,6 @@ fn compare(program: &Program, specification: Specification, rule: VerdictRule) -
     }
 }
 
-static MET: Mutex<BTreeMap<&'static str, usize>> = Mutex::new(BTreeMap::new());
-
 /// Returns a random program in which `p` and `q`, or `r` and `s`, are renamed to `pre` and `post`.
 fn judged(choices: &[u16], wide: bool, fragment: Fragment) -> Program {
     let mut program = random::program(&mut Choices::new(choices), fragment);
@@ -88,8 +86,7 @@ proptest! {
         let crash_mode = if stops { CrashMode::Stops } else { CrashMode::LosesSends };
         let specification = Specification { eot: 4, eff, crashes, crash_mode };
         let rule = if baseline { VerdictRule::Baseline } else { VerdictRule::Invariant };
-        let met = compare(&program, specification, rule)?;
-        *MET.lock().expect("no other test failed").entry(met).or_default() += 1;
+        compare(&program, specification, rule)?;
     }
 }
 
@@ -237,10 +234,10 @@ fn small_random_programs() {
     let judged = |met: &BTreeMap<&'static str, usize>| {
         ["certified", "one fault", "several faults"].iter().filter_map(|name| met.get(name)).sum::<usize>()
     };
-    let mut seed = 0;
+    let mut seed = seeds::first();
     while judged(&met) < 300 {
         seed += 1;
-        assert!(seed < 4000, "few programs can be judged: {met:?}");
+        assert!(seed < seeds::first() + 4000, "few programs can be judged: {met:?}");
         let text = small_program(seed);
         let program = program(&text);
         let small = program.nodes.len() == 2;

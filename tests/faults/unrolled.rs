@@ -2,6 +2,7 @@
 
 use crate::faults::random::{self, Choices, Fragment};
 use crate::faults::text::program;
+use crate::seeds;
 use dedalus::program::{Fact, Program};
 use proptest::prelude::*;
 use questions::faults::circuit::Bounds;
@@ -108,7 +109,7 @@ fn rules_across_nodes_named_rounds_and_crashes() {
     for stops in [false, true] {
         let crash_mode = if stops { CrashMode::Stops } else { CrashMode::LosesSends };
         let spec = Specification { eot: 5, eff: 4, crashes: 2, crash_mode };
-        for seed in 0..200u64 {
+        for seed in seeds::range(200) {
             let faults = pick(&spec, &program, seed.wrapping_mul(0x2545_F491_4F6C_DD1D) | 1);
             assert_eq!(compare(&program, &spec, &faults, seed.wrapping_mul(0xABCD_EF01)).expect("equal"), "runs");
         }

@@ -3,6 +3,7 @@
 
 use super::model::Model;
 use super::shrink::shrink;
+use crate::seeds;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -52,11 +53,6 @@ impl fmt::Display for Tally {
     }
 }
 
-/// Returns the number in an environment variable, if there is one.
-fn from_environment(name: &str) -> Option<u64> {
-    std::env::var(name).ok()?.parse().ok()
-}
-
 /// Checks a program. A panic counts as a failure, so that its seed is reported.
 fn attempt(check: Check, model: &Model, tally: &mut Tally) -> Result<(), String> {
     std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| check(model, tally))).unwrap_or_else(|panic| {
@@ -73,9 +69,9 @@ type Check = fn(&Model, &mut Tally) -> Result<(), String>;
 /// # Panics
 /// Panics if the check fails for a program. The message contains the smallest such program that was found.
 pub fn campaign(count: u64, random: fn(u64) -> Model, check: Check) -> Tally {
-    let wanted = from_environment("WATERSHED_RANDOM").unwrap_or(400);
+    let wanted = seeds::count(400);
     let count = (count * wanted).div_ceil(2000);
-    let first = from_environment("WATERSHED_SEED").unwrap_or(0);
+    let first = seeds::first();
     let next = AtomicU64::new(0);
     let total = Mutex::new(Tally::default());
     let failures = Mutex::new(Vec::new());

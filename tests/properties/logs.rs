@@ -4,6 +4,7 @@
 //! their declared keys, because the second column of a fact depends on the first one.
 
 use super::campaign::Tally;
+use crate::seeds;
 use dedalus::program::resolve;
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::Input;
@@ -211,10 +212,8 @@ fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
 
 #[test]
 fn reclaimed_programs_have_the_same_outputs() {
-    let from_environment = |name: &str| std::env::var(name).ok().and_then(|text| text.parse().ok());
-    let count: u64 = from_environment("WATERSHED_RANDOM").unwrap_or(400) / 2;
-    let first: u64 = from_environment("WATERSHED_SEED").unwrap_or(0);
-    let found: Vec<(Tally, Result<(), String>)> = (first..first + count)
+    let count = seeds::count(400) / 2;
+    let found: Vec<(Tally, Result<(), String>)> = seeds::range(count)
         .into_par_iter()
         .map(|seed| {
             let mut tally = Tally::default();

@@ -7,6 +7,7 @@
 use super::brute::{Excess, Limits, Refused, explore};
 use super::campaign::Tally;
 use super::{library, polarity, reductions};
+use crate::seeds;
 use analysis::polarity::Mutation as Weakened;
 use dedalus::program::{Fact, LocatedFact, Order, Program};
 use engine::reduce::Mutation;
@@ -198,8 +199,6 @@ pub fn closed(program: &Program, facts: BTreeSet<LocatedFact>) -> BTreeSet<Locat
 
 /// Checks `count` programs whose columns merge, or `WATERSHED_RANDOM` of them, from `WATERSHED_SEED` on.
 fn checked(count: u64, check: fn(&str, &mut Tally) -> Result<(), String>) -> Tally {
-    let from = |name| std::env::var(name).ok().map(|value| value.parse::<u64>().expect("a number"));
-    let (count, first) = (from("WATERSHED_RANDOM").unwrap_or(count), from("WATERSHED_SEED").unwrap_or(0));
     let one = |seed: u64| {
         let (text, mut tally) = (program(seed), Tally::default());
         check(&text, &mut tally).unwrap_or_else(|error| panic!("seed {seed}: {error}\n{text}"));
@@ -210,7 +209,7 @@ fn checked(count: u64, check: fn(&str, &mut Tally) -> Result<(), String>) -> Tal
         a.add(&b);
         a
     };
-    let tally = (first..first + count).into_par_iter().map(one).reduce(Tally::default, sum);
+    let tally = seeds::range(seeds::count(count)).into_par_iter().map(one).reduce(Tally::default, sum);
     println!("{tally}");
     tally
 }

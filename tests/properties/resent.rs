@@ -2,6 +2,7 @@
 
 use super::campaign::Tally;
 use super::{library, reductions, retries};
+use crate::seeds;
 use dedalus::program::{Order, Program};
 use engine::reduce::{Condition, Mutation};
 use rayon::prelude::*;
@@ -56,8 +57,7 @@ fn restrict(program: &mut Program, seed: u64) {
 /// Most messages of these programs are repeatable, and many are answered (`engine::reduce::once`).
 #[test]
 fn reductions_keep_every_answer_of_retry_loops() {
-    let count = std::env::var("WATERSHED_RANDOM").map_or(Ok(200), |count| count.parse()).expect("a number");
-    let first = std::env::var("WATERSHED_SEED").map_or(Ok(0), |first| first.parse()).expect("a number");
+    let count = seeds::count(200);
     let compare = |seed: u64| -> [u64; 4] {
         let (text, mut tally) = (retries::program(seed), Tally::default());
         let Ok(mut program) = library::program(&text) else { return [0; 4] };
@@ -69,8 +69,7 @@ fn reductions_keep_every_answer_of_retry_loops() {
         ["diffluent", "violated", "eager leaves out transitions", "cut without reductions"].map(|what| tally.of(what))
     };
     let sum = |a: [u64; 4], b: [u64; 4]| std::array::from_fn(|at| a[at] + b[at]);
-    let [diffluent, violated, reduced, cut] =
-        (first..first + count).into_par_iter().map(compare).reduce(|| [0; 4], sum);
+    let [diffluent, violated, reduced, cut] = seeds::range(count).into_par_iter().map(compare).reduce(|| [0; 4], sum);
     println!("{count} programs: {diffluent} diffluent, {violated} violated, {reduced} reduced by `eager`, {cut} cut");
     assert!(diffluent * 10 >= count && violated * 20 >= count && reduced * 2 >= count && cut * 5 <= count);
 }

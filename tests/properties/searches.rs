@@ -6,6 +6,7 @@ use super::campaign::{Tally, campaign};
 use super::model::Model;
 use super::restricted::{Extra, with};
 use super::{alike, apart, library, random, relays};
+use crate::seeds;
 use dedalus::program::{Order, Program, resolve};
 use dedalus::syntax::load::Input;
 use engine::reduce::Reductions;
@@ -161,7 +162,7 @@ fn random_programs_have_the_same_findings_in_all_searches() {
 fn the_corpus_has_the_same_findings_in_all_searches() {
     let (mut files, mut tally) = (Vec::new(), Tally::default());
     walk(&Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs"), &mut files).expect("a readable corpus");
-    for (file, seed) in files.iter().zip(0..) {
+    for (file, seed) in files.iter().zip(seeds::first()..) {
         let Some((program, _)) = read(&[Input::Path(file.clone())], &resolve::Options::default()).program else {
             continue;
         };

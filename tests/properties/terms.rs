@@ -2,6 +2,7 @@
 //! violations drop messages that can no longer have an effect, and assume a bound for terms that are counted up.
 
 use super::library;
+use crate::seeds;
 use dedalus::program::Program;
 use engine::reduce::Reductions;
 use rand::rngs::ChaCha8Rng;
@@ -90,7 +91,7 @@ fn without_outputs(text: &str) -> Option<Program> {
 #[test]
 fn violations_do_not_depend_on_dead_messages() {
     let (mut violated, mut holds) = (0, 0);
-    for seed in 0..150 {
+    for seed in seeds::range(150) {
         let Some(program) = without_outputs(&program(seed)) else { continue };
         let Some(whole) = is_violated(&program, Reductions::NONE) else { continue };
         *if whole { &mut violated } else { &mut holds } += 1;

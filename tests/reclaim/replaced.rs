@@ -1,6 +1,7 @@
 //! Frees storage in random stores in which a later write replaces an earlier one. Some of their rules need old entries.
 
 use super::{read, reclaimed};
+use crate::seeds;
 use questions::equiv::question::Comparison;
 use questions::reclaim::relations::Relations;
 use questions::reclaim::storage::stored;
@@ -82,7 +83,7 @@ fn stored_after(text: &str, writes: u64) -> usize {
 
 #[test]
 fn random_stores_keep_their_outcomes_and_lose_their_old_entries() {
-    let stores = std::env::var("WATERSHED_RANDOM").map_or(60, |number| number.parse().expect("a number"));
+    let stores = seeds::count(60);
     let check = |seed| {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let ((rules, is_plain), events) = (rules(&mut random), events(&mut random));
@@ -99,7 +100,7 @@ fn random_stores_keep_their_outcomes_and_lose_their_old_entries() {
             faults.into_iter().any(|(_, compared)| matches!(compared.comparison, Comparison::Same)),
         ]
     };
-    let results: Vec<[bool; 2]> = (0..stores).into_par_iter().map(check).collect();
+    let results: Vec<[bool; 2]> = seeds::range(stores).into_par_iter().map(check).collect();
     let [freed, compared] = [0, 1].map(|at| results.iter().filter(|result| result[at]).count());
     println!("{stores} stores, {freed} lose entries, {compared} compared to the end with both faults");
     assert!(2 * compared > stores as usize);

@@ -184,6 +184,19 @@ proptest! {
     }
 }
 
+/// The random trees found these cases.
+#[test]
+fn assumptions_round_trip() {
+    for text in [
+        "assume (0 + 0) * 0 + 0 == 0;",
+        "assume nodes -1;",
+        "/*x*/ // /*;*/ /\nassume never -(0) == -(36110363513718635 + \"\"); // pr\n// /;// /s\n//",
+    ] {
+        parse_clean(text);
+        round_trip(text).expect("the same tree");
+    }
+}
+
 #[test]
 fn most_texts_of_pieces_parse() {
     use proptest::strategy::ValueTree;

@@ -2,6 +2,7 @@
 //! fair.
 
 use super::{budget, program, schedule};
+use crate::seeds;
 use dedalus::program::{Order, Program};
 use semantics::replay::{check_lasso, replay};
 use semantics::{Impossible, LassoError};
@@ -107,7 +108,7 @@ fn each_channel_is_served() {
 fn runs_keep_the_order_and_are_written_with_senders() {
     for text in [TWO, TURNS] {
         let p = ordered(text);
-        for seed in 0..60 {
+        for seed in seeds::range(60) {
             let found = run(&p, Policy::Seeded(seed), &budget());
             let End::Closed(lasso) = &found.end else { panic!("{:?}", found.end) };
             let shown = found.schedule.show(&p);

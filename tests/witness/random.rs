@@ -2,6 +2,7 @@
 //! steps. If the check accepts a lasso, the unrolled run is fair.
 
 use super::{budget, program, schedule};
+use crate::seeds;
 use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::{Delivered, Schedule};
 use rand::rngs::ChaCha8Rng;
@@ -65,7 +66,7 @@ fn random_program(generator: &mut ChaCha8Rng) -> Program {
 
 #[test]
 fn runs_replay_from_their_text_and_their_json() {
-    let mut generator = ChaCha8Rng::seed_from_u64(1);
+    let mut generator = ChaCha8Rng::seed_from_u64(seeds::first() + 1);
     let mut compared = 0;
     for _ in 0..150 {
         let p = random_program(&mut generator);
@@ -96,7 +97,7 @@ fn runs_replay_from_their_text_and_their_json() {
 
 #[test]
 fn shrinking_keeps_the_claim_and_leaves_nothing_to_drop() {
-    let mut generator = ChaCha8Rng::seed_from_u64(2);
+    let mut generator = ChaCha8Rng::seed_from_u64(seeds::first() + 2);
     let mut shorter = 0;
     for seed in 0..40 {
         let p = random_program(&mut generator);
@@ -128,7 +129,7 @@ const ROUNDS: usize = 40;
 
 #[test]
 fn accepted_lassos_are_fair_when_unrolled_and_starving_ones_are_not() {
-    let mut generator = ChaCha8Rng::seed_from_u64(3);
+    let mut generator = ChaCha8Rng::seed_from_u64(seeds::first() + 3);
     let (mut accepted, mut starving, mut growing) = (0, 0, 0);
     for seed in 0..150 {
         let p = random_program(&mut generator);
