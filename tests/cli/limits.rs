@@ -1,16 +1,15 @@
 //! `--timeout`, `--max-memory` and Ctrl-C end every phase of every command.
 //!
-//! The tests do not depend on exact times: they check the answers. Without its limit, each command takes tens of
-//! seconds or several gigabytes.
+//! The tests check answers and processor time, which unlike the time on the clock does not grow on a busy machine.
+//! Without its limit, each command takes tens of seconds or several gigabytes.
 
-use crate::cli::invocation::{binary, directory, eventually, file, signal_after, watershed, with_input};
+use crate::cli::invocation::{Output, binary, directory, eventually, file, signal_after, watershed, with_input};
 use crate::cli::schemas::{errors, strict};
 use serde_json::Value;
+use std::fs::{self, File};
 use std::process::{Child, Stdio};
-use std::time::{Duration, Instant};
-
-/// A guard against hanging, for commands that take about a second and whose answer does not show a limit.
-const ALLOWANCE: Duration = Duration::from_secs(60);
+use std::time::Duration;
+use wait4::Wait4 as _;
 
 /// A program whose proof obligations keep Z3 busy.
 #[cfg(feature = "z3")]
@@ -38,6 +37,31 @@ fn ended(mut child: Child) -> (Option<i32>, String) {
     let output = child.wait_with_output().expect("it ends");
     drop(input);
     (output.status.code(), String::from_utf8(output.stdout).expect("UTF-8"))
+}
+
+/// Runs a command on a program. Returns its output, and the processor time that it used.
+fn measured(command: &str, program: &str, options: &[&str]) -> (Output, Duration) {
+    let directory = directory();
+    let program = file(directory.path(), "program.ded", program);
+    // A pipe would fill up while this process waits.
+    let [stdout, stderr] = ["stdout", "stderr"].map(|name| directory.path().join(name));
+    let mut process = binary();
+    process.arg(command).arg(program).args(options);
+    process.stdout(File::create(&stdout).expect("a temporary file"));
+    process.stderr(File::create(&stderr).expect("a temporary file"));
+    let mut child = process.spawn().expect("the binary starts");
+    let ended = child.wait4().expect("the binary ends");
+    let [stdout, stderr] = [stdout, stderr].map(|path| fs::read_to_string(path).expect("UTF-8"));
+    (Output { code: ended.status.code(), stdout, stderr }, ended.rusage.utime + ended.rusage.stime)
+}
+
+/// Runs a command with a timeout of one second. It must end at most one second later (`docs/interface.md`), so on one
+/// thread it cannot use more than two seconds of processor time.
+fn with_timeout(command: &str, program: &str, options: &[&str]) -> Output {
+    let options = [options, &["--timeout", "1", "--threads", "1"]].concat();
+    let (output, time) = measured(command, program, &options);
+    assert!(time <= Duration::from_secs(2), "{command} {options:?} used {time:?}");
+    output
 }
 
 #[test]
@@ -146,18 +170,18 @@ fn proofs_are_limited() {
     }
 }
 
+/// Each command takes less than a second. With one scan of the relation for each fact, it would take minutes.
 #[test]
 fn many_facts_are_negated_in_time() {
-    let directory = directory();
-    let program = file(directory.path(), "many.ded", &many_facts(40_000));
-    let program = program.to_str().expect("UTF-8");
-    let start = Instant::now();
-    let run = watershed(&["run", program, "--format", "json"]);
+    const LONGEST: Duration = Duration::from_secs(5);
+    let program = many_facts(40_000);
+    let (run, time) = measured("run", &program, &["--format", "json"]);
     assert_eq!(run.code, Some(0), "{}", run.stderr);
+    assert!(time <= LONGEST, "`run` used {time:?}");
     let schedule = run.json()["schedule"].as_str().expect("a schedule").to_string();
-    let replay = watershed(&["replay", program, "--schedule", &schedule, "-q"]);
+    let (replay, time) = measured("replay", &program, &["--schedule", &schedule, "-q"]);
     assert_eq!(replay.code, Some(0), "{}", replay.stderr);
-    assert!(start.elapsed() < 2 * ALLOWANCE, "{:?}: one scan for each fact takes minutes", start.elapsed());
+    assert!(time <= LONGEST, "`replay` used {time:?}");
 }
 
 /// A search quickly finds two runs that differ. Replaying and drawing them takes seconds.
@@ -166,23 +190,19 @@ fn evidence_is_limited() {
     let race = "e(#a, x)@1; e(#a, y)@1; m(#b, X)@async :- e(#a, X); seen()@next :- m(X); seen()@next :- seen();
         first(X)@next :- m(X), notin seen(); first(X)@next :- first(X); output first; nodes b;";
     let program = many_facts(40_000).replace("#a", "#b").replace("output p;", "") + race;
-    let start = Instant::now();
-    let output = with_input(&["check", "-", "--timeout", "1"], &program);
-    assert!(start.elapsed() < ALLOWANCE, "{:?}", start.elapsed());
+    let output = with_timeout("check", &program, &[]);
     let verdict = output.stdout.split(':').next();
     assert!(
         matches!((output.code, verdict), (Some(1), Some("diffluent")) | (Some(3), Some("inconclusive"))),
         "{output:#?}"
     );
-    let contested = with_input(&["check", "-", "--timeout", "1", "--format", "json"], &program);
+    let contested = with_timeout("check", &program, &["--format", "json"]);
     assert!(matches!(contested.code, Some(1 | 3)), "{contested:#?}");
     contested.json();
 }
 
 #[test]
 fn coordination_is_limited() {
-    let start = Instant::now();
-    let output = with_input(&["coordinate", "-", "--timeout", "1", "-q"], &many_facts(100_000));
+    let output = with_timeout("coordinate", &many_facts(100_000), &["-q"]);
     assert!(matches!(output.code, Some(0 | 3)), "{output:#?}");
-    assert!(start.elapsed() < ALLOWANCE, "{:?}", start.elapsed());
 }
