@@ -87,7 +87,7 @@ fuzz:
 	$(FUZZ) replay --inputs 5000
 
 test-all: lint
-	@.ci/setup --answer-sets --browser
+	@.ci/setup --answer-sets --browser --editors
 	@echo "seed: $(SEED)"
 	$(RANDOMIZED) $(CARGO) test $(OPTIONS) --workspace --no-fail-fast
 	$(FUZZ) classify --inputs 1000000 --seed $(SEED)

@@ -486,6 +486,19 @@ fn all_requests_are_answered_on_3000_rules() {
     }
 }
 
+/// Says why a test is skipped, or fails if `WATERSHED_REQUIRE_EDITORS` is set, as it is in continuous integration.
+fn skip(reason: &str) {
+    const REQUIRE: &str = "WATERSHED_REQUIRE_EDITORS";
+    assert!(std::env::var_os(REQUIRE).is_none(), "{REQUIRE} is set, but {reason}");
+    eprintln!("skipped: {reason} (.ci/setup --editors)");
+}
+
+/// Returns the `tree-sitter` that `.ci/setup --editors` installs, or else the one on the search path.
+fn tree_sitter() -> Command {
+    let installed = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/tree-sitter/bin/tree-sitter");
+    if installed.is_file() { Command::new(installed) } else { Command::new("tree-sitter") }
+}
+
 /// Generates the parser for Tree-sitter, and parses all programs with it.
 #[test]
 fn tree_sitter_parses_all_programs() {
@@ -494,13 +507,12 @@ fn tree_sitter_parses_all_programs() {
     for file in ["grammar.js", "tree-sitter.json"] {
         fs::copy(grammar.join(file), directory.path().join(file)).expect("a file can be copied");
     }
-    let mut generate = Command::new("tree-sitter");
-    let Ok(output) = generate.arg("generate").current_dir(directory.path()).output() else {
-        eprintln!("skipped: the command `tree-sitter` is missing");
+    let Ok(output) = tree_sitter().arg("generate").current_dir(directory.path()).output() else {
+        skip("the command `tree-sitter` is missing");
         return;
     };
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let parse = Command::new("tree-sitter")
+    let parse = tree_sitter()
         .args(["parse", "--quiet"])
         .args(programs())
         .current_dir(directory.path())
@@ -529,9 +541,9 @@ fn the_extension_starts() {
     npm.arg("test").current_dir(&directory).env("WATERSHED", env!("CARGO_BIN_EXE_watershed"));
     let output = directory.join("node_modules").is_dir().then(|| npm.output().ok()).flatten();
     let Some(output) = output else {
-        eprintln!("skipped: no Node.js, or no packages in tools/editors/vscode (run `npm install` there)");
+        skip("Node.js or the packages of tools/editors/vscode are missing");
         return;
     };
     let said = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success() && said.contains("# pass 4"), "{said}{}", String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success() && said.contains(" pass 5"), "{said}{}", String::from_utf8_lossy(&output.stderr));
 }
