@@ -104,5 +104,5 @@ bench: build
 	$(PEERS)/families
 	$(PEERS)/quote
 	$(PEERS)/section coordination $(CARGO) run $(OPTIONS) --example coordination_cost
-	$(PEERS)/section lsp $(CARGO) bench $(OPTIONS) --bench lsp; lsp=$$?; \
-	$(PEERS)/section classify $(CARGO) bench $(OPTIONS) --bench classify-scaling && exit $$lsp
+	$(PEERS)/section classify $(CARGO) bench $(OPTIONS) --bench classify-scaling
+	$(PEERS)/section lsp $(CARGO) bench $(OPTIONS) --bench lsp

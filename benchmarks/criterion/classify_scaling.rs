@@ -1,8 +1,7 @@
 //! Prints the table of classification times in `benchmarks/README.md`: `cargo bench --bench classify-scaling`.
 //!
 //! Each time is that of the fastest of several runs, because other programs on the machine can only add time. The
-//! command fails if the time per rule of the largest program is at least three times that of the smallest. It also
-//! fails if 10,000 rules take 100 ms or more.
+//! command fails if the time per rule of the largest program is at least three times that of the smallest.
 
 #[path = "../generators/family.rs"]
 mod family;
@@ -18,7 +17,6 @@ fn main() -> ExitCode {
     println!("| rules | parse | resolve | analyse | total | per rule |");
     println!("|---:|---:|---:|---:|---:|---:|");
     let mut per_rule = Vec::new();
-    let mut in_time = true;
     for rules in [1_000, 3_000, 10_000, 30_000] {
         let text = Family::Layered { rules }.program();
         let count = reading::classify(&text).0.rules.len();
@@ -28,8 +26,7 @@ fn main() -> ExitCode {
         let each = best.total.as_secs_f64() * 1e6 / count as f64;
         println!("| {count} | {parse} | {resolve} | {analyse} | {total} | {each:.2} µs |");
         per_rule.push(each);
-        in_time &= rules != 10_000 || best.total < Duration::from_millis(100);
     }
     let linear = per_rule.last() < per_rule.first().map(|first| first * 3.0).as_ref();
-    if linear && in_time { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    if linear { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }

@@ -77,7 +77,8 @@ impl FamiliesArgs {
             "\
 Watershed alone, with one thread. Each run is a process of `watershed explore`. `>` marks runs that reached the limit \
 of {} states or {} transitions. Transitions include all choices that were tried, even idle steps that change nothing. \
-s is the processor time in seconds, and MB is the peak memory. For Watershed, that is physical memory with the executable, and for Stateright, allocated memory.\n\n",
+s is the processor time in seconds, and MB is the peak physical memory of the process, with its executable. \
+SPIN reports its own total.\n\n",
             thousands(self.max_states),
             thousands(self.max_transitions)
         );

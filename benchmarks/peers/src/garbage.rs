@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use crate::cli::positive;
 use crate::compare::CompareError;
 use crate::compare::contender::{Contender, Run};
+use crate::report::peak_resident_bytes;
 
 /// Run both tools on a random graph and print a table. With `--peer FILE`, run only ascent on the graph in this file
 #[derive(Debug, Clone, Parser)]
@@ -59,7 +60,7 @@ pub struct Collection {
     pub garbage: Option<usize>,
     /// The time of the query in seconds, without reading the input. `None` for Watershed.
     pub query_seconds: Option<f64>,
-    /// The peak of allocated bytes.
+    /// The peak of the physical memory of the process in bytes, if the system reports it.
     pub peak_bytes: Option<u64>,
 }
 
@@ -68,14 +69,14 @@ impl GarbageArgs {
     ///
     /// # Errors
     /// Returns an error if a tool cannot be run, or if the tools find different numbers of garbage objects.
-    pub fn run(&self, peak: impl Fn() -> u64) -> Result<String, CompareError> {
+    pub fn run(&self) -> Result<String, CompareError> {
         if let Some(file) = &self.peer {
             let text = std::fs::read_to_string(file).map_err(CompareError::TemporaryFile)?;
             let graph = Graph::read(&text);
             let start = Instant::now();
             let garbage = Some(collect(&graph).len());
             let query_seconds = Some(start.elapsed().as_secs_f64());
-            let collection = Collection { garbage, query_seconds, peak_bytes: Some(peak()) };
+            let collection = Collection { garbage, query_seconds, peak_bytes: peak_resident_bytes() };
             return Ok(format!("{}\n", serde_json::to_string(&collection).expect("numbers can be written")));
         }
         if !self.watershed.is_file() {

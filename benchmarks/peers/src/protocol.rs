@@ -7,6 +7,7 @@ use std::hash::Hash;
 
 use crate::explore::{Exploration, Search, explore, explore_up_to};
 use crate::paxos::{self, Paxos};
+use crate::report::peak_resident_bytes;
 use crate::two_phase_commit::{self, MAX_MANAGERS, TwoPhaseCommit};
 
 /// Explore a protocol with stateright on one thread, and print one line of JSON
@@ -50,13 +51,13 @@ pub struct ProtocolReport {
     pub transitions: usize,
     /// The time of the exploration in seconds.
     pub seconds: f64,
-    /// The peak of allocated bytes.
-    pub peak_bytes: usize,
+    /// The peak of the process's physical memory in bytes, or null if the system does not report it.
+    pub peak_rss_bytes: Option<u64>,
 }
 
 impl ProtocolArgs {
-    /// Explores the protocol. Afterwards, `peak` returns the peak of allocated bytes.
-    pub fn run(&self, peak: impl FnOnce() -> usize) -> ProtocolReport {
+    /// Explores the protocol.
+    pub fn run(&self) -> ProtocolReport {
         let run = match self.protocol {
             Protocol::TwoPhaseCommit { managers } => {
                 let model = TwoPhaseCommit::new(managers).expect("the command line admits legal sizes only");
@@ -67,7 +68,7 @@ impl ProtocolArgs {
             Protocol::Paxos { .. } => self.explore(Paxos::<3, 3>, paxos::State::representative),
         };
         let Exploration { states, transitions, time } = run;
-        ProtocolReport { states, transitions, seconds: time.as_secs_f64(), peak_bytes: peak() }
+        ProtocolReport { states, transitions, seconds: time.as_secs_f64(), peak_rss_bytes: peak_resident_bytes() }
     }
 
     fn explore<M>(&self, model: M, representative: fn(&M::State) -> M::State) -> Exploration

@@ -64,7 +64,7 @@ impl Report {
 }
 
 /// Returns the peak of this process's physical memory in bytes, from `/proc/self/status` of Linux.
-fn peak_resident_bytes() -> Option<u64> {
+pub(crate) fn peak_resident_bytes() -> Option<u64> {
     high_water_mark(&std::fs::read_to_string("/proc/self/status").ok()?)
 }
 

@@ -15,7 +15,7 @@ pub struct Sample {
     pub seconds: f64,
     /// The wall-clock time of the whole process, in seconds.
     pub process_seconds: f64,
-    /// The peak of allocated bytes, if the tool counts them.
+    /// The peak of the physical memory of the process in bytes, if the system reports it.
     pub peak_bytes: Option<u64>,
 }
 
@@ -24,7 +24,7 @@ pub struct Sample {
 pub(crate) struct Figures {
     pub(crate) states: u64,
     pub(crate) transitions: u64,
-    #[serde(alias = "wall_seconds")]
+    #[serde(rename = "wall_seconds")]
     pub(crate) seconds: f64,
     pub(crate) peak_bytes: Option<u64>,
 }
@@ -32,6 +32,15 @@ pub(crate) struct Figures {
 #[derive(Deserialize)]
 struct WatershedReport {
     statistics: Figures,
+}
+
+/// The line of a stateright program. Its `peak_bytes` counts allocations, unlike that of Watershed, so it is not read.
+#[derive(Deserialize)]
+struct PeerReport {
+    states: u64,
+    transitions: u64,
+    seconds: f64,
+    peak_rss_bytes: Option<u64>,
 }
 
 impl Sample {
@@ -62,7 +71,8 @@ pub(super) fn read_watershed(output: &[u8]) -> serde_json::Result<Figures> {
 
 /// Parses the line of JSON that the stateright programs print.
 pub(crate) fn read_peer(output: &[u8]) -> serde_json::Result<Figures> {
-    serde_json::from_slice(output)
+    let PeerReport { states, transitions, seconds, peak_rss_bytes } = serde_json::from_slice(output)?;
+    Ok(Figures { states, transitions, seconds, peak_bytes: peak_rss_bytes })
 }
 
 #[cfg(test)]
@@ -74,11 +84,11 @@ mod tests {
         let watershed = br#"{"verdict": "diverges", "statistics":
             {"states": 3, "transitions": 7, "wall_seconds": 0.5, "peak_bytes": 60}}"#;
         let peer = br#"{"tool": "stateright", "n": 1, "states": 3, "transitions": 7,
-            "seconds": 0.5, "peak_bytes": null}"#;
+            "seconds": 0.5, "peak_bytes": 30, "peak_rss_bytes": 90}"#;
         let watershed = read_watershed(watershed).expect("the report is whole");
         let peer = read_peer(peer).expect("the report is whole");
         assert_eq!(watershed.peak_bytes, Some(60));
-        assert_eq!(peer.peak_bytes, None);
+        assert_eq!(peer.peak_bytes, Some(90));
         let run = |printed| Sample::new(&Run { printed, process_seconds: 1.0, processor_seconds: 1.0 });
         assert_eq!(run(watershed).bytes_per_state(), Some(20.0));
         assert_eq!(run(peer).states_per_second(), 6.0);
