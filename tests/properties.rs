@@ -52,9 +52,9 @@ use rayon::prelude::*;
 use semantics::replay::check_claim;
 use semantics::violation::check_violation;
 use std::collections::BTreeSet;
-use verify::Verdict;
 use verify::datalog_model;
 use verify::knowledge::{Divergence, Status};
+use verify::{Knowledge, Verdict};
 
 /// The maximum number of copies of a message that brute force counts. The first number is enough for most programs that
 /// do not resend messages. If it is not, the second one is tried.
@@ -77,6 +77,10 @@ fn random(seed: u64) -> Model {
 }
 
 type Facts = BTreeSet<LocatedFact>;
+
+fn set(facts: &[LocatedFact]) -> Facts {
+    facts.iter().cloned().collect()
+}
 
 /// Returns the text of the facts of `these` that are not in `those`.
 fn without(program: &Program, these: &Facts, those: &Facts) -> Vec<String> {
@@ -120,14 +124,11 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
         tally.count("library: cut by a bound");
         return Ok(());
     }
-    let figures = found.figures;
+    let figures = &found.figures;
     tally.count(if figures.cap == 0 { "library: exact" } else { "library: copies saturated" });
     tally.count_if(figures.states > 100, "over 100 states");
     tally.count_if(!found.contested.is_empty(), "diffluent");
     tally.count_if(!found.undecided.is_empty(), "undecided");
-    let set = |facts: &[LocatedFact]| facts.iter().cloned().collect::<Facts>();
-    let certain = set(found.certain.as_deref().unwrap_or_default());
-    let (contested, undecided) = (set(&found.contested), set(&found.undecided));
 
     let under = match by_definition(&program) {
         Ok(under) => under,
@@ -137,40 +138,13 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
         }
         Err(Refused::Fault) => return Err("a local step has no outcome, and the library found none such".to_string()),
     };
+    if !under.exceeded {
+        return compare_exactly(&program, &found, &under, tally);
+    }
+    let certain = set(found.certain.as_deref().unwrap_or_default());
+    let (contested, undecided) = (set(&found.contested), set(&found.undecided));
     let least = under.ultimate();
     let claims = |index: usize| &found.properties[index];
-    if !under.exceeded {
-        tally.count("definition: exact");
-        tally.count_if(under.states() > 100, "definition: exact and over 100 states");
-        tally.count_if(!least.contested().is_empty(), "definition: exact and diffluent");
-        // The library takes only one of several crashes that lead to the same state.
-        let crashes = program.faults.crashes > 0;
-        let sizes = (under.states(), if crashes { figures.transitions } else { under.transitions() });
-        if figures.cap != 0 || (figures.states, figures.transitions) != sizes {
-            return Err(format!("{sizes:?} states and transitions, the library has {figures:?}"));
-        }
-        within(&program, "the library's certain facts are certain", &certain, &least.certain())?;
-        within(&program, "certain facts are the library's", &least.certain(), &certain)?;
-        within(&program, "the library's contested facts are contested", &contested, &least.contested())?;
-        within(&program, "contested facts are the library's", &least.contested(), &contested)?;
-        within(&program, "the library is undecided", &undecided, &Facts::new())?;
-        for index in 0..program.properties.len() {
-            let violated = matches!(claims(index), Status::Fails(_));
-            if violated != under.violated.contains(&index) || *claims(index) == Status::Open {
-                return Err(format!("assertion {index} is {:?}", claims(index)));
-            }
-            tally.count_if(violated, "definition: exact, an assertion violated");
-        }
-        if let Some(models) = under.models(300) {
-            let theirs: BTreeSet<Facts> = found.models.iter().cloned().collect();
-            tally.count("definition: exact, models compared");
-            tally.count_if(models.len() > 2, "definition: exact, over two models");
-            if found.models_complete && models != theirs {
-                return Err(format!("{} ultimate models, the library has {}", models.len(), theirs.len()));
-            }
-        }
-        return Ok(());
-    }
 
     tally.count("definition: cut");
     if figures.cap == 0 {
@@ -200,6 +174,45 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
         if (violated && !matches!(claims(index), Status::Fails(_))) || (!possible && *claims(index) != Status::EXPLORED)
         {
             return Err(format!("assertion {index} is {:?}", claims(index)));
+        }
+    }
+    Ok(())
+}
+
+/// Compares what the library has found with a system that brute force has explored without exceeding a limit.
+fn compare_exactly(program: &Program, found: &Knowledge, under: &Explored, tally: &mut Tally) -> Result<(), String> {
+    let figures = &found.figures;
+    let certain = set(found.certain.as_deref().unwrap_or_default());
+    let (contested, undecided) = (set(&found.contested), set(&found.undecided));
+    let least = under.ultimate();
+    let claims = |index: usize| &found.properties[index];
+    tally.count("definition: exact");
+    tally.count_if(under.states() > 100, "definition: exact and over 100 states");
+    tally.count_if(!least.contested().is_empty(), "definition: exact and diffluent");
+    // The library takes only one of several crashes that lead to the same state.
+    let crashes = program.faults.crashes > 0;
+    let sizes = (under.states(), if crashes { figures.transitions } else { under.transitions() });
+    if figures.cap != 0 || (figures.states, figures.transitions) != sizes {
+        return Err(format!("{sizes:?} states and transitions, the library has {figures:?}"));
+    }
+    within(program, "the library's certain facts are certain", &certain, &least.certain())?;
+    within(program, "certain facts are the library's", &least.certain(), &certain)?;
+    within(program, "the library's contested facts are contested", &contested, &least.contested())?;
+    within(program, "contested facts are the library's", &least.contested(), &contested)?;
+    within(program, "the library is undecided", &undecided, &Facts::new())?;
+    for index in 0..program.properties.len() {
+        let violated = matches!(claims(index), Status::Fails(_));
+        if violated != under.violated.contains(&index) || *claims(index) == Status::Open {
+            return Err(format!("assertion {index} is {:?}", claims(index)));
+        }
+        tally.count_if(violated, "definition: exact, an assertion violated");
+    }
+    if let Some(models) = under.models(300) {
+        let theirs: BTreeSet<Facts> = found.models.iter().cloned().collect();
+        tally.count("definition: exact, models compared");
+        tally.count_if(models.len() > 2, "definition: exact, over two models");
+        if found.models_complete && models != theirs {
+            return Err(format!("{} ultimate models, the library has {}", models.len(), theirs.len()));
         }
     }
     Ok(())

@@ -16,8 +16,9 @@ pub enum Votes {
     Timeout,
 }
 
-pub fn once(agents: usize, votes: Votes) -> String {
-    let what = match votes {
+/// Returns the rest of the comment with which the program starts.
+fn description(agents: usize, votes: Votes) -> String {
+    match votes {
         Votes::Yes => format!(
             "\
 and {agents} participants that all vote yes. The coordinator decides
@@ -41,7 +42,11 @@ and {agents} participants that all vote yes. The coordinator decides
 // commit when every participant has voted yes, but abort if it has not heard from all by its third
 // step. All commit or all abort; `split`, one node with commit and one with abort, never holds."
         ),
-    };
+    }
+}
+
+pub fn once(agents: usize, votes: Votes) -> String {
+    let what = description(agents, votes);
     let verdict = match votes {
         Votes::Yes | Votes::OneNo | Votes::Either => {
             "\

@@ -102,11 +102,6 @@ fn what_each_command_prints_validates() {
         validate(&flow, &json, program);
         verdicts.push(json["verdict"].to_string());
     }
-    let reproduced = validator("reproduce");
-    for arguments in [&["--list"][..], &["no-such"], &["--artifacts", "no/such"]] {
-        let json = watershed(&[&["reproduce", "--format", "json"], arguments].concat()).json();
-        validate(&reproduced, &json, &format!("reproduce {arguments:?}"));
-    }
     let coordinate = validator("coordinate");
     for program in
         ["papers/marriage.ded", "papers/reachability.ded", "cart/destructive.ded", "kvs/diverging.ded", "no/such.ded"]
@@ -155,6 +150,15 @@ fn what_each_command_prints_validates() {
         assert!(verdicts.contains(&format!("\"{verdict}\"")), "{verdict} is not among {verdicts:?}");
     }
     assert!(bases.iter().any(|basis| basis.starts_with("\"theorem:")) && bases.contains(&"\"explored\"".to_string()));
+}
+
+#[test]
+fn what_commands_without_a_program_print_validates() {
+    let reproduced = validator("reproduce");
+    for arguments in [&["--list"][..], &["no-such"], &["--artifacts", "no/such"]] {
+        let json = watershed(&[&["reproduce", "--format", "json"], arguments].concat()).json();
+        validate(&reproduced, &json, &format!("reproduce {arguments:?}"));
+    }
     for code in ["W0201", "E9999"] {
         let json = watershed(&["explain", code, "--format", "json"]).json();
         validate(&validator("explain"), &json, code);

@@ -18,8 +18,8 @@
 mod judge;
 
 use dedalus::program::{Fact, Kind, LocatedFact, NodeId, Order, Program, PropertyKind, RelationId, When};
-use semantics::eval::LocalStep;
 use semantics::eval::naive::Naive;
+use semantics::eval::{LocalStep, StepResult};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Stands for more copies than the limit.
@@ -58,6 +58,42 @@ struct NodeState {
     crashed: bool,
     /// The number of steps more than the slowest node that has not crashed. Counted only with `drift`.
     ahead: u32,
+}
+
+impl NodeState {
+    /// Returns the state of a node before its first step.
+    fn idle(program: &Program) -> Self {
+        let buffer = match program.order {
+            Order::Any => Held::Any(BTreeMap::new()),
+            Order::Fifo => Held::Fifo(BTreeMap::new()),
+        };
+        NodeState { carried: BTreeSet::new(), steps: 0, buffer, latest: None, boots: false, crashed: false, ahead: 0 }
+    }
+
+    /// Returns the facts with which the next step of the node starts.
+    fn input(&self, program: &Program, node: NodeId, delivery: &Delivery) -> BTreeSet<Fact> {
+        let mut input: BTreeSet<Fact> = due(program, node, self.steps + 1);
+        input.extend(self.carried.iter().cloned());
+        input.extend(delivery.delivered.iter().cloned());
+        if self.boots {
+            input.extend(boot_facts(program, node));
+        }
+        input
+    }
+
+    /// Applies the result of a step to everything but the messages in flight.
+    fn advance(&mut self, program: &Program, node: NodeId, step: &StepResult, restarts: bool, is_observed: bool) {
+        self.steps = (self.steps + 1).min(program.last_event(node));
+        self.carried = step.next.clone();
+        self.ahead += 1;
+        self.boots = restarts && boot_facts(program, node).next().is_some();
+        if restarts {
+            self.carried.retain(|fact| program.durable.contains(&fact.relation));
+        }
+        if is_observed {
+            self.latest = Some(seen_by_observers(program, &step.derived));
+        }
+    }
 }
 
 /// For each channel to a node, the messages in flight on it.
@@ -100,6 +136,18 @@ impl Held {
 struct State {
     nodes: Vec<NodeState>,
     left: [u32; 4],
+}
+
+impl State {
+    /// Counts the steps of each node from those of the slowest one that has not crashed.
+    fn normalize_drift(&mut self, program: &Program) {
+        let running = self.nodes.iter().filter(|node| !node.crashed).map(|node| node.ahead);
+        let least = running.min().unwrap_or(0);
+        for node in &mut self.nodes {
+            let counts = program.delivery.drift.is_some() && program.nodes.len() > 1 && !node.crashed;
+            node.ahead = if counts { node.ahead - least } else { 0 };
+        }
+    }
 }
 
 /// The faults of a step.
@@ -203,12 +251,7 @@ pub enum Refused {
 /// Explores the system of a program.
 pub fn explore(program: &Program, limits: Limits) -> Result<Explored, Refused> {
     let observing = program.properties.iter().any(|property| program.is_global(property));
-    let buffer = match program.order {
-        Order::Any => Held::Any(BTreeMap::new()),
-        Order::Fifo => Held::Fifo(BTreeMap::new()),
-    };
-    let idle =
-        NodeState { carried: BTreeSet::new(), steps: 0, buffer, latest: None, boots: false, crashed: false, ahead: 0 };
+    let idle = NodeState::idle(program);
     let limits_of = &program.faults;
     let left = [limits_of.omissions, limits_of.crashes, limits_of.restarts, limits_of.duplications];
     let initial = State { nodes: vec![idle.clone(); program.nodes.len()], left };
@@ -232,12 +275,7 @@ pub fn explore(program: &Program, limits: Limits) -> Result<Explored, Refused> {
                 if delivery.copies > 1 && program.is_serial(node) {
                     continue;
                 }
-                let mut input: BTreeSet<Fact> = due(program, node, before.steps + 1);
-                input.extend(before.carried.iter().cloned());
-                input.extend(delivery.delivered.iter().cloned());
-                if before.boots {
-                    input.extend(boot_facts(program, node));
-                }
+                let input = before.input(program, node, &delivery);
                 let step = Naive::new(program, 10_000).step(node, &input).map_err(|_| Refused::Fault)?;
                 let is_live = |message: &&LocatedFact| !state.nodes[message.node.0 as usize].crashed;
                 let sent: Vec<&LocatedFact> = step.sent.iter().filter(is_live).collect();
@@ -247,17 +285,8 @@ pub fn explore(program: &Program, limits: Limits) -> Result<Explored, Refused> {
                         *left -= count;
                     }
                     let here = &mut next.nodes[node.0 as usize];
-                    here.steps = (here.steps + 1).min(program.last_event(node));
-                    here.carried = step.next.clone();
+                    here.advance(program, node, &step, faults.restarts, observing);
                     here.buffer = delivery.left.clone();
-                    here.ahead += 1;
-                    here.boots = faults.restarts && boot_facts(program, node).next().is_some();
-                    if faults.restarts {
-                        here.carried.retain(|fact| program.durable.contains(&fact.relation));
-                    }
-                    if observing {
-                        here.latest = Some(seen_by_observers(program, &step.derived));
-                    }
                     let mut fits = true;
                     for to in program.node_ids().filter(|&to| to != node || !faults.crashes) {
                         for facts in faults.copies(&sent, to) {
@@ -274,12 +303,7 @@ pub fn explore(program: &Program, limits: Limits) -> Result<Explored, Refused> {
                         let latest = next.nodes[node.0 as usize].latest.take();
                         next.nodes[node.0 as usize] = NodeState { latest, crashed: true, ..idle.clone() };
                     }
-                    let running = next.nodes.iter().filter(|node| !node.crashed).map(|node| node.ahead);
-                    let least = running.min().unwrap_or(0);
-                    for node in &mut next.nodes {
-                        let counts = program.delivery.drift.is_some() && program.nodes.len() > 1 && !node.crashed;
-                        node.ahead = if counts { node.ahead - least } else { 0 };
-                    }
+                    next.normalize_drift(program);
                     explored.violated.extend(violated(program, &step.derived, &next));
                     let to = *numbers.entry(next).or_insert_with_key(|next| {
                         explored.states.push(next.clone());

@@ -1,22 +1,19 @@
 //! Tests ordered channels. Compares the search with brute force, with the unordered network, and with and without
 //! reductions.
 
-use super::brute::{self, Excess, Limits, Refused};
+use super::brute::{self, Excess, Explored, Limits, Refused};
 use super::campaign::{Tally, campaign};
 use super::model::Model;
-use super::{Facts, TRANSITIONS_CUT, by_definition, library, random, reductions, relays, within};
-use dedalus::program::{LocatedFact, Order, Program};
+use super::{Facts, TRANSITIONS_CUT, by_definition, library, random, reductions, relays, set, within};
+use dedalus::program::{Order, Program};
 use engine::reduce::{Mutation, Reductions};
+use verify::Knowledge;
 use verify::instance::explore_instance;
 use verify::knowledge::Status;
 
 /// Returns the program of a model, with ordered channels.
 fn ordered(model: &Model) -> Option<Program> {
     Some(Program { order: Order::Fifo, ..library::program(&model.text()).ok()? })
-}
-
-fn set(facts: &[LocatedFact]) -> Facts {
-    facts.iter().cloned().collect()
 }
 
 fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), String> {
@@ -27,8 +24,6 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
     }
     tally.count_if(!found.undecided.is_empty(), "undecided");
     tally.count_if(!found.contested.is_empty(), "diffluent");
-    let contested = set(&found.contested);
-    let certain = found.certain.as_deref().map(set);
     reductions::replayed(&program, &found)?;
 
     let under = match by_definition(&program) {
@@ -40,41 +35,12 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
         Err(Refused::Fault) if found.cut.is_some() => return Ok(()),
         Err(Refused::Fault) => return Err("a local step has no outcome, and the library found none such".to_string()),
     };
-    let least = under.ultimate();
-    let figures = found.figures;
     if !under.exceeded {
-        tally.count("definition: exact");
-        tally.count_if(!least.contested().is_empty(), "definition: exact and diffluent");
-        within(&program, "the library's contested facts are contested", &contested, &least.contested())?;
-        if let Some(certain) = &certain {
-            within(&program, "the library's certain facts are certain", certain, &least.certain())?;
-        }
-        if found.cut.is_some() || figures.cap != 0 {
-            tally.count("definition: exact, library not");
-            return Ok(());
-        }
-        let sizes = (under.states(), under.transitions());
-        if (figures.states, figures.transitions) != sizes {
-            return Err(format!("{sizes:?} states and transitions, the library has {figures:?}"));
-        }
-        let certain = certain.unwrap_or_default();
-        within(&program, "certain facts are the library's", &least.certain(), &certain)?;
-        within(&program, "contested facts are the library's", &least.contested(), &contested)?;
-        within(&program, "the library is undecided", &set(&found.undecided), &Facts::new())?;
-        for (index, invariant) in found.properties.iter().enumerate() {
-            let violated = matches!(invariant, Status::Fails(_));
-            if violated != under.violated.contains(&index) || *invariant == Status::Open {
-                return Err(format!("assertion {index} is {invariant:?}"));
-            }
-        }
-        if let Some(models) = under.models(300)
-            && found.models_complete
-            && models != found.models.iter().cloned().collect()
-        {
-            return Err(format!("{} ultimate models, the library has {}", models.len(), found.models.len()));
-        }
-        return Ok(());
+        return compare_exactly(&program, &found, &under, tally);
     }
+    let contested = set(&found.contested);
+    let certain = found.certain.as_deref().map(set);
+    let least = under.ultimate();
 
     tally.count("definition: cut");
     tally.count_if(!least.contested().is_empty(), "definition: cut and diffluent");
@@ -104,6 +70,45 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
         if under.violated.contains(&index) && *invariant == Status::EXPLORED {
             return Err(format!("assertion {index} is kept, and is not"));
         }
+    }
+    Ok(())
+}
+
+/// Compares what the library has found with a system that brute force has explored without exceeding a limit.
+fn compare_exactly(program: &Program, found: &Knowledge, under: &Explored, tally: &mut Tally) -> Result<(), String> {
+    let figures = &found.figures;
+    let contested = set(&found.contested);
+    let certain = found.certain.as_deref().map(set);
+    let least = under.ultimate();
+    tally.count("definition: exact");
+    tally.count_if(!least.contested().is_empty(), "definition: exact and diffluent");
+    within(program, "the library's contested facts are contested", &contested, &least.contested())?;
+    if let Some(certain) = &certain {
+        within(program, "the library's certain facts are certain", certain, &least.certain())?;
+    }
+    if found.cut.is_some() || figures.cap != 0 {
+        tally.count("definition: exact, library not");
+        return Ok(());
+    }
+    let sizes = (under.states(), under.transitions());
+    if (figures.states, figures.transitions) != sizes {
+        return Err(format!("{sizes:?} states and transitions, the library has {figures:?}"));
+    }
+    let certain = certain.unwrap_or_default();
+    within(program, "certain facts are the library's", &least.certain(), &certain)?;
+    within(program, "contested facts are the library's", &least.contested(), &contested)?;
+    within(program, "the library is undecided", &set(&found.undecided), &Facts::new())?;
+    for (index, invariant) in found.properties.iter().enumerate() {
+        let violated = matches!(invariant, Status::Fails(_));
+        if violated != under.violated.contains(&index) || *invariant == Status::Open {
+            return Err(format!("assertion {index} is {invariant:?}"));
+        }
+    }
+    if let Some(models) = under.models(300)
+        && found.models_complete
+        && models != found.models.iter().cloned().collect()
+    {
+        return Err(format!("{} ultimate models, the library has {}", models.len(), found.models.len()));
     }
     Ok(())
 }

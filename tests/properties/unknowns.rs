@@ -92,19 +92,23 @@ fn integral(open: &Open) -> BTreeSet<String> {
     found
 }
 
+/// Reads a program. Returns `None` unless it is valid and has unknown inputs.
+fn read_open(text: &str) -> Option<Open> {
+    let input = Input::Text { name: "p.ded".to_string(), text: text.to_string() };
+    read(&[input], &resolve::Options::default()).open
+}
+
 /// The verdict for any values must be the verdict of some case.
 pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let mut hasher = DefaultHasher::new();
     model.text().hash(&mut hasher);
     let mut rng = ChaCha8Rng::seed_from_u64(hasher.finish());
     let text = text(model, &mut rng);
-    let name = "p.ded".to_string();
-    let input = |text: &str| Input::Text { name: name.clone(), text: text.to_string() };
-    let Some(open) = read(&[input(&text)], &resolve::Options::default()).open else { return Ok(()) };
+    let Some(open) = read_open(&text) else { return Ok(()) };
     // Otherwise, a clock may start at any negative number, and there are infinitely many cases.
     let assumed: String = integral(&open).iter().map(|name| format!("assume ?{name} >= 0;\n")).collect();
     let text = text + &assumed;
-    let Some(open) = read(&[input(&text)], &resolve::Options::default()).open else { return Err(text) };
+    let Some(open) = read_open(&text) else { return Err(text) };
     // The limits skip the few programs that take long, because they test nothing more.
     let budget = Budget { max_states: 1_000, max_transitions: 10_000, ..library::budget() };
     let options = Plan::CHECK.without_theorems();
@@ -167,31 +171,38 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
         if !verdicts.contains(&answer.verdict) {
             return Err(format!("{text}\n{} with {shown}, but no case is", answer.verdict.name()));
         }
-        // Assume the same values. Then there is one case, which must have the same verdict.
         if tried < 3 && valuation.given.is_empty() {
-            let known =
-                open.unknowns.constants.iter().map(|(name, _)| format!("?{name} == {}", valuation.constants[name]));
-            let assumed = format!("{text}assume {};", known.collect::<Vec<_>>().join(", "));
-            let Some(open) = read(&[input(&assumed)], &resolve::Options::default()).open else {
-                return Err(format!("{assumed} is not read"));
-            };
-            let Ok(outcome) =
-                search(&open, Problem::new(&open.program, &open.analysis).goals, Plan::EXPLORE, &budget, &mut |_| ())
-            else {
-                return Err(format!("{assumed}: no answer"));
-            };
-            if outcome.answer.verdict == Verdict::Inconclusive {
-                continue;
-            }
-            if outcome.searched.cases.len() != 1 || outcome.answer.verdict != answer.verdict {
-                return Err(format!(
-                    "{assumed}: {} in place of {}",
-                    outcome.answer.verdict.name(),
-                    answer.verdict.name()
-                ));
-            }
-            tally.count("values assumed");
+            compare_with_assumed_values(&text, &open, &valuation, answer.verdict, &budget, tally)?;
         }
     }
+    Ok(())
+}
+
+/// Assumes the values of a valuation in the program `text`. Then there is one case, which must have this verdict.
+fn compare_with_assumed_values(
+    text: &str,
+    open: &Open,
+    valuation: &Valuation,
+    verdict: Verdict,
+    budget: &Budget,
+    tally: &mut Tally,
+) -> Result<(), String> {
+    let known = open.unknowns.constants.iter().map(|(name, _)| format!("?{name} == {}", valuation.constants[name]));
+    let assumed = format!("{text}assume {};", known.collect::<Vec<_>>().join(", "));
+    let Some(open) = read_open(&assumed) else {
+        return Err(format!("{assumed} is not read"));
+    };
+    let Ok(outcome) =
+        search(&open, Problem::new(&open.program, &open.analysis).goals, Plan::EXPLORE, budget, &mut |_| ())
+    else {
+        return Err(format!("{assumed}: no answer"));
+    };
+    if outcome.answer.verdict == Verdict::Inconclusive {
+        return Ok(());
+    }
+    if outcome.searched.cases.len() != 1 || outcome.answer.verdict != verdict {
+        return Err(format!("{assumed}: {} in place of {}", outcome.answer.verdict.name(), verdict.name()));
+    }
+    tally.count("values assumed");
     Ok(())
 }

@@ -13,62 +13,7 @@ impl Generator {
         self.relations[message].open = true;
         let source = self.relation("go", &[Type::Symbol], 0, true);
         let mut body = vec![self.positive(source, vec![variable("X")])];
-        let names: &[&str] = self.pick(&[&["a"][..], &["a", "b"], &["a", "b"], &["a", "b", "c"]]);
-        let kind = match (self.full(), self.once) {
-            (true, true) => self.below(8),
-            (true, false) => 3 + self.below(12),
-            (false, _) => 14,
-        };
-        match kind {
-            0..=5 => {
-                for name in names {
-                    let step = self.pick(&[1, 1, 2, 3]);
-                    self.fact(source, Some(&from), vec![symbol(name)], Some(step));
-                }
-            }
-            6 | 7 => {
-                for step in 1..=self.pick(&[2, 3]) {
-                    self.fact(source, Some(&from), vec![symbol("a")], Some(step));
-                }
-            }
-            8..=10 => {
-                self.fact(source, Some(&from), vec![symbol(names[0])], None);
-                let on = self.oscillator();
-                body.push(on);
-            }
-            11 => {
-                self.fact(source, Some(&from), vec![symbol("a")], Some(1));
-                self.relations[source].edb = false;
-                self.persist(source);
-                let (clock, last) = self.clock();
-                let number = variable("T");
-                body.push(self.positive(clock, vec![number.clone()]));
-                body.push(Literal::Compare(number, "<", int(last)));
-            }
-            12 => {
-                self.fact(source, Some(&from), vec![symbol("a")], None);
-                let stop = self.relation("stop", &[], 0, false);
-                self.relations[stop].open = true;
-                let place = Place::At(Term::Constant(from.clone()));
-                let head = Atom { place, ..self.atom(stop, vec![]) };
-                let heard = self.positive(message, vec![variable("X")]);
-                self.rule(When::Async, head, vec![heard]);
-                if self.chance(70) {
-                    self.persist(stop);
-                }
-                body.push(self.negative(stop, vec![]));
-            }
-            13 => {
-                self.fact(source, Some(&from), vec![symbol(names[0])], Some(1));
-                self.persist(source);
-            }
-            _ => {
-                let names = if self.full() { &names[..1] } else { &names[..names.len().min(2)] };
-                for name in names {
-                    self.fact(source, Some(&from), vec![symbol(name)], None);
-                }
-            }
-        }
+        self.feed(source, &from, message, &mut body);
         let place = match self.below(10) {
             0 if self.model.hash => Place::Everywhere,
             1 if from == to => Place::Here,
@@ -90,6 +35,67 @@ impl Generator {
                 self.persist(log);
             }
             _ => {}
+        }
+    }
+
+    /// Gives facts to the source of a channel at the node `from`. If the source is to send only in some steps, adds the
+    /// conditions to `body`, which is the body of the rule that sends `message`.
+    fn feed(&mut self, source: Id, from: &Constant, message: Id, body: &mut Vec<Literal>) {
+        let names: &[&str] = self.pick(&[&["a"][..], &["a", "b"], &["a", "b"], &["a", "b", "c"]]);
+        let kind = match (self.full(), self.once) {
+            (true, true) => self.below(8),
+            (true, false) => 3 + self.below(12),
+            (false, _) => 14,
+        };
+        match kind {
+            0..=5 => {
+                for name in names {
+                    let step = self.pick(&[1, 1, 2, 3]);
+                    self.fact(source, Some(from), vec![symbol(name)], Some(step));
+                }
+            }
+            6 | 7 => {
+                for step in 1..=self.pick(&[2, 3]) {
+                    self.fact(source, Some(from), vec![symbol("a")], Some(step));
+                }
+            }
+            8..=10 => {
+                self.fact(source, Some(from), vec![symbol(names[0])], None);
+                let on = self.oscillator();
+                body.push(on);
+            }
+            11 => {
+                self.fact(source, Some(from), vec![symbol("a")], Some(1));
+                self.relations[source].edb = false;
+                self.persist(source);
+                let (clock, last) = self.clock();
+                let number = variable("T");
+                body.push(self.positive(clock, vec![number.clone()]));
+                body.push(Literal::Compare(number, "<", int(last)));
+            }
+            12 => {
+                self.fact(source, Some(from), vec![symbol("a")], None);
+                let stop = self.relation("stop", &[], 0, false);
+                self.relations[stop].open = true;
+                let place = Place::At(Term::Constant(from.clone()));
+                let head = Atom { place, ..self.atom(stop, vec![]) };
+                let heard = self.positive(message, vec![variable("X")]);
+                self.rule(When::Async, head, vec![heard]);
+                if self.chance(70) {
+                    self.persist(stop);
+                }
+                body.push(self.negative(stop, vec![]));
+            }
+            13 => {
+                self.fact(source, Some(from), vec![symbol(names[0])], Some(1));
+                self.persist(source);
+            }
+            _ => {
+                let names = if self.full() { &names[..1] } else { &names[..names.len().min(2)] };
+                for name in names {
+                    self.fact(source, Some(from), vec![symbol(name)], None);
+                }
+            }
         }
     }
 
