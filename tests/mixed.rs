@@ -14,6 +14,7 @@ mod program;
 mod sampled;
 
 use crate::cli::invocation::{strings, with_input};
+use crate::seeds;
 use generate::Feature;
 use judge::Truth;
 use program::{CRASHED, Faults, NOWHERE, Program, Property, RESTARTED, RelationId, RuleKind, Storage, Term};
@@ -271,18 +272,14 @@ fn check(seed: u64, focus: Option<Feature>) -> Option<Report> {
     Some(report)
 }
 
-fn from_environment(name: &str, default: u64) -> u64 {
-    std::env::var(name).map_or(Ok(default), |number| number.parse()).expect("a number")
-}
-
 #[test]
 fn answers_are_those_of_a_plain_enumeration() {
-    let (first, count) = (from_environment("WATERSHED_SEED", 0), from_environment("WATERSHED_RANDOM", 500));
+    let count = seeds::count(500);
     let focus = std::env::var("WATERSHED_FOCUS").ok().map(|name| {
         let is_named = |feature: &Feature| format!("{feature:?}").eq_ignore_ascii_case(&name);
         Feature::ALL.into_iter().find(is_named).expect("a feature")
     });
-    let reports: Vec<Report> = (first..first + count).into_par_iter().filter_map(|seed| check(seed, focus)).collect();
+    let reports: Vec<Report> = seeds::range(count).into_par_iter().filter_map(|seed| check(seed, focus)).collect();
     let (compared, skipped) = (reports.len(), count as usize - reports.len());
     let open = reports.iter().filter(|report| report.open).count();
     println!("{compared} programs compared, {skipped} too large, {open} with an open question");
@@ -293,12 +290,8 @@ fn answers_are_those_of_a_plain_enumeration() {
     for (index, (case, _)) in reports.first().expect("a program that is small enough").cases.iter().enumerate() {
         let programs = reports.iter().filter(|report| report.cases[index].1).count();
         println!("{programs:>6}  {case}");
-        let per_mille = match case.as_str() {
-            "timely leaves no run" => 5,
-            _ if case.starts_with("verdict") => 50,
-            _ => 10,
-        };
-        rare.extend((programs * 1000 < compared * per_mille).then_some(case));
+        let percent = if case.starts_with("verdict") { 5 } else { 1 };
+        rare.extend((programs * 100 < compared * percent).then_some(case));
     }
     let failures: Vec<&str> = reports.iter().filter_map(|report| report.failures.first()).map(String::as_str).collect();
     assert!(failures.is_empty(), "{} programs get wrong answers\n\n{}", failures.len(), failures.join("\n\n"));

@@ -221,7 +221,8 @@ impl Generator {
             self.add_message(0);
             self.add_state();
         }
-        if self.chance(10) {
+        // A node that never rests leaves no timely run.
+        if self.chance(if self.has(Feature::Timely) { 25 } else { 10 }) {
             self.add_blinker();
         }
         self.add_feedback();

@@ -1,6 +1,6 @@
 //! Random runs alone must be real, refute only what the enumeration refutes, and refute most of that.
 
-use super::{MAX_TRANSITIONS, from_environment, generate, has_undefined_rows, holds, is_confluent, judge};
+use super::{MAX_TRANSITIONS, generate, has_undefined_rows, holds, is_confluent, judge};
 use crate::sampling::runs_only;
 use dedalus::program::{Order, Program, resolve};
 use dedalus::syntax::load::Input;
@@ -76,8 +76,8 @@ fn check(seed: u64) -> Option<Vec<bool>> {
 
 #[test]
 fn random_runs_are_real_and_find_most_counterexamples() {
-    let (first, count) = (from_environment("WATERSHED_SEED", 0), from_environment("WATERSHED_RANDOM", 200));
-    let goals: Vec<bool> = (first..first + count).into_par_iter().filter_map(check).flatten().collect();
+    let count = crate::seeds::count(200);
+    let goals: Vec<bool> = crate::seeds::range(count).into_par_iter().filter_map(check).flatten().collect();
     let found = goals.iter().filter(|&&is_found| is_found).count();
     println!("random runs find {found} of {} counterexamples", goals.len());
     assert!(goals.len() as u64 * 4 >= count && found * 10 >= goals.len() * 9, "{found} of {}", goals.len());
