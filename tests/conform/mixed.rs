@@ -308,6 +308,9 @@ fn check(text: &str, faults: resolve::Faults, seed: u64) -> Vec<&'static str> {
             Conformance::Refused { logged, .. } => ("refused", *logged, false),
             Conformance::Open { is_explained, .. } => {
                 assert!(is_altered || *is_explained || !options.complete, "a complete log is open: {}", case());
+                if !is_altered && !is_explained {
+                    println!("no run found within the limit: {}", case());
+                }
                 found.push(if is_altered || *is_explained { "inconclusive" } else { "no run found within the limit" });
                 continue;
             }
@@ -329,29 +332,33 @@ fn check(text: &str, faults: resolve::Faults, seed: u64) -> Vec<&'static str> {
     found
 }
 
-fn campaign(programs: u64, program: impl Fn(u64) -> (String, resolve::Faults) + Sync) -> BTreeMap<&'static str, u64> {
-    let number = |name, default| std::env::var(name).map_or(default, |text| text.parse().expect("a number"));
-    let (first, programs) = (number("WATERSHED_SEED", 0), number("WATERSHED_RANDOM", programs));
+/// Checks the first `size` seeds, unless the environment names others. `known` lists those of them for whose true log the search
+/// finds no run within its limit. Among further seeds, which nobody has examined, that may happen to 2 %.
+fn campaign(
+    size: u64,
+    known: &[u64],
+    program: impl Fn(u64) -> (String, resolve::Faults) + Sync,
+) -> BTreeMap<&'static str, u64> {
+    let programs = crate::seeds::count(size);
     let check = |seed| {
         let (text, faults) = program(seed);
-        check(&text, faults, seed)
+        check(&text, faults, seed).into_iter().map(move |case| (seed, case))
     };
+    let cases: Vec<(u64, &str)> = crate::seeds::range(programs).into_par_iter().flat_map_iter(check).collect();
     let mut counts = BTreeMap::new();
-    (first..first + programs)
-        .into_par_iter()
-        .flat_map(check)
-        .collect::<Vec<_>>()
-        .into_iter()
-        .for_each(|case| *counts.entry(case).or_default() += 1);
+    cases.iter().for_each(|(_, case)| *counts.entry(*case).or_default() += 1);
     println!("{programs} programs: {counts:?}");
-    // The search for a log without all messages is exponential.
-    assert!(counts.get("no run found within the limit") <= Some(&(programs / 50)), "{counts:?}");
+    let open = cases.iter().filter(|(_, case)| *case == "no run found within the limit").map(|(seed, _)| *seed);
+    let (examined, further): (Vec<u64>, Vec<u64>) = open.partition(|&seed| seed < size);
+    let expected: Vec<u64> = crate::seeds::range(programs).filter(|seed| known.contains(seed)).collect();
+    assert_eq!(examined, expected, "the seeds whose true logs stay open");
+    assert!(further.len() as u64 <= programs / 50, "too many true logs stay open: {further:?}");
     counts
 }
 
 #[test]
 fn logs_with_faults_and_restrictions_are_explained_as_by_a_plain_search() {
-    let counts = campaign(700, crate::mixed::text_and_faults);
+    let counts = campaign(700, &[], crate::mixed::text_and_faults);
     let enough = [("accepted", 300), ("refused", 40), ("violated", 40), ("the same line", 60)];
     assert!(enough.iter().all(|(case, least)| counts.get(case) >= Some(least)), "{counts:?}");
 }
@@ -379,7 +386,7 @@ const PARTS: [&str; 16] = [
 
 #[test]
 fn logs_of_programs_that_notice_each_step_are_explained_as_by_a_plain_search() {
-    let counts = campaign(400, |seed| {
+    let counts = campaign(400, &[], |seed| {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let mut text = String::from(
             "nodes a, b; event go, tick; peer(#a, b); peer(#b, a); keep met, alone, pair; off()@next :- tick();\n\
