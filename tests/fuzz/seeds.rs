@@ -19,7 +19,7 @@ pub fn stored(directory: &Path) -> Vec<Vec<u8>> {
 /// Returns inputs for a target that are made from the programs of the benchmarks.
 pub fn fresh(target: Target) -> Vec<Vec<u8>> {
     let mut programs = Vec::new();
-    let mut pending = vec![home().join("../benchmarks/programs")];
+    let mut pending = vec![home().join("../../benchmarks/programs")];
     while let Some(directory) = pending.pop() {
         for path in files(&directory) {
             if path.is_dir() {
@@ -29,6 +29,7 @@ pub fn fresh(target: Target) -> Vec<Vec<u8>> {
             }
         }
     }
+    assert!(!programs.is_empty(), "the programs of the benchmarks are missing");
     match target {
         Target::Classify | Target::Check => programs.into_iter().map(String::into_bytes).collect(),
         Target::Replay => programs.iter().flat_map(|program| with_witness(program)).collect(),
