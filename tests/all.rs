@@ -2,6 +2,7 @@
 //! The tests also run in parallel.
 //!
 //! `cargo test syntax::` runs the tests of `syntax.rs`.
+#![allow(clippy::disallowed_methods, clippy::disallowed_types, clippy::print_stdout, clippy::print_stderr)]
 
 mod analysis;
 mod answer_sets;

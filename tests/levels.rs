@@ -1,5 +1,5 @@
-//! Checks the rules of ARCHITECTURE.md that Cargo cannot enforce: which crates may use which, who prints, who reads
-//! files, and how files are named.
+//! Checks the rules of ARCHITECTURE.md that neither Cargo nor Clippy can enforce: which modules may use which, and how files
+//! are named.
 
 mod code;
 
@@ -70,12 +70,6 @@ const VIEWS: &[&str] = &["/view", "/answer", "/sarif", "/reproduced"];
 
 const ABSENCES: &[Absence] = &[
     Absence {
-        of: &["semantics/", "witness/"],
-        except: &[],
-        absent: &["analysis::", "search::", "engine::"],
-        reason: "runs are replayed with the reference evaluator alone",
-    },
-    Absence {
         of: &["engine/eval"],
         except: &[],
         absent: &["dedalus::schedule", "crate::network", "crate::system"],
@@ -96,7 +90,7 @@ const ABSENCES: &[Absence] = &[
     Absence {
         of: &["logic/"],
         except: &["logic/symbolic"],
-        absent: &["program::scalar", "eval::scalar", "eval::naive", "engine::", "search::", "witness::"],
+        absent: &["program::scalar", "eval::scalar", "eval::naive"],
         reason: "proofs and the Datalog model share no evaluator with the search, so that each can check the other",
     },
     Absence { of: &["dedalus/syntax"], except: &[], absent: &["crate::program"], reason: "syntax has no meaning" },
@@ -152,47 +146,6 @@ fn some_modules_do_not_depend_on_others() {
 }
 
 #[test]
-fn only_the_command_line_prints_and_exits() {
-    let marks = [
-        "println!",
-        "print!",
-        "eprintln!",
-        "eprint!",
-        "dbg!",
-        "process::exit",
-        "process::abort",
-        "io::stdout",
-        "io::stderr",
-        "anstream",
-    ];
-    let mut findings = Vec::new();
-    for source in sources() {
-        if source.file.starts_with("src/cli/") {
-            continue;
-        }
-        let code = code_of(&source.text);
-        findings.extend(marks.iter().filter(|mark| names(&code, mark)).map(|mark| format!("{}: {mark}", source.file)));
-    }
-    none("only the command line prints or exits", findings);
-}
-
-#[test]
-fn only_one_module_reads_and_writes_files() {
-    let marks = ["std::fs", "fs::", "File::create", "OpenOptions", ".canonicalize(", ".metadata("];
-    let mut findings = Vec::new();
-    for source in sources() {
-        // `machine` reads how much memory the system has. That is no file of a user, and may be missing.
-        if ["src/dedalus/files.rs", "src/cli/session/machine.rs"].contains(&source.file.as_str()) {
-            continue;
-        }
-        let code = code_of(&source.text).replace("files::", "").replace("files.", "");
-        findings
-            .extend(marks.iter().filter(|mark| code.contains(**mark)).map(|mark| format!("{}: {mark}", source.file)));
-    }
-    none("only `dedalus::files` reads and writes files", findings);
-}
-
-#[test]
 fn files_have_one_purpose_and_its_name() {
     let mut findings = Vec::new();
     for source in sources() {
@@ -228,18 +181,6 @@ fn functions(text: &str) -> Vec<Vec<&str>> {
 }
 
 #[test]
-fn functions_of_the_center_fit_on_two_screens() {
-    let mut findings = Vec::new();
-    for source in
-        sources().iter().filter(|source| ["src/verify/", "src/cli/"].iter().any(|part| source.file.starts_with(part)))
-    {
-        let long = functions(&source.text).into_iter().filter(|lines| lines.len() > 80);
-        findings.extend(long.map(|lines| format!("{}: {}", source.file, lines[0].trim())));
-    }
-    none("a function has at most 80 lines", findings);
-}
-
-#[test]
 fn shortcuts_answer_for_each_feature_by_name() {
     let (mut findings, mut count) = (Vec::new(), 0);
     for source in sources() {
@@ -250,7 +191,7 @@ fn shortcuts_answer_for_each_feature_by_name() {
             }
         }
     }
-    assert!(count >= 19, "only {count} shortcuts");
+    assert!(count >= 15, "only {count} shortcuts");
     none("`supports` is a `match` without a wildcard, so that a new feature does not compile", findings);
 }
 

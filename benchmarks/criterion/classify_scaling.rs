@@ -2,6 +2,7 @@
 //!
 //! Each time is that of the fastest of several runs, because other programs on the machine can only add time. The
 //! command fails if the time per rule of the largest program is at least three times that of the smallest.
+#![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::print_stderr)]
 
 #[path = "../generators/family.rs"]
 mod family;

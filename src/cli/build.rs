@@ -1,4 +1,5 @@
 //! Embeds the artifacts of `reproduce`, and links the binaries with the Z3 library if the feature `z3` is enabled.
+#![expect(clippy::disallowed_methods, reason = "a build script is not part of the tool")]
 
 use std::path::Path;
 
@@ -46,6 +47,5 @@ fn embed_artifacts() -> std::io::Result<()> {
     }
     entries.sort_unstable();
     let out = std::env::var_os("OUT_DIR").expect("cargo sets `OUT_DIR`");
-    #[allow(clippy::disallowed_methods)]
     std::fs::write(Path::new(&out).join("artifacts.rs"), format!("&[{}]", entries.concat()))
 }

@@ -2,6 +2,7 @@
 //!
 //! A write replaces the whole file or leaves it unchanged. Every call that can fail goes through [`access`], so that a
 //! test can make each call fail in turn (`tests/cli/file_errors.rs`).
+#![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "this is the module for files")]
 
 use std::ffi::OsString;
 use std::fs::{self, Metadata, OpenOptions};

@@ -1,4 +1,5 @@
 //! Copies the Z3 library to where cargo looks for it when it runs tests and examples in the documentation.
+#![expect(clippy::disallowed_methods, reason = "a build script is not part of the tool")]
 
 use std::io;
 use std::path::Path;

@@ -3,6 +3,7 @@
 //! A child process does the work, and this process supervises it. The reason is that a stack overflow, exhausted memory
 //! or a hang ends the whole process. The child writes each input to a file before it runs it. If the child fails, that
 //! file is moved to `tests/fuzz/crashes/`, and the exit code is 1.
+#![allow(clippy::disallowed_methods, clippy::disallowed_types, clippy::print_stdout, clippy::print_stderr)]
 
 mod campaign;
 mod commands;

@@ -2,6 +2,7 @@
 //! and the number of rounds until the system stabilizes.
 //!
 //! `cargo run --release --example coordination_cost`
+#![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::print_stderr)]
 
 #[path = "../coordination.rs"]
 mod coordination;

@@ -1,4 +1,5 @@
 //! How much memory the machine or container has, according to Linux.
+#![expect(clippy::disallowed_methods, reason = "the files of the system are not those of a user, and may be missing")]
 
 use std::fs;
 use std::path::Path;
