@@ -30,10 +30,11 @@ help:
 setup:
 	@.ci/setup --answer-sets
 
+# The demo does not search on several machines, so it saves the time to compile `timely`.
 demo:
 	@.ci/setup
 	@echo "building …"
-	@$(CARGO) build $(OPTIONS) --quiet
+	@$(CARGO) build --locked --quiet --no-default-features $$([ -s .z3/options ] || echo --features z3)
 	@docs/demo.sh
 
 build:

@@ -44,6 +44,7 @@ pub struct ClusterOptions {
 
 /// The processes and workers that share a search.
 #[derive(Debug, Clone)]
+#[cfg_attr(not(feature = "timely"), expect(dead_code, reason = "this build only refuses a shape"))]
 pub struct Shape {
     /// The number of workers in each process.
     pub workers: usize,
