@@ -341,6 +341,7 @@ pub fn main(arguments: Vec<OsString>, meter: Meter) -> Exit {
 }
 
 /// Prints a panic as an internal error: no input may cause one.
+#[expect(clippy::disallowed_methods, reason = "a panic has no session to print it")]
 pub fn panic_report(panic: &std::panic::PanicHookInfo<'_>) {
     if checkpoint::is_resuming() {
         return;

@@ -37,7 +37,7 @@ pub struct Effort {
 #[derive(Debug)]
 pub enum Refuted {
     /// The axioms have no model.
-    Refuted(Refutation),
+    Unsatisfiable(Refutation),
     /// The solver has a model that violates no instance up to the maximum cost.
     Saturated(Picture),
     /// The work is used up. This is the last model, if there was one.
@@ -238,7 +238,7 @@ pub fn refute(parts: Vec<(Vec<Axiom>, u64)>, effort: Effort, budget: &Budget) ->
         work += attempt.work() - before;
         match (answer, attempt.picture.take()) {
             (Some(Answer::Impossible), _) => {
-                return (Refuted::Refuted(Refutation::new(attempt.axioms, attempt.instances)), work);
+                return (Refuted::Unsatisfiable(Refutation::new(attempt.axioms, attempt.instances)), work);
             }
             (Some(Answer::Possible), Some(picture)) if at == parts.len() => return (Refuted::Saturated(picture), work),
             (Some(Answer::Possible), _) => {}

@@ -93,7 +93,7 @@ fn integral(open: &Open) -> BTreeSet<String> {
 }
 
 /// Reads a program. Returns `None` unless it is valid and has unknown inputs.
-fn read_open(text: &str) -> Option<Open> {
+fn read_open(text: &str) -> Option<Box<Open>> {
     let input = Input::Text { name: "p.ded".to_string(), text: text.to_string() };
     read(&[input], &resolve::Options::default()).open
 }

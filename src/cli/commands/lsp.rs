@@ -26,6 +26,7 @@ pub struct Arguments {
 }
 
 /// Runs `watershed lsp` until the editor ends the session.
+#[expect(clippy::disallowed_methods, reason = "the editor reads standard output")]
 pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
     let Arguments { max_memory, timeout, analyze, .. } = arguments.clone();
     let resources = ResourceOptions { max_memory: Some(max_memory.clone()), timeout: Some(timeout.clone()) };

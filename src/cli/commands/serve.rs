@@ -76,6 +76,7 @@ fn texts(arguments: &Arguments, session: &mut Session) -> Option<Vec<(String, St
     Some(texts)
 }
 
+#[expect(clippy::disallowed_methods, reason = "this only asks whether a person is watching")]
 fn serve(
     arguments: &Arguments,
     files: &[(String, String)],

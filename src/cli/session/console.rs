@@ -1,4 +1,5 @@
 //! Writes to standard output and standard error: color, width, and readers that close the stream.
+#![expect(clippy::disallowed_methods, reason = "this is the module that prints")]
 
 use clap::ValueEnum;
 use dedalus::escape;

@@ -6,6 +6,7 @@
 //!
 //! The command holds the lock of [`Output`] while it writes an answer or a file, and so does the watchdog. So no output
 //! is cut or printed twice.
+#![expect(clippy::disallowed_methods, reason = "the watchdog prints when a command does not")]
 
 use crate::commands::{Exit, Meter};
 use crate::session::console::Verbosity;

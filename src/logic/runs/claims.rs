@@ -225,7 +225,7 @@ impl<'p> Prover<'p> {
         let outcome = self.refute(self.parts(claim, &self.query(claim, hypotheses, Extent::Near)), effort);
         self.entries[claim].tried = (effort.work, self.proved().count());
         self.entries[claim].picture = match outcome {
-            Refuted::Refuted(refutation) => return Some(refutation),
+            Refuted::Unsatisfiable(refutation) => return Some(refutation),
             Refuted::Saturated(picture) => Some((picture, true)),
             Refuted::Exhausted(picture) => picture.map(|picture| (picture, false)),
         }

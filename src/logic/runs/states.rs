@@ -153,7 +153,7 @@ impl Prover<'_> {
         let axioms = self.axioms(system, &|at| &candidates[at], part, given);
         let outcome = self.refute(vec![(axioms, 1)], Effort { depth: 400, ..self.effort(32) });
         match outcome {
-            Refuted::Refuted(mut refutation) => {
+            Refuted::Unsatisfiable(mut refutation) => {
                 self.work += refutation.trim(self.effort(32).work, self.budget);
                 Ok(refutation)
             }

@@ -168,7 +168,7 @@ pub fn check_run(task: Task<'_>, seed: u64, work: u64) -> Option<Result<(), Stri
             .map(|axiom| Axiom { is_lazy: false, cost: axiom.cost / 4, ..axiom })
             .collect();
         Some(match prover.refute(vec![(axioms, 1)], Effort { work, depth: 16 }) {
-            Refuted::Refuted(mut refutation) => {
+            Refuted::Unsatisfiable(mut refutation) => {
                 refutation.trim(work, &budget);
                 Err(refutation.script())
             }

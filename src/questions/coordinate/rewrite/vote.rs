@@ -57,22 +57,7 @@ pub(super) fn voted(context: &RewriteContext<'_>, group: usize, writer: &mut Wri
     body.extend(waiting.iter().map(|waiting| no("N", waiting, &[])));
     writer.rule(at("N", &idle, &[]), Suffix::Now, &body);
 
-    let mut sizes = Vec::new();
-    for (number, &channel) in (1..).zip(members) {
-        let columns = context.columns(channel);
-        let [size, any, message] = ["size", "any", "msg"].map(|part| context.part(channel, part));
-        let rest: String = columns.iter().map(|column| format!(", {column}")).collect();
-        let count = if columns.is_empty() { "count<L>".to_string() } else { format!("count<L; {}>", &rest[2..]) };
-        let named: Vec<&str> = std::iter::once("L").chain(columns.iter().map(String::as_str)).collect();
-        writer.rule(at("N", &size, &[&count]), Suffix::Now, &[at("N", &message, &named)]);
-        let anything: Vec<&str> = std::iter::once("_").chain(columns.iter().map(|_| "_")).collect();
-        writer.rule(at("N", &any, &[]), Suffix::Now, &[at("N", &message, &anything)]);
-        writer.rule(at("N", &size, &["0"]), Suffix::Now, &[at("N", &everyone, &["_"]), no("N", &any, &[])]);
-        sizes.push((size, format!("K{number}")));
-    }
-    let body: Vec<GeneratedLiteral> = sizes.iter().map(|(size, column)| at("N", size, &[column])).collect();
-    let sum = sizes.iter().map(|(_, column)| column.as_str()).collect::<Vec<_>>().join(" + ");
-    writer.rule(at("N", &received, &[&sum]), Suffix::Now, &body);
+    count_received(context, members, &received, writer);
 
     let leads = [at("F", &walk.first, &["F"]), at("F", &everyone, &["N"])];
     writer.rule(at("N", &ask, &["-1"]), Suffix::Async, &[leads[0].clone(), leads[1].clone(), no("F", &begun, &[])]);
@@ -115,4 +100,25 @@ pub(super) fn voted(context: &RewriteContext<'_>, group: usize, writer: &mut Wri
     writer.rule(at("F", &ended, &[]), Suffix::Next, &end);
     writer.keep(&ended, &[]);
     writer.keep(&over, &[]);
+}
+
+/// Writes the rules for `received`, the number of messages of these channels that a node has received.
+fn count_received(context: &RewriteContext<'_>, members: &[usize], received: &str, writer: &mut Writer<'_>) {
+    let everyone = writer.everyone();
+    let mut sizes = Vec::new();
+    for (number, &channel) in (1..).zip(members) {
+        let columns = context.columns(channel);
+        let [size, any, message] = ["size", "any", "msg"].map(|part| context.part(channel, part));
+        let rest: String = columns.iter().map(|column| format!(", {column}")).collect();
+        let count = if columns.is_empty() { "count<L>".to_string() } else { format!("count<L; {}>", &rest[2..]) };
+        let named: Vec<&str> = std::iter::once("L").chain(columns.iter().map(String::as_str)).collect();
+        writer.rule(at("N", &size, &[&count]), Suffix::Now, &[at("N", &message, &named)]);
+        let anything: Vec<&str> = std::iter::once("_").chain(columns.iter().map(|_| "_")).collect();
+        writer.rule(at("N", &any, &[]), Suffix::Now, &[at("N", &message, &anything)]);
+        writer.rule(at("N", &size, &["0"]), Suffix::Now, &[at("N", &everyone, &["_"]), no("N", &any, &[])]);
+        sizes.push((size, format!("K{number}")));
+    }
+    let body: Vec<GeneratedLiteral> = sizes.iter().map(|(size, column)| at("N", size, &[column])).collect();
+    let sum = sizes.iter().map(|(_, column)| column.as_str()).collect::<Vec<_>>().join(" + ");
+    writer.rule(at("N", received, &[&sum]), Suffix::Now, &body);
 }
