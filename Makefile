@@ -14,7 +14,7 @@ PEERS = benchmarks/peers/target/release
 .PHONY: help demo setup build install dist lint test quick browser book fuzz test-all bench
 
 help:
-	@echo "make demo      build watershed and run an example (four to five minutes)"
+	@echo "make demo      build watershed and run an example (about three minutes)"
 	@echo "make install   install the watershed command"
 	@echo "make quick     run the fast tests, for example after a change in the engine (about 2 minutes)"
 	@echo "make test      run all tests, with fixed seeds"
