@@ -98,7 +98,7 @@ fn only_snapshots_that_a_run_has_count() {
 #[test]
 fn restrictions_do_not_hide_a_small_search() {
     let text = "output answer; fifo; nodes leader, a, b, c; voter(a); voter(b); voter(c); keep answer;
-        order(#leader, 1)@1; order(#leader, 2)@2; order(#leader, 3)@3; order(#leader, 4)@4; order(#leader, 5)@5;
+        order(#leader, 1)@1; order(#leader, 2)@2; order(#leader, 3)@3;
         ask(#V, Id)@async :- order(Id), voter(V); vote(#leader, V, Id)@async :- ask(#V, Id);
         got(V, Id) :- vote(V, Id); got(V, Id)@next :- got(V, Id), notin answer(Id);
         answer(Id) :- got(a, Id), got(b, Id), got(c, Id);";

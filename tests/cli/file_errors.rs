@@ -28,7 +28,7 @@ const COMMANDS: [&str; 15] = [
 ];
 
 /// A command that is long enough to save two searches in one file. Only calls that no earlier command makes fail here.
-const LONG: &str = "explore long.ded --max-states 150000 --checkpoint %long.search --checkpoint-every 0";
+const LONG: &str = "explore long.ded --no-reduction --max-states 150000 --checkpoint %long.search --checkpoint-every 0";
 
 /// Creates the files that the commands need.
 fn prepare(at: &Path) {
@@ -38,7 +38,9 @@ fn prepare(at: &Path) {
     let items: String = (0..8).map(|x| format!("item(#s, m{x})@1;")).collect();
     let recording = "output before; nodes s, r; msg(#r, X)@async :- item(#s, X); got(X) :- msg(X); got(X)@next :- got(X);\
         old(X)@next :- got(X); before(X, Y) :- old(X), msg(Y), notin old(Y); before(X, Y)@next :- before(X, Y);";
-    file(at, "long.ded", &format!("{recording}{items}"));
+    // A message that is sent forever makes the search start over.
+    let pump = "again(#s)@async :- before(m0, m1), before(m1, m2);";
+    file(at, "long.ded", &format!("{recording}{items}{pump}"));
     file(at, "prices.toml", "rounds = 10\n");
     file(at, "hosts", "localhost:1\n");
     file(at, "secret", "a secret of some length\n");
