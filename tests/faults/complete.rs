@@ -242,8 +242,8 @@ fn small_random_programs() {
         let program = program(&text);
         let small = program.nodes.len() == 2;
         let (eot, eff, crashes) = if small { (4, 3, seed as usize % 2) } else { (4, 2, seed as usize % 2) };
-        let crash_mode = if seed % 5 == 0 { CrashMode::Stops } else { CrashMode::LosesSends };
-        let rule = if seed % 3 == 0 { VerdictRule::Baseline } else { VerdictRule::Invariant };
+        let crash_mode = if seed.is_multiple_of(5) { CrashMode::Stops } else { CrashMode::LosesSends };
+        let rule = if seed.is_multiple_of(3) { VerdictRule::Baseline } else { VerdictRule::Invariant };
         let specification = Specification { eot, eff, crashes, crash_mode };
         let outcome = compare(&program, specification, rule)
             .unwrap_or_else(|error| panic!("{error}\n{seed}: {text}\n{specification:?} {rule:?}"));
