@@ -30,7 +30,7 @@ fn reclaimed(text: &str, faults: [u32; 2], mutation: Option<Mutation>) -> Answer
     let (read, trees) = read(text);
     let (program, analysis) = read.program.unwrap_or_else(|| panic!("{text}\n{:?}", read.diagnostics));
     let options = Options { faults, instance: Default::default(), mutation };
-    let budget = Budget { max_states: 10_000, ..Budget::default() };
+    let budget = Budget { max_states: 100_000, ..Budget::default() };
     attempt(&program, &analysis, &trees, options, &budget, &mut |_| ()).expect("no rule fails")
 }
 
