@@ -8,7 +8,7 @@ SEED := $(strip $(shell od -An -N4 -tu4 /dev/urandom))
 RANDOMIZED = WATERSHED_SEED=$(SEED) PROPTEST_RNG_SEED=$(SEED) WATERSHED_RANDOM=$(RANDOM_PROGRAMS)
 # What `.ci/setup` found out: without the Z3 library, cargo builds without Z3.
 OPTIONS = --locked $$(cat .z3/options)
-FUZZ = $(CARGO) run $(OPTIONS) --example fuzz --
+FUZZ = $(CARGO) run $(OPTIONS) --profile test --example fuzz --
 PEERS = benchmarks/peers/target/release
 
 .PHONY: help demo setup build install dist lint test quick browser book fuzz test-all bench
