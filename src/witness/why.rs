@@ -3,7 +3,7 @@
 //! A *claim* says that a fact holds in a step, or that no fact of a pattern holds. A fact that holds has one of these
 //! explanations:
 //!
-//! - a rule derives it, from facts of the lowest rank ([`crate::provenance::moment`]),
+//! - a rule derives it, from facts of the lowest rank (`provenance::moment`),
 //! - a message delivered it, and a rule sent that message,
 //! - an inductive rule derived it in the previous step of the node,
 //! - the program text gives it, or it is an input from a `may` rule,
