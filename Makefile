@@ -5,7 +5,7 @@ CARGO ?= cargo
 RANDOM_PROGRAMS ?= 200000
 # The seed of `test-all`, which is new each time. `make test-all SEED=N` repeats a run.
 SEED := $(strip $(shell od -An -N4 -tu4 /dev/urandom))
-RANDOMIZED = WATERSHED_SEED=$(SEED) PROPTEST_RNG_SEED=$(SEED) WATERSHED_RANDOM=$(RANDOM_PROGRAMS)
+RANDOMIZED = WATERSHED_FULL=1 WATERSHED_SEED=$(SEED) PROPTEST_RNG_SEED=$(SEED) WATERSHED_RANDOM=$(RANDOM_PROGRAMS)
 # What `.ci/setup` found out: without the Z3 library, cargo builds without Z3.
 OPTIONS = --locked $$(cat .z3/options)
 FUZZ = $(CARGO) run $(OPTIONS) --profile test --example fuzz --

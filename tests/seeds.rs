@@ -1,5 +1,5 @@
-//! The seeds of the tests that generate random programs. By default, each run of the tests checks the same programs.
-//! `make test-all` sets both variables below to check other programs, and more of them.
+//! Which cases the tests check. `make test` checks a sample of each slow campaign, and the same one each time.
+//! `make test-all` sets the three variables below to check everything, with other random programs and more of them.
 //!
 //! proptest has its own seed, `PROPTEST_RNG_SEED`, whose default is in `.cargo/config.toml`.
 
@@ -23,4 +23,20 @@ pub fn count(default: u64) -> u64 {
 /// Returns `count` consecutive seeds, from the [`first`] one on.
 pub fn range(count: u64) -> Range<u64> {
     first()..first() + count
+}
+
+/// Returns whether slow campaigns run in full, which `WATERSHED_FULL` asks for. So does `WATERSHED_BLESS`, because it has to
+/// rewrite every expected output.
+pub fn is_full() -> bool {
+    ["WATERSHED_FULL", "WATERSHED_BLESS"].iter().any(|name| std::env::var_os(name).is_some())
+}
+
+/// Returns the size of a campaign: that of its sample, or its [full](is_full) size.
+pub fn size<T>(sample: T, full: T) -> T {
+    if is_full() { full } else { sample }
+}
+
+/// Returns one item in `stride`, starting with the first, or all items if campaigns run in [full](is_full).
+pub fn sample<T>(items: impl IntoIterator<Item = T>, stride: usize) -> Vec<T> {
+    items.into_iter().step_by(size(stride, 1)).collect()
 }
