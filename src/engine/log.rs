@@ -19,6 +19,7 @@ use guide::LogGuide;
 pub use guide::Strategy;
 use search::best_first::Frontier;
 use search::explore::Progress;
+use search::sorting::InsertAll;
 use semantics::budget::{Bound, Budget};
 use semantics::log::{LoggedStep, Options};
 use std::collections::BTreeSet;
@@ -115,7 +116,7 @@ impl<'a> Search<'a> {
             let done = self.frontier.states().map(|state| state.at(node).done).max()?;
             lines.of_node(node, done).map(|index| index as usize)
         };
-        Vec::from_iter(self.guide.system.program.node_ids().filter_map(first).collect::<BTreeSet<_>>())
+        Vec::from_iter(self.guide.system.program.node_ids().filter_map(first).insert_all::<BTreeSet<_>>())
     }
 
     /// Returns up to three runs that explain everything before the first unexplained step, and then attempt it. Those with

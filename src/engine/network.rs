@@ -237,7 +237,7 @@ impl Buffers {
         if total.is_none_or(|total| total > self.max_deliveries) {
             return Err(Stop::Bound(Bound::Transitions));
         }
-        debug_assert!((self.marked_contents(buffer).zip(&options)).all(|((fact, copies), options)| forced(fact)
+        assert!((self.marked_contents(buffer).zip(&options)).all(|((fact, copies), options)| forced(fact)
             || copies == DELIVERED
             || options.len() == self.ways(copies)));
         let mut digits = vec![0usize; options.len()];
@@ -273,7 +273,7 @@ impl Buffers {
         let start = self.deliveries.len();
         self.deliveries.push(Delivery { inbox: self.inboxes.intern(&[]), rest: buffer });
         let contents: Vec<(u32, Copies)> = self.contents(buffer).collect();
-        debug_assert!(self.once.get(kind).is_none_or(FxHashSet::is_empty));
+        assert!(self.once.get(kind).is_none_or(FxHashSet::is_empty));
         for (at, &(fact, copies)) in contents.iter().enumerate() {
             // ω stands for more than the cap, so one copy less is ω or the cap.
             let mut lefts = if copies == OMEGA { vec![OMEGA, self.cap] } else { vec![copies - 1] };

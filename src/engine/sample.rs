@@ -20,6 +20,7 @@ use dedalus::schedule::Schedule;
 use draw::{Climate, Focus, Random, Walk};
 use run::{Event, Run};
 use rustc_hash::FxHashMap;
+use search::sorting::SharedSort;
 use search::system::Stop;
 use semantics::budget::{Bound, Budget};
 use starts::Starts;
@@ -317,7 +318,7 @@ fn ending(run: &mut Run<'_>, stem: usize) -> Result<Ending, Stop> {
             inputs.push((node, run.system.steps.fact_id(&input)));
         }
     }
-    inputs.sort_by_key(|&(node, _)| node);
+    inputs.shared_sort_by_key(|&(node, _)| node);
     Ok((run.ultimate(stem)?, inputs))
 }
 

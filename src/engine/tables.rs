@@ -31,6 +31,7 @@ use renaming::Renaming;
 use search::checkpoint::{Checkpoints, Reader, Writer};
 use search::cover::{Cover, Monotone as _, Shards, Store};
 use search::explore::{Progress, Saving, Supervisor};
+use search::sorting::InsertAll;
 use search::system::{Stop, System as _};
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
@@ -171,7 +172,7 @@ impl<'p> TableSearch<'p> {
         match fetched {
             Ok(words) => {
                 let width = self.system().width();
-                self.words = states.into_iter().zip(words.chunks_exact(width).map(<[u32]>::to_vec)).collect();
+                self.words = states.into_iter().zip(words.chunks_exact(width).map(<[u32]>::to_vec)).insert_all();
                 end
             }
             Err(bound) => {

@@ -7,6 +7,7 @@ pub mod best_first;
 pub mod checkpoint;
 pub mod cover;
 pub mod explore;
+pub mod sorting;
 pub mod system;
 pub mod ultimate;
 pub mod words;

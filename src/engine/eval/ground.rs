@@ -24,6 +24,7 @@ use circuit::Circuit;
 pub use circuit::Numbered;
 use dedalus::program::{Fact, NodeId, Program, RelationId, RuleKind};
 use instances::{AtomId, Instances, instances};
+use search::sorting::SharedSort;
 use semantics::budget::Budget;
 use serde::{Deserialize, Serialize};
 use simplify::simplify;
@@ -256,7 +257,7 @@ impl Numbering {
         let addressed = |atom: AtomId| (instances.atoms[atom as usize].0, number(atom));
         let mut messages: Vec<(NodeId, u32)> =
             here.iter().filter(|rule| rule.kind == RuleKind::Async).map(|rule| addressed(rule.head)).collect();
-        messages.sort_unstable();
+        messages.shared_sort();
         messages.dedup();
         let message = |atom| messages.binary_search(&addressed(atom)).map_or(0, |at| at as u32);
         let rules = here.iter().map(|rule| Numbered {
@@ -270,14 +271,14 @@ impl Numbering {
         let circuit = Circuit::new(self.atoms[at].len(), self.carried[at], messages.len(), held, &rules);
         let atoms: Vec<Fact> = self.atoms[at].iter().map(|&atom| instances.atoms[atom as usize].1.clone()).collect();
         let mut numbers: Vec<(Fact, u32)> = atoms.iter().cloned().zip(0..).collect();
-        numbers.sort_unstable();
+        numbers.shared_sort();
         let mut events: Vec<(u64, u32)> = instances
             .events
             .iter()
             .filter(|(atom, _)| instances.atoms[*atom as usize].0 == node)
             .map(|&(atom, step)| (step, number(atom)))
             .collect();
-        events.sort_unstable();
+        events.shared_sort();
         GroundNode { atoms, numbers, carried: self.carried[at], events, messages, rules, circuit }
     }
 }

@@ -24,6 +24,7 @@ use dedalus::program::{Fact, NodeId, Program, RelationId, Rule, RuleId, RuleKind
 use facts::Facts;
 use groups::Group;
 use rustc_hash::FxHashMap;
+use search::sorting::InsertAll;
 use search::words::{Map, Maps};
 use semantics::budget::Budget;
 use semantics::eval::naive::{self, Addressee, Key, Members};
@@ -137,8 +138,9 @@ impl<'p> Incremental<'p> {
         let mut readers = vec![Vec::new(); program.relations.len()];
         for (id, rule) in Self::own(rules, which) {
             let head = rule.head.relation.0 as usize;
-            let read = rule.positive.iter().map(|atom| atom.relation);
-            for relation in BTreeSet::from_iter(read.chain(rule.negative.iter().map(|atom| atom.relation))) {
+            let positive = rule.positive.iter().map(|atom| atom.relation);
+            let read: BTreeSet<_> = positive.chain(rule.negative.iter().map(|atom| atom.relation)).insert_all();
+            for relation in read {
                 readers[relation.0 as usize].push(id);
                 let is_on_cycle = components[relation.0 as usize].0 == components[head].0;
                 components[head].1 |= is_on_cycle && rule.kind == RuleKind::Deductive;

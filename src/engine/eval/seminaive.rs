@@ -21,6 +21,7 @@ use cells::Cells;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, Rule, RuleId, RuleKind};
 use join::Machine;
 use petgraph::graph::{DiGraph, NodeIndex};
+use search::sorting::InsertAll;
 use semantics::budget::Budget;
 use semantics::eval::{EvalError, LocalStep, RuntimeError, StepResult};
 use std::collections::BTreeSet;
@@ -156,9 +157,9 @@ impl LocalStep for SemiNaive {
         let ids = self.step_ids(node, &input)?;
         let fact = |id: &FactId| self.machine.table.get(*id).clone();
         Ok(StepResult {
-            derived: ids.derived.iter().map(fact).collect(),
-            next: ids.next.iter().map(fact).collect(),
-            sent: ids.sent.iter().map(|(node, id)| LocatedFact { node: *node, fact: fact(id) }).collect(),
+            derived: ids.derived.iter().map(fact).insert_all(),
+            next: ids.next.iter().map(fact).insert_all(),
+            sent: ids.sent.iter().map(|(node, id)| LocatedFact { node: *node, fact: fact(id) }).insert_all(),
         })
     }
 }

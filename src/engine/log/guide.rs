@@ -25,6 +25,7 @@ use crate::eval::store::FactId;
 use dedalus::program::{NodeId, Value};
 use rustc_hash::FxHashMap;
 use search::best_first::{Frontier, Guide};
+use search::sorting::{InsertAll, SharedSort};
 use semantics::budget::{Bound, Budget};
 use semantics::log::Ending;
 use std::cmp::Reverse;
@@ -101,7 +102,7 @@ impl Guide for LogGuide<'_> {
         let (state, lines) = (frontier.state(number).clone(), &self.system.lines.all);
         let (mut next, explained) = (Vec::from_iter(self.next(&state)), self.explained(&state));
         next.retain(|&logged| !self.system.options.ordered || lines[logged as usize].earlier <= explained);
-        next.sort_unstable_by_key(|&logged| lines[logged as usize].rank);
+        next.shared_sort_by_key(|&logged| lines[logged as usize].rank);
         let visit = &mut Visit { frontier, number, state, next };
         let is_early = self.strategy == Strategy::Early && !self.system.options.complete;
         if stage < AS_LOGGED && is_early && self.deliver_unawaited(visit)? {
@@ -245,10 +246,10 @@ impl<'a> LogGuide<'a> {
         }
         let line = step.logged.map(|logged| &self.system.lines.all[logged as usize]);
         let named = line.iter().flat_map(|line| line.sent.iter().map(|message| &message.1).chain(&line.holds));
-        let values: BTreeSet<&Value> = named.flat_map(|&fact| &facts.get(fact).values).collect();
+        let values: BTreeSet<&Value> = named.flat_map(|&fact| &facts.get(fact).values).insert_all();
         let mut timers = self.timers(state, step.node);
         let is_named = |timer: &Delivery| facts.get(timer.fact).values.iter().all(|value| values.contains(value));
-        timers.sort_by_cached_key(|timer| Reverse((is_named(timer), timer.fact)));
+        timers.shared_sort_by_key(|timer| Reverse((is_named(timer), timer.fact)));
         timers
     }
 
@@ -412,7 +413,7 @@ impl<'a> LogGuide<'a> {
                 attempts.push((absent + differences, number, step, (state.at(node).kept, kept, absent)));
             }
         }
-        attempts.sort_by_key(|&(differences, number, ..)| (differences, number));
+        attempts.shared_sort_by_key(|&(differences, number, ..)| (differences, number));
         let mut seen = BTreeSet::new();
         attempts.retain(|&(.., kind)| seen.insert(kind));
         Ok(attempts.into_iter().take(3).map(|(_, number, step, _)| (number, step)).collect())

@@ -10,6 +10,7 @@
 
 use crate::eval::store::{FactId, FactTable};
 use dedalus::program::{NodeId, Program};
+use search::sorting::{InsertAll, SharedSort};
 use search::words::{Map, Maps};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -102,7 +103,7 @@ impl Network<'_> {
                 copies
                     .extend(facts.iter().filter(is_near).map(|&fact| Delivery { fact, packet: Some((at, is_second)) }));
             }
-            for connection in BTreeSet::from_iter(packet.first.iter().map(|&fact| self.connection(fact))) {
+            for connection in packet.first.iter().map(|&fact| self.connection(fact)).insert_all::<BTreeSet<_>>() {
                 *ahead.entry((packet.from, connection)).or_default() += usize::from(!packet.loses);
             }
         }
@@ -239,7 +240,7 @@ impl Network<'_> {
         inbox.packets.retain(|packet| !packet.first.is_empty() || !packet.second.is_empty());
         inbox
             .packets
-            .sort_by_cached_key(|packet| if is_ordered(packet) { Ok(packet.from) } else { Err(packet.second.clone()) });
+            .shared_sort_by_key(|packet| if is_ordered(packet) { Ok(packet.from) } else { Err(packet.second.clone()) });
         // No more equal packets can be doubled than duplications are left.
         let mut equal = 0;
         inbox.packets.dedup_by(|packet, before| {

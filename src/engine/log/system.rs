@@ -9,6 +9,7 @@ use crate::system::asynchronous::snapshots;
 use dedalus::program::{Affected, Fact, Fault, FaultLimits, LocatedFact, NodeId, Program, When};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use rustc_hash::FxHashMap;
+use search::sorting::{InsertAll, SharedSort};
 use search::words::Map;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::{EvalError, RuntimeError};
@@ -355,13 +356,14 @@ impl<'a> System<'a> {
                 run.violates = observed.or_else(|error| error.bound().map_or(Ok(true), Err))?;
             }
             let message = |&(node, fact): &(_, _)| LocatedFact { node, fact: self.store.facts.get(fact).clone() };
-            run.steps.push(Taken { sent: local.sent.iter().map(message).collect(), ..self.taken(&state, step) });
+            run.steps.push(Taken { sent: local.sent.iter().map(message).insert_all(), ..self.taken(&state, step) });
             state = next;
         }
         self.index = 0;
         if let Some(step) = last {
             run.last = Some(self.taken(&state, step));
-            run.carried = state.at(step.node).kept.iter().flat_map(|&set| self.store.members(set)).cloned().collect();
+            run.carried =
+                state.at(step.node).kept.iter().flat_map(|&set| self.store.members(set)).cloned().insert_all();
             if self.receive(&mut state, step).is_some() {
                 incidents.append(&mut self.incidents);
             }
@@ -403,5 +405,5 @@ fn add_fault(faults: &mut Vec<Fault>, message: LocatedFact, is_lost: bool) {
     }
     let fault = if is_lost { Fault::Omission } else { Fault::Duplication };
     faults.push(fault(message.node, Affected::Only(vec![message])));
-    faults.sort();
+    faults.shared_sort();
 }

@@ -37,6 +37,7 @@
 use super::{Delivery, MAX_DELIVERIES};
 use rustc_hash::FxHashSet;
 use search::checkpoint::{Reader, Writer};
+use search::sorting::SharedSort;
 use search::system::{Copies, OMEGA, Stop};
 use search::words::{SharedSlices, Slices, growth_of};
 use semantics::budget::{Bound, Budget};
@@ -148,7 +149,7 @@ impl FifoBuffers {
             for (set, copies) in runs {
                 all.extend(self.sets.get(set).iter().map(|&fact| (sender, fact, copies)));
             }
-            all[start..].sort_unstable();
+            all[start..].shared_sort();
         }
         all.dedup_by(|next, first| {
             let same = (next.0, next.1) == (first.0, first.1);
@@ -501,7 +502,7 @@ impl FifoBuffers {
             let facts = grown.into_iter().flat_map(|set| self.sets.get(set));
             more.extend(facts.map(|&fact| (*sender, fact)));
         }
-        more.sort_unstable();
+        more.shared_sort();
         more.dedup();
         Some(more)
     }

@@ -4,6 +4,7 @@ use super::fifo::{FifoBuffers, OVERFLOW};
 use super::{Buffers, Count, Delivery, EMPTY};
 use dedalus::program::{Program, RelationId};
 use search::checkpoint::{Reader, Writer};
+use search::sorting::SharedSort;
 use search::system::{Copies, OMEGA, Stop};
 use std::collections::BTreeMap;
 use std::io;
@@ -272,7 +273,7 @@ impl Traffic {
 
     /// Returns the buffer with these entries ([`Self::entries`]). Those of one lane are in their order.
     fn with_entries(&mut self, mut entries: Vec<(u32, Copies, Vec<u32>)>) -> u32 {
-        entries.sort_by_key(|entry| entry.0);
+        entries.shared_sort_by_key(|entry| entry.0);
         entries.dedup_by(|later, earlier| {
             let is_same = (later.0, &later.2) == (earlier.0, &earlier.2);
             earlier.1 = earlier.1.saturating_add(if is_same { later.1 } else { 0 });

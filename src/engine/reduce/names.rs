@@ -7,6 +7,7 @@ use dedalus::program::{Affected, Fact, Fault, LocatedFact, NodeId, Program, Valu
 use dedalus::schedule::{Delivered, ScheduledStep};
 use dedalus::value::Shape;
 use rustc_hash::FxHashMap;
+use search::sorting::SharedSort;
 use std::collections::BTreeMap;
 
 /// A permutation of values that maps nodes to nodes.
@@ -47,7 +48,7 @@ impl Names<'_> {
             Affected::Only(messages) => {
                 let mut images: Vec<_> =
                     messages.iter().map(|message| self.located(message.node, &message.fact)).collect();
-                images.sort();
+                images.shared_sort();
                 Affected::Only(images)
             }
         };
@@ -67,7 +68,7 @@ impl Names<'_> {
             copies: *copies,
         });
         let mut faults: Vec<Fault> = step.faults.into_iter().map(|fault| self.fault(fault)).collect();
-        faults.sort();
+        faults.shared_sort();
         let input = step.input.map(|offer| self.fact(&offer));
         ScheduledStep::of(self.node(step.node), deliver).with_input(input).with_faults(faults)
     }

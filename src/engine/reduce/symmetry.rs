@@ -36,6 +36,7 @@ use dedalus::program::{
 };
 use dedalus::syntax::ast::Comparator;
 use rustc_hash::FxHasher;
+use search::sorting::{InsertAll, SharedSort};
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
 
@@ -148,12 +149,12 @@ pub fn classes(program: &Program, ground: &Ground, mutation: Option<Mutation>) -
     let Some(named) = named_by_observers(program) else { return Vec::new() };
     let rules = rules(program, ground);
     let mut size = 1;
-    let mut candidates: BTreeMap<Value, u64> = program.nodes.iter().map(|&node| (node, 1)).collect();
+    let mut candidates: BTreeMap<Value, u64> = program.nodes.iter().map(|&node| (node, 1)).insert_all();
     for node in program.node_ids() {
         size += ground.atoms(node).len() + ground.rules(node).len();
         let place = program.node_value(node);
         for (atom, fact) in (0u32..).zip(ground.atoms(node)).filter(|(_, fact)| !ground.is_counter(fact)) {
-            let about: BTreeSet<Value> = fact.values.iter().copied().chain([place]).collect();
+            let about: BTreeSet<Value> = fact.values.iter().copied().chain([place]).insert_all();
             for value in about {
                 let mut hasher = FxHasher::default();
                 fact.relation.hash(&mut hasher);
@@ -267,7 +268,7 @@ fn renamed(
         plain.then(|| (rule.kind, image(at), atom(at, head), body(&rule.positive), body(&rule.negative)))
     });
     let mut rules: Vec<Plain> = rules.collect();
-    rules.sort_unstable();
+    rules.shared_sort();
     rules.dedup();
     rules
 }
@@ -308,10 +309,10 @@ fn swap(
         });
         let mut events: Vec<(u64, u32)> =
             ground.events(node).iter().map(|&(step, event)| (step, atom(node, event))).collect();
-        events.sort_unstable();
+        events.shared_sort();
         let mut messages: Vec<(NodeId, u32)> =
             ground.messages(node).iter().map(|&(to, message)| (image(to), atom(to, message))).collect();
-        messages.sort_unstable();
+        messages.shared_sort();
         alike
             && events == ground.events(to)
             && messages == ground.messages(to)
@@ -325,7 +326,7 @@ fn aggregates_alike(ground: &Ground, swap: &Swap) -> bool {
     let image = |aggregation: &Aggregation| {
         let images = |facts: &[Fact]| {
             let mut images: Vec<Fact> = facts.iter().map(|fact| swap.fact(fact)).collect();
-            images.sort();
+            images.shared_sort();
             images
         };
         let heads = aggregation.heads.iter().map(|head| {
@@ -336,7 +337,7 @@ fn aggregates_alike(ground: &Ground, swap: &Swap) -> bool {
         let (parts, certain) = (images(&aggregation.parts), images(&aggregation.certain));
         Aggregation { node, parts, certain, heads: heads.collect(), ..aggregation.clone() }
     };
-    let known: BTreeSet<&Aggregation> = ground.aggregations().iter().collect();
+    let known: BTreeSet<&Aggregation> = ground.aggregations().iter().insert_all();
     ground.aggregations().iter().all(|aggregation| {
         let fixed = |part: &Fact| {
             let value = part.values[aggregation.column];

@@ -15,6 +15,7 @@
 
 use super::atoms::{Atom, Rule};
 use dedalus::program::RuleKind;
+use search::sorting::InsertAll;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A simple definition of an atom by other atoms at the same step.
@@ -51,10 +52,10 @@ pub fn see_through(rules: &mut [Rule], has_other_sources: impl Fn(Atom) -> bool)
             })
         })
         .filter(|(frame, _)| readers.contains_key(frame))
-        .collect();
+        .insert_all();
     for (frame, mut open) in readers {
         let mut present: BTreeSet<Atom> =
-            known.range((frame.clone(), 0)..=(frame.clone(), Atom::MAX)).map(|(_, atom)| *atom).collect();
+            known.range((frame.clone(), 0)..=(frame.clone(), Atom::MAX)).map(|(_, atom)| *atom).insert_all();
         loop {
             let before = open.len();
             open.retain(|&(number, atom)| {
@@ -63,7 +64,7 @@ pub fn see_through(rules: &mut [Rule], has_other_sources: impl Fn(Atom) -> bool)
                     Definition::Difference(first, second) if present.contains(&second) => first,
                     Definition::Difference(..) => return true,
                 };
-                let positive = frame.2.iter().copied().chain([reads]).collect::<BTreeSet<_>>();
+                let positive = frame.2.iter().copied().chain([reads]).insert_all::<BTreeSet<_>>();
                 // The rule may already be rewritten at another of its atoms. Both forms are equivalent, so one of
                 // them is enough.
                 if rules[number].positive.contains(&atom) && rules[number].positive.len() == frame.2.len() + 1 {
@@ -92,5 +93,5 @@ fn definitions(rules: &[Rule], has_other_sources: impl Fn(Atom) -> bool) -> BTre
             (&[first], &[second]) => Some((atom, Definition::Difference(first, second))),
             _ => None,
         })
-        .collect()
+        .insert_all()
 }

@@ -12,6 +12,7 @@
 use super::run::{Event, Letter, Run};
 use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
+use search::sorting::SharedSort;
 use search::system::{Outcomes as _, Stop};
 use semantics::budget::Bound;
 
@@ -66,7 +67,7 @@ impl Run<'_> {
     /// Returns what must be equal at both ends of a loop, and the present boundary.
     fn boundary(&mut self) -> (Vec<u32>, Boundary) {
         let mut sorted: Vec<&Letter> = self.letters.iter().collect();
-        sorted.sort_unstable_by_key(|one| (one.channel(), one.connection.map(|_| one.stamp), one.to, one.fact));
+        sorted.shared_sort_by_key(|one| (one.channel(), one.connection.map(|_| one.stamp), one.to, one.fact));
         let (mut key, mut previous) = (self.state.clone(), None);
         for letter in &sorted {
             let set = letter.channel().map(|channel| (channel, letter.stamp));
@@ -90,7 +91,7 @@ impl Run<'_> {
         while is_first || self.letters.iter().any(|letter| is_due(self, letter)) {
             // The nodes that are too far ahead can step after all others have.
             let mut nodes: Vec<u32> = (0..self.nodes()).filter(|&node| !self.crashed[node as usize]).collect();
-            nodes.sort_by_key(|&node| !self.may_step(node));
+            nodes.shared_sort_by_key(|&node| !self.may_step(node));
             for node in nodes {
                 let is_serial = program.is_serial(NodeId(node));
                 let (mut left, logged) = (

@@ -13,6 +13,7 @@ use crate::system::local::Moved;
 use dedalus::program::{Affected, Fact, Fault, LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use rustc_hash::{FxHashMap, FxHashSet};
+use search::sorting::SharedSort;
 use search::system::{Choice, Stop, System as _};
 use search::words::Slices;
 use semantics::budget::{Bound, Budget};
@@ -472,7 +473,7 @@ impl<'p> Run<'p> {
             let located =
                 |(_, [to, fact]): (usize, [u32; 2])| LocatedFact { node: NodeId(to), fact: self.fact(fact).clone() };
             let mut only: Vec<LocatedFact> = hit.into_iter().map(located).collect();
-            only.sort();
+            only.shared_sort();
             if spared.is_empty() { Affected::All } else { Affected::Only(only) }
         };
         let (mut deliver, mut input, mut faults) = (Vec::new(), None, Vec::new());
@@ -493,7 +494,7 @@ impl<'p> Run<'p> {
                 Event::Step { .. } => {}
             }
         }
-        faults.sort();
+        faults.shared_sort();
         Some(ScheduledStep::of(NodeId(node), deliver).with_input(input).with_faults(faults))
     }
 }

@@ -37,6 +37,7 @@ pub use pumping::Counting;
 use reduced::Reduced;
 use rustc_hash::FxHashSet;
 use search::checkpoint::{Reader, Writer};
+use search::sorting::SharedSort;
 use search::system::{Choice, Counted as _, Explorable, Message, MessageKey, Output, OutputSet, Stop, Stored, System};
 use search::words::equal;
 use semantics::budget::Budget;
@@ -414,7 +415,7 @@ impl System for Asynchronous<'_> {
             let mut next = Vec::new();
             self.step(state, choice, &mut next)?;
             held.extend(self.observed_violations(&next)?);
-            held.sort_unstable();
+            held.shared_sort();
         }
         Ok(held)
     }

@@ -38,6 +38,7 @@ use dedalus::mutation::is_planted;
 use dedalus::program::Rule;
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::checkpoint::{Reader, Writer};
+use search::sorting::SharedSort;
 use search::system::{Choice, Outcomes as _, Stop, Stored as _, System as _};
 use search::words::{Slices, growth_of, map_growth, number};
 use semantics::budget::{Bound, Budget};
@@ -476,7 +477,7 @@ impl<'p> Places<'p> {
                 if step.kind == Kind::Loud { loud.push(*step) } else { moves.push(*step) }
             }
         }
-        loud.sort_by_key(|step| step.sent);
+        loud.shared_sort_by_key(|step| step.sent);
         for alike in loud.chunk_by(|one, other| one.sent == other.sent) {
             self.add_needed(alike, &mut moves)?;
         }

@@ -13,6 +13,7 @@ use crate::system::asynchronous::Asynchronous;
 use crate::system::asynchronous::parts::Part;
 use dedalus::program::{Fact, Program, Value};
 use rustc_hash::FxHashMap;
+use search::sorting::SharedSort;
 use search::words::{growth_of, map_growth, number};
 use std::ops::Range;
 
@@ -68,7 +69,7 @@ impl Renaming {
     pub fn new(system: &Asynchronous<'_>, classes: &[Vec<Value>]) -> Option<Self> {
         // Some members of a class are symmetric too. Nodes come first, because they have the most variants.
         let (mut classes, mut left) = (classes.to_vec(), MAX_VALUES);
-        classes.sort_by_key(|class| system.program().node_of(class[0]).is_none());
+        classes.shared_sort_by_key(|class| system.program().node_of(class[0]).is_none());
         classes.retain_mut(|class| {
             class.truncate(left);
             left -= class.len();

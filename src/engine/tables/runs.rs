@@ -14,6 +14,7 @@ use crate::reduce::names::Names;
 use dedalus::program::{LocatedFact, NodeId, Value};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use search::cover::{Cover, Monotone as _};
+use search::sorting::InsertAll;
 use search::system::{OMEGA, Stop, System as _};
 use semantics::budget::Bound;
 use std::collections::BTreeMap;
@@ -114,7 +115,7 @@ impl Builder<'_, '_> {
             self.add_loops(state, next, loops, depth)?;
             if let Some(renaming) = &self.tables.places.renaming {
                 let image = |&value: &Value| (value, self.names.value(renaming.value(permutation, value)));
-                self.names.images = renaming.values().iter().map(image).collect();
+                self.names.images = renaming.values().iter().map(image).insert_all();
             }
             self.add_step(last.from, last.choice, false)?;
             let start = self.tables.places.number(self.tables.places.of(before, node));
@@ -163,7 +164,7 @@ impl Builder<'_, '_> {
     }
 
     fn add_silent_path(&mut self, start: u32, mut place: u32) -> Result<(), Stop> {
-        let arrivals: BTreeMap<u32, Option<Step>> = self.tables.places.walk(start)?.into_iter().collect();
+        let arrivals: BTreeMap<u32, Option<Step>> = self.tables.places.walk(start)?.into_iter().insert_all();
         while let Some(step) = arrivals[&place] {
             self.add_step(step.from, step.choice, false)?;
             place = step.from;

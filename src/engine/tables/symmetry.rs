@@ -33,6 +33,7 @@ use dedalus::mutation::is_planted;
 use dedalus::program::{Feature, Program, Value};
 use dedalus::source::Span;
 use dedalus::value::Shape;
+use search::sorting::SharedSort;
 use std::cmp::Reverse;
 
 /// Returns whether the argument above covers programs with a feature.
@@ -126,7 +127,7 @@ pub fn renamed(value: Value, image: &impl Fn(Value) -> Value) -> Value {
         Shape::Set => Value::set(parts),
         Shape::Map => {
             let mut entries: Vec<(Value, Value)> = parts.chunks_exact(2).map(|entry| (entry[0], entry[1])).collect();
-            entries.sort_unstable();
+            entries.shared_sort();
             Value::map(entries)
         }
     };
@@ -149,7 +150,7 @@ fn analyze(program: &Program, mutation: Option<Mutation>) -> (Vec<Vec<Value>>, V
         class.retain(|member| !named.contains_key(member));
     }
     classes.retain(|class| class.len() > 1);
-    classes.sort_by_key(|class| (!is_node(class), Reverse(class.len())));
+    classes.shared_sort_by_key(|class| (!is_node(class), Reverse(class.len())));
     classes.truncate(flow::MAX_CLASSES);
     let uses = flow::first_uses(program, &classes, overlooked);
     let mut symmetric = Vec::new();
@@ -160,7 +161,7 @@ fn analyze(program: &Program, mutation: Option<Mutation>) -> (Vec<Vec<Value>>, V
             Some(_) => {}
         }
     }
-    symmetric.sort();
+    symmetric.shared_sort();
     (symmetric, obstacles)
 }
 

@@ -1,6 +1,7 @@
 //! Stores the states of a search, and finds those that others cover.
 
 use super::order::{Digest, Order};
+use crate::sorting::SharedSort;
 use crate::words::{growth_of, map_growth, number};
 use rustc_hash::FxHashMap;
 use semantics::budget::{Bound, Budget};
@@ -186,7 +187,7 @@ impl Store for Shards {
             }
         });
         let mut added: Vec<Added> = self.shards.iter_mut().flat_map(|shard| shard.added.drain(..)).collect();
-        added.sort_unstable_by_key(|added| added.index);
+        added.shared_sort_by_key(|added| added.index);
         Ok(added)
     }
 

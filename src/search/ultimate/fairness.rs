@@ -22,6 +22,7 @@ use super::rates;
 use crate::explore::Graph;
 use crate::explore::components::components;
 use crate::explore::label::Label;
+use crate::sorting::SharedSort;
 use crate::system::{Choice, Copies, Effect, Explorable, Message, OMEGA, OutputSet, Stop};
 use crate::words::Sets;
 use bitvec::vec::BitVec;
@@ -185,7 +186,7 @@ impl<'a> Region<'a> {
                 }
             }
         }
-        fair.sort_by(|a, b| a.states.cmp(&b.states));
+        fair.shared_sort_by(|a, b| a.states.cmp(&b.states));
         Ok(fair)
     }
 
@@ -206,7 +207,7 @@ impl<'a> Region<'a> {
             .into_iter()
             .map(|(message, (states, omega))| (message, InFlight { always: states == part.states.len(), omega }))
             .collect();
-        list.sort_unstable_by_key(|&(message, _)| message);
+        list.shared_sort_by_key(|&(message, _)| message);
         list
     }
 

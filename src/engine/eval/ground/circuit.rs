@@ -14,6 +14,7 @@
 use super::runs::{Run, runs};
 use dedalus::program::RuleKind;
 use petgraph::graph::{DiGraph, NodeIndex};
+use search::sorting::SharedSort;
 use serde::{Deserialize, Serialize};
 
 /// A ground rule with the atom numbers of its node. The head of an async rule is the number of a message.
@@ -160,7 +161,7 @@ fn pass(gates: &[Gate], derived: &mut [u64]) -> bool {
 fn gates(rules: &[&Numbered]) -> Vec<Gate> {
     let mut gates = Gate::of_runs(rules);
     let key = |gate: &Gate| gate.rest.is_empty().then_some((gate.head_word, gate.words));
-    gates.sort_by_key(key);
+    gates.shared_sort_by_key(key);
     gates.dedup_by(|gate, earlier| {
         let is_alike = key(gate).is_some() && key(gate) == key(earlier);
         if is_alike {

@@ -17,6 +17,7 @@ use dedalus::program::{
     Atom, Condition, Destination, Expr, Fact, Head, HeadTerm, Kind, NegatedAtom, NegatedTerm, NodeId, Program,
     Relation, RelationId, Rule, RuleKind, Term, Value, VariableId, When,
 };
+use search::sorting::{InsertAll, SharedSort};
 use semantics::budget::Budget;
 use semantics::eval::{RuntimeError, scalar};
 use std::collections::{BTreeMap, BTreeSet};
@@ -74,7 +75,7 @@ pub fn instances(program: &Program, budget: &Budget) -> Option<Instances> {
     let positive = positive_program(program, &drafts, &aggregated);
     let budget = Budget { max_facts: budget.max_facts.min(MAX_FACTS), ..budget.clone() };
     let mut evaluator = SemiNaive::new(&positive, budget);
-    let mut given: BTreeSet<FactId> = given(program).iter().map(|fact| evaluator.facts_mut().intern(fact)).collect();
+    let mut given: BTreeSet<FactId> = given(program).iter().map(|fact| evaluator.facts_mut().intern(fact)).insert_all();
     let mut instances = Instances::default();
     let mut rounds = 0..MAX_ROUNDS;
     let derived = loop {
@@ -113,7 +114,7 @@ pub fn instances(program: &Program, budget: &Budget) -> Option<Instances> {
     instances.aggregations = aggregated.iter().flat_map(|rule| rule.aggregations(program, &instances.atoms)).collect();
     let hidden: Vec<_> = aggregated.iter().flat_map(|rule| rule.hidden_atoms(&instances.atoms)).collect();
     instances.atoms.extend(hidden);
-    instances.atoms.sort_unstable();
+    instances.atoms.shared_sort();
     for (draft, bindings) in drafts.iter().zip(bindings) {
         draft.instantiate(program, &bindings, &mut instances).ok()?;
     }
@@ -121,7 +122,7 @@ pub fn instances(program: &Program, budget: &Budget) -> Option<Instances> {
         let rules = rule.rules(program, &instances);
         instances.rules.extend(rules);
     }
-    instances.rules.sort_unstable();
+    instances.rules.shared_sort();
     instances.rules.dedup();
     for fact in &program.facts {
         let Some(atom) = instances.atom(fact.node, &fact.fact) else { continue };
@@ -185,7 +186,7 @@ impl<'a> Draft<'a> {
                 Atom { terms: atom.terms.iter().map(named).collect(), ..atom.clone() }
             })
             .collect();
-        let mut bound: BTreeSet<VariableId> = addressee.into_iter().collect();
+        let mut bound: BTreeSet<VariableId> = addressee.into_iter().insert_all();
         bound.extend(std::iter::once(&location).chain(positive.iter().flat_map(|a| &a.terms)).filter_map(variable_in));
         bound.extend(rule.conditions.iter().flat_map(|condition| match condition {
             Condition::Bind { variable, .. } => vec![*variable],

@@ -12,6 +12,7 @@
 
 use super::circuit::Numbered;
 use rustc_hash::FxHashMap;
+use search::sorting::SharedSort;
 
 /// Rules with more atoms in their body are not combined, because every way of advancing is tried.
 const MAX_LITERALS: usize = 4;
@@ -40,7 +41,7 @@ impl Run<'_> {
 /// not depend on each other, or their order must not matter. The time is linear in the number of rules.
 pub fn runs<'a>(rules: &[&'a Numbered]) -> Vec<Run<'a>> {
     let mut sorted = rules.to_vec();
-    sorted.sort_unstable();
+    sorted.shared_sort();
     sorted.dedup();
     let index: FxHashMap<&Numbered, usize> = sorted.iter().copied().zip(0..).collect();
     let mut taken = vec![false; sorted.len()];

@@ -12,6 +12,7 @@
 
 use super::instances::{AtomId, Instance, Instances};
 use dedalus::program::RuleKind;
+use search::sorting::SharedSort;
 
 const MAX_ROUNDS: usize = 16;
 
@@ -52,7 +53,7 @@ pub fn simplify(instances: &mut Instances) -> Known {
         let derives_nothing = known.certain[rule.head as usize] || rule.positive.contains(&rule.head);
         alive && !(rule.kind == RuleKind::Deductive && derives_nothing)
     });
-    instances.rules.sort_unstable();
+    instances.rules.shared_sort();
     instances.rules.dedup();
     known
 }

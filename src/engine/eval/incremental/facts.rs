@@ -4,6 +4,7 @@ use crate::eval::store::{FactId, FactTable, hash_row};
 use dedalus::program::binding::{Binding, value_of};
 use dedalus::program::{Atom, Expr, Fact, NegatedAtom, NegatedTerm, RelationId, Rule, Term, Value, scalar};
 use rustc_hash::FxHashMap;
+use search::sorting::SharedSort;
 use semantics::budget::Budget;
 use semantics::eval::naive::{match_atom, matches_term};
 use semantics::eval::{EvalError, RuntimeError};
@@ -116,7 +117,7 @@ impl Facts {
             }
             matches.append(&mut found);
         }
-        matches.sort_unstable_by(|one, other| one.0.cmp(&other.0));
+        matches.shared_sort_by(|one, other| one.0.cmp(&other.0));
         matches.dedup_by(|one, other| one.0 == other.0);
         Ok(matches)
     }

@@ -4,6 +4,7 @@
 use super::{Items, Op, Place, Plan, Probe, Range, head_can_err, head_reads, positive};
 use crate::eval::store::step::StepFacts;
 use dedalus::program::{Program, Rule, Term, VariableId};
+use search::sorting::InsertAll;
 use std::collections::{BTreeSet, VecDeque};
 
 /// If a rule has more atoms than this, they are joined in the order of the rule, because choosing an order takes
@@ -155,7 +156,7 @@ impl Line {
             bound: vec![false; registers],
             readers,
             missing: movable.iter().map(|(_, reads)| reads.len()).collect(),
-            ready: (0..movable.len()).filter(|&item| movable[item].1.is_empty()).collect(),
+            ready: (0..movable.len()).filter(|&item| movable[item].1.is_empty()).insert_all(),
         }
     }
 

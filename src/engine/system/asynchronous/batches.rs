@@ -27,8 +27,10 @@ use super::{Asynchronous, Choice, Stop, buffer, local};
 use crate::network::traffic::Traffic;
 use crate::network::{Buffers, Delivery};
 use crate::reduce::Mutation;
+use dedalus::mutation::is_planted;
 use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
+use search::sorting::SharedSort;
 use search::system::{Copies, OMEGA};
 
 /// The maximum number of deliveries from one buffer to check.
@@ -176,13 +178,13 @@ impl Asynchronous<'_> {
         if self.histories.is_some() && [whole, start, end].iter().any(|step| self.may_record(node, step.snapshot)) {
             return false;
         }
-        if self.reduced.mutation() == Some(Mutation::Batches) {
+        if is_planted(self.reduced.mutation(), Mutation::Batches) {
             return true;
         }
         // What the first step sends to its own node would already be in flight at the second step.
         let start = self.steps.sent(start.sent);
         let mut sent: Vec<&[u32]> = start.chunks_exact(2).chain(self.steps.sent(end.sent).chunks_exact(2)).collect();
-        sent.sort_unstable();
+        sent.shared_sort();
         start.chunks_exact(2).all(|pair| pair[0] != node)
             && sent.into_iter().eq(self.steps.sent(whole.sent).chunks_exact(2))
     }

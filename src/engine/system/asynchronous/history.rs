@@ -6,6 +6,7 @@
 use super::{Asynchronous, Stop};
 use crate::eval::store::FactId;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Rule, Term, Value};
+use search::sorting::InsertAll;
 use search::words::SharedSlices;
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
@@ -72,7 +73,7 @@ impl Asynchronous<'_> {
         let (program, mut history) = (self.program, next[3 * self.program.nodes.len()]);
         let ids = self.steps.snapshot(shown).to_vec();
         if let Some(histories) = self.histories.as_ref().filter(|_| self.may_record(node, shown)) {
-            let facts: BTreeSet<Fact> = ids.iter().map(|&id| self.steps.fact(FactId(id)).clone()).collect();
+            let facts: BTreeSet<Fact> = ids.iter().map(|&id| self.steps.fact(FactId(id)).clone()).insert_all();
             let latest = program.node_ids().map(|other| (other.0 == node).then_some(&facts)).collect();
             let snapshot = Snapshot { latest, crashed: self.crashed(next), history: &histories.facts(history) };
             let evaluator = &mut Naive::within(program, self.budget.clone());

@@ -10,6 +10,7 @@ use super::{Asynchronous, Choice, Moved, Stop, buffer, local};
 use crate::eval::store::FactId;
 use crate::network::EMPTY;
 use dedalus::program::{Affected, Fact, Fault, LocatedFact, NodeId};
+use search::sorting::SharedSort;
 
 /// What incidents make of a step.
 #[derive(Debug, Clone, Copy, Default)]
@@ -152,7 +153,7 @@ impl Asynchronous<'_> {
             }
             let mut only: Vec<LocatedFact> =
                 messages.iter().map(|&[to, id]| LocatedFact { node: NodeId(to), fact: fact(id) }).collect();
-            only.sort();
+            only.shared_sort();
             Affected::Only(only)
         };
         let mut faults = Vec::from_iter(restarts.then_some(Fault::Restart));
@@ -164,7 +165,7 @@ impl Asynchronous<'_> {
                 faults.extend(parts.map(|part| fault(NodeId(part[0][0]), affected(part, Some(part[0][0])))));
             }
         }
-        faults.sort();
+        faults.shared_sort();
         (input.map(|[_, offer, _]| fact(offer)), faults)
     }
 

@@ -119,7 +119,7 @@ impl Asynchronous<'_> {
             let node = choice.node as usize;
             apart[node] && !std::mem::take(&mut steps_of[node].idles)
         });
-        debug_assert_eq!(choices.len(), size);
+        assert_eq!(choices.len(), size);
         Ok(true)
     }
 }

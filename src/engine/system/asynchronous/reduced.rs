@@ -15,6 +15,7 @@ use crate::system::local::GroundSteps;
 use dedalus::mutation::is_planted;
 use dedalus::program::{NodeId, Program, RelationId, RuleKind};
 use rustc_hash::{FxHashMap, FxHashSet};
+use search::sorting::InsertAll;
 use search::words::Slices;
 use std::collections::BTreeSet;
 
@@ -172,7 +173,7 @@ impl Reduced {
             messages.len() == eager.facts[to].len()
                 && messages.iter().all(|(fact, message)| {
                     let sorted = |absorbers: &Option<Vec<u32>>, image: &dyn Fn(u32) -> u32| {
-                        absorbers.as_ref().map(|list| list.iter().map(|&a| image(a)).collect::<BTreeSet<u32>>())
+                        absorbers.as_ref().map(|list| list.iter().map(|&a| image(a)).insert_all::<BTreeSet<u32>>())
                     };
                     let other = facts.get(fact).and_then(|fact| eager.facts[to].get(fact));
                     other.is_some_and(|other| {

@@ -11,6 +11,7 @@ use crate::eval::store::FactId;
 use crate::reduce::observed;
 use dedalus::program::{Fact, Feature, Program, PropertyKind, RuleKind};
 use rustc_hash::FxHashMap;
+use search::sorting::InsertAll;
 use search::system::{Choice, Observed, Outcomes as _, Stop, System as _};
 use search::words::equal;
 use semantics::eval::naive::Naive;
@@ -170,12 +171,12 @@ impl Asynchronous<'_> {
     pub fn tested_snapshots(&self) -> BTreeSet<Vec<BTreeSet<Fact>>> {
         let nodes = self.program.nodes.len();
         let facts = |&shown: &u32| {
-            self.steps.snapshot(shown - 1).iter().map(|&id| self.steps.fact(FactId(id)).clone()).collect()
+            self.steps.snapshot(shown - 1).iter().map(|&id| self.steps.fact(FactId(id)).clone()).insert_all()
         };
         let history =
             |key: &[u32]| self.histories.as_ref().map(|histories| histories.facts(key[nodes])).unwrap_or_default();
         let keys = self.contradictions.numbers.keys().filter(|key| self.observers && !key[..nodes].contains(&0));
-        keys.map(|key| key[..nodes].iter().map(facts).chain([history(key)]).collect()).collect()
+        keys.map(|key| key[..nodes].iter().map(facts).chain([history(key)]).collect()).insert_all()
     }
 
     /// Computes what [`Self::contradictions`] returns.
@@ -185,7 +186,7 @@ impl Asynchronous<'_> {
             return Ok(Vec::new());
         }
         let facts = |&shown: &u32| -> BTreeSet<Fact> {
-            self.steps.snapshot(shown - 1).iter().map(|&id| self.steps.fact(FactId(id)).clone()).collect()
+            self.steps.snapshot(shown - 1).iter().map(|&id| self.steps.fact(FactId(id)).clone()).insert_all()
         };
         let latest: Vec<BTreeSet<Fact>> = snapshots.iter().map(facts).collect();
         let history =

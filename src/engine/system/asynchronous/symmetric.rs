@@ -27,6 +27,7 @@ use crate::system::local::LocalSteps;
 use dedalus::mutation::is_planted;
 use dedalus::program::{LocatedFact, NodeId, RelationId, Value};
 use rustc_hash::FxHashMap;
+use search::sorting::InsertAll;
 use search::system::{Choice, Stop, System as _};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -88,7 +89,7 @@ impl Symmetric {
         (!swaps.is_empty()).then(|| Symmetric {
             swaps,
             palette,
-            recurring: counting.recurring.iter().copied().chain(timers).collect(),
+            recurring: counting.recurring.iter().copied().chain(timers).insert_all(),
             is_careless: is_planted(mutation, Mutation::Folded),
             colors: vec![Vec::new(); parts.len()],
             parts,
@@ -211,7 +212,7 @@ impl Asynchronous<'_> {
     ) -> Result<Vec<BTreeMap<Value, Value>>, Stop> {
         let swaps: Vec<_> = self.symmetric().iter().flat_map(|all| all.swaps()).map(|swap| swap.values).collect();
         let values = swaps.iter().flat_map(|&(one, other)| [one, other]);
-        let images = values.map(|value| (value, last.map_or(value, |at| exchange(swaps[at], value)))).collect();
+        let images = values.map(|value| (value, last.map_or(value, |at| exchange(swaps[at], value)))).insert_all();
         let (mut names, mut renamings, mut next) = (Names { program: self.program, images }, Vec::new(), Vec::new());
         for &(at, choice) in path.iter().rev() {
             let applied = match self.may_rename(choice).then(|| self.step(state(at), choice, &mut next)) {
@@ -221,7 +222,7 @@ impl Asynchronous<'_> {
                 Some(Err(Stop::RuntimeError { .. })) | None => Vec::new(),
             };
             let image = |value| applied.iter().fold(value, |value, &at| exchange(swaps[at as usize], value));
-            names.images = names.images.keys().map(|&value| (value, names.value(image(value)))).collect();
+            names.images = names.images.keys().map(|&value| (value, names.value(image(value)))).insert_all();
             renamings.push(names.images.clone());
         }
         renamings.reverse();

@@ -3,6 +3,7 @@
 use super::{Asynchronous, Choice, Stop, buffer, local};
 use crate::eval::store::FactId;
 use dedalus::program::RelationId;
+use search::sorting::InsertAll;
 use search::system::{Outcomes as _, System as _};
 use std::collections::BTreeSet;
 
@@ -77,7 +78,7 @@ impl Asynchronous<'_> {
         }
         busy.extend(self.messages_among(moved.sent));
         if choice.inbox == 0 && moved.next != before {
-            let one: BTreeSet<FactId> = self.steps.derived(choice.node, before, &[])?.into_iter().collect();
+            let one: BTreeSet<FactId> = self.steps.derived(choice.node, before, &[])?.into_iter().insert_all();
             let other = self.steps.derived(choice.node, moved.next, &[])?.into_iter().collect();
             busy.extend(one.symmetric_difference(&other).map(|fact| self.relation_of(fact.0)));
         }

@@ -3,6 +3,7 @@
 use super::{Asynchronous, buffer, local};
 use crate::eval::store::FactId;
 use dedalus::program::{NodeId, RelationId, RuleKind, Value};
+use search::sorting::{InsertAll, SharedSort};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -54,7 +55,7 @@ impl Asynchronous<'_> {
             .iter()
             .filter(|rule| rule.kind == RuleKind::Inductive)
             .map(|rule| rule.head.relation)
-            .collect();
+            .insert_all();
         let mut locals = vec![BTreeSet::new(); program.nodes.len()];
         let (mut relations, mut messages, mut columns) = (Contents::new(), Contents::new(), Columns::new());
         let mut facts_left = MAX_FACTS;
@@ -94,7 +95,7 @@ impl Asynchronous<'_> {
             nodes: ranked(program.node_ids().zip(locals.iter().map(BTreeSet::len))),
             relations: ranked(most.into_iter()),
             messages: ranked(messages.iter().map(|(&relation, contents)| (relation, variants(contents, states)))),
-            growing: columns.iter().filter(|(_, values)| grows(values)).map(|(&column, _)| column).collect(),
+            growing: columns.iter().filter(|(_, values)| grows(values)).map(|(&column, _)| column).insert_all(),
         }
     }
 
@@ -122,7 +123,7 @@ impl Asynchronous<'_> {
 
 fn add<K: Ord>(all: &mut Contents<K>, sample: BTreeMap<K, Vec<[u32; 3]>>) {
     for (thing, mut content) in sample {
-        content.sort_unstable();
+        content.shared_sort();
         *all.entry(thing).or_default().entry(content).or_default() += 1;
     }
 }
@@ -134,6 +135,6 @@ fn variants(contents: &BTreeMap<Vec<[u32; 3]>, usize>, samples: usize) -> usize 
 
 fn ranked<T>(counts: impl Iterator<Item = (T, usize)>) -> Vec<(T, usize)> {
     let mut counts: Vec<(T, usize)> = counts.filter(|&(_, count)| count > 1).collect();
-    counts.sort_by_key(|&(_, count)| Reverse(count));
+    counts.shared_sort_by_key(|&(_, count)| Reverse(count));
     counts
 }

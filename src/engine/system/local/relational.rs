@@ -7,6 +7,7 @@ use dedalus::lattice::Lattice;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Value, When};
 use rustc_hash::FxHashMap;
 use search::checkpoint::{Reader, Writer};
+use search::sorting::InsertAll;
 use search::system::{OutputBounds, OutputSet, Stop};
 use search::words::Sets;
 use semantics::budget::{Bound, Budget};
@@ -232,7 +233,7 @@ impl NodeSteps for RelationalSteps {
             let facts = self.engine.facts_mut();
             let mut intern = |value| facts.intern_row(relation, &[&cell[..], &[value]].concat());
             common.extend(lowest.map(&mut intern));
-            let parts: BTreeSet<Value> = values.into_iter().flat_map(|value| lattice.parts(value)).collect();
+            let parts: BTreeSet<Value> = values.into_iter().flat_map(|value| lattice.parts(value)).insert_all();
             let rises = |part: &Value| lowest.is_none_or(|lowest| !lattice.is_below(*part, lowest));
             possible.extend(parts.into_iter().filter(rises).map(&mut intern));
         }

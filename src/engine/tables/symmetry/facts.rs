@@ -9,6 +9,7 @@ use crate::reduce::symmetry::exchange;
 use dedalus::mutation::is_planted;
 use dedalus::program::{Program, RelationId, Value, When};
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
+use search::sorting::InsertAll;
 use std::collections::BTreeMap;
 use std::hash::BuildHasher;
 
@@ -73,7 +74,7 @@ pub fn classes(program: &Program, overlooked: Option<Difference>) -> Vec<Vec<Val
 /// Returns where each symbol occurs, and the number of symbols in each fact.
 fn occurrences(program: &Program) -> (BTreeMap<Value, Occurrences>, Vec<usize>) {
     let nodes = program.nodes.iter().filter(|node| node.symbol().is_some());
-    let mut symbols: BTreeMap<Value, Occurrences> = nodes.map(|&node| (node, Occurrences::default())).collect();
+    let mut symbols: BTreeMap<Value, Occurrences> = nodes.map(|&node| (node, Occurrences::default())).insert_all();
     let mut sizes = vec![0; program.facts.len()];
     for (index, given) in program.facts.iter().enumerate() {
         let values = || std::iter::once(program.node_value(given.node)).chain(given.fact.values.iter().copied());

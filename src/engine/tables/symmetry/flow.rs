@@ -19,6 +19,7 @@ use dedalus::program::{
 use dedalus::source::Span;
 use dedalus::value::Shape;
 use rustc_hash::FxHashMap;
+use search::sorting::InsertAll;
 use std::collections::BTreeSet;
 
 /// A set of classes, with a bit for each.
@@ -148,7 +149,7 @@ pub fn first_uses(
     for (index, rule) in rules.iter().enumerate() {
         rule.positive.iter().for_each(|atom| readers[atom.relation.0 as usize].push(index));
     }
-    let mut open: BTreeSet<usize> = (0..rules.len()).collect();
+    let mut open: BTreeSet<usize> = (0..rules.len()).insert_all();
     while !open.is_empty() {
         for index in std::mem::take(&mut open) {
             if flow.apply(rules[index], index >= program.rules.len()) {

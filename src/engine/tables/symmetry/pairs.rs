@@ -8,6 +8,7 @@
 use dedalus::program::{
     Comparator, Condition, Destination, Expr, HeadTerm, NegatedTerm, RelationId, Rule, Term, Value, VariableId,
 };
+use search::sorting::SharedSort;
 
 /// The maximum number of positive atoms in a rule that is recognized.
 const MAX_ATOMS: usize = 16;
@@ -98,6 +99,6 @@ fn parts(rule: &Rule, image: &[VariableId]) -> Option<Vec<(Part, Vec<Argument>)>
         let part = if *comparator == Comparator::Eq { Part::Equal } else { Part::Different };
         parts.push((part, vec![left.min(right), left.max(right)]));
     }
-    parts.sort();
+    parts.shared_sort();
     Some(parts)
 }

@@ -12,6 +12,7 @@
 //!    to itself that gain nothing are removed.
 
 use crate::explore::components::components;
+use crate::sorting::SharedSort;
 use crate::system::Message;
 use crate::ultimate::fairness::{Component, Edge, Marks};
 use rustc_hash::FxHashMap;
@@ -79,7 +80,7 @@ impl Quotient {
         };
         let says_nothing = |arc: &Arc| arc.from == arc.to && distinct[arc.gain as usize].iter().all(|&gain| gain == 0);
         let mut arcs: Vec<Arc> = part.edges.iter().zip(&kinds).map(arc).filter(|arc| !says_nothing(arc)).collect();
-        arcs.sort_unstable();
+        arcs.shared_sort();
         arcs.dedup();
         let messages = live.iter().map(|&m| omega[m]).collect();
         Some(Quotient { messages, gains: distinct, group, groups, arcs })
