@@ -106,6 +106,16 @@ fn restrictions_do_not_hide_a_small_search() {
     assert!(found.verdict == Verdict::Confluent && found.known.figures.states < 200, "{:?}", found.known.figures);
 }
 
+#[test]
+fn messages_that_no_output_depends_on_do_not_hide_a_small_search() {
+    let text = "output both; nodes a, b; go(#a, 1)@1; go(#a, 2)@1; keep seen;
+        m(#b, X)@async :- go(X); seen(X) :- m(X); both() :- seen(1), seen(2);
+        load(#a, 1); load(#a, 2); load(#a, 3); load(#a, 4); load(#a, 5); load(#a, 6); load(#a, 7); load(#a, 8);
+        report(#b, X)@async :- load(X); latest(X)@next :- report(X), notin latest(X);";
+    let found = answer(text, AT_ONCE).expect("an answer");
+    assert!(found.verdict == Verdict::Confluent && found.known.figures.states < 10, "{:?}", found.known.figures);
+}
+
 /// Returns a program in which two nodes have flags, and send messages once, in reply, or forever.
 fn random_program(seed: u64) -> String {
     let random = &mut ChaCha8Rng::seed_from_u64(seed);

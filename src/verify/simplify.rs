@@ -34,8 +34,8 @@ pub const ALL: &[Simplification] = &[
     relaxation::SIMPLIFICATION,
 ];
 
-/// The simplifications that leave the question as it is: they ignore `choice`, and keep all faults and rules.
-pub const OF_RUNS: &[Simplification] = ALL.split_at(5).1;
+/// The simplifications that leave the question as it is: they ignore `choice`, and keep all faults.
+pub const OF_RUNS: &[Simplification] = &[bounded::SIMPLIFICATION, relaxation::SIMPLIFICATION];
 
 /// One way to solve a problem by solving smaller ones.
 #[derive(Debug, Clone, Copy)]

@@ -1,4 +1,4 @@
-//! A second way to an answer on a restricted network: without the restrictions.
+//! A second way to an answer: without the restrictions of the network, and without rules that no goal depends on.
 //!
 //! Ordered channels, `serial` and `drift` only remove runs, and some fair run always remains: in rounds, each node in
 //! turn receives what is in flight to it. So what is certain without the restrictions is certain with them, and a
@@ -8,12 +8,18 @@
 //!
 //! Restrictions switch reductions off, and the order of a channel multiplies the states. So the search without them can be
 //! far smaller. It is attempted beside the search with them, and made in full if that search leaves something open.
+//!
+//! The same goes for the part of a program that its outputs and properties depend on ([`super::relevant`]). A fair run of the
+//! program, without the other messages, is a fair run of the part with no more faults, the same outcome and the same
+//! snapshots. So what holds in the part holds in the program. A run of the part is no witness, because it does not deliver
+//! the other messages.
 
+use super::relevant::needed_for;
 use super::{OF_RUNS, Simplification, Solver, Subject};
 use crate::attempts::{Attempt, Pace, with_attempts};
 use crate::instance::figures::SearchStatistics;
 use crate::knowledge::{Knowledge, Status, StopReason};
-use dedalus::program::{Delivery, Feature, Order, Program};
+use dedalus::program::{Delivery, Feature, Order, Program, Rule, RuleKind};
 use engine::reduce::Reductions;
 use semantics::budget::Bound;
 
@@ -48,23 +54,38 @@ pub(super) fn unordered(program: &Program) -> Program {
     Program { order: Order::Any, delivery, ..program.clone() }
 }
 
-/// Returns the program with fewer and fewer restrictions.
+/// Returns the part of the program that its goals depend on, if that leaves out a rule that keeps or sends something.
+fn pruned(program: &Program) -> Option<Program> {
+    let properties = program.properties.iter().map(|property| property.relation);
+    let part = needed_for(program, program.outputs.iter().copied().chain(properties));
+    let stateful = |rules: &[Rule]| rules.iter().filter(|rule| rule.kind != RuleKind::Deductive).count();
+    (stateful(&part.rules) < stateful(&program.rules)).then_some(part)
+}
+
+/// Returns the programs to attempt: with fewer and fewer restrictions, and then with all restrictions but fewer rules.
 fn relaxed(program: &Program) -> Vec<Program> {
-    let unordered = (program.has(Feature::Fifo) && program.has(Feature::Serial)).then(|| unordered(program));
-    unordered.into_iter().chain(program.is_restricted().then(|| program.unrestricted())).collect()
+    let pruned = pruned(program);
+    let part = pruned.as_ref().unwrap_or(program);
+    let unordered = (part.has(Feature::Fifo) && part.has(Feature::Serial)).then(|| unordered(part));
+    let unrestricted = part.is_restricted().then(|| part.unrestricted());
+    [unordered, unrestricted, pruned].into_iter().flatten().collect()
 }
 
 /// Searches with the restrictions, and makes attempts without them.
 fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     let (program, reductions) = (subject.program, solver.options.reductions);
     let is_about_fair_runs = program.has(Feature::Outcome) || program.has(Feature::Finally);
-    if !program.is_restricted() || !is_about_fair_runs || reductions == Reductions::NONE {
+    if !is_about_fair_runs || reductions == Reductions::NONE {
+        return None;
+    }
+    let relaxed = relaxed(program);
+    if relaxed.is_empty() {
         return None;
     }
     let ground = subject.ground(solver.budget);
     let rules: usize = ground.iter().flat_map(|ground| program.node_ids().map(|node| ground.rules(node).len())).sum();
     let pace = Pace { first: PACE.first.max(TRANSITIONS_PER_RULE * rules), ..PACE };
-    Some(solve_beside(subject, &relaxed(program), pace, solver))
+    Some(solve_beside(subject, &relaxed, pace, solver))
 }
 
 fn solve_beside(subject: &Subject<'_>, relaxed: &[Program], pace: Pace, solver: &mut Solver<'_>) -> Knowledge {
@@ -72,7 +93,9 @@ fn solve_beside(subject: &Subject<'_>, relaxed: &[Program], pace: Pace, solver: 
         return solver.solve_subject(subject.with_network(subject.program));
     };
     let attempt = |solver: &mut Solver<'_>, _| {
-        let found = solver.solve_subject(subject.with_network(first));
+        let has_same_rules = first.rules.len() == subject.program.rules.len();
+        let relaxed = if has_same_rules { subject.with_network(first) } else { Subject::new(first) };
+        let found = solver.solve_subject(relaxed);
         let has_models = found.models_complete || !solver.options.every_model;
         if found.outcome.holds() && has_models && found.properties.iter().all(Status::holds) {
             return Attempt::Answers(Box::new(found));
@@ -84,7 +107,7 @@ fn solve_beside(subject: &Subject<'_>, relaxed: &[Program], pace: Pace, solver: 
     with_attempts(solver, pace, attempt, |solver| solve_beside(subject, others, pace, solver))
 }
 
-/// Returns what holds with fewer restrictions, if there are any. No counterexample carries over.
+/// Returns what holds with fewer restrictions or rules, if there are any to leave out. No counterexample carries over.
 pub(crate) fn solve_afterwards(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
     let next = relaxed(program).into_iter().next().filter(|_| program.is_within(supports))?;
     let mut found = Solver { simplifications: OF_RUNS, ..solver.reborrow() }.solve(&next);

@@ -47,12 +47,18 @@ pub fn relevant(program: &Program) -> Option<Program> {
     if program.properties.is_empty() || !program.is_within(supports) {
         return None;
     }
+    Some(needed_for(program, program.nevers()))
+}
+
+/// Returns the part of `program` on which some relations depend, with all rules that can fail. Each run of the program,
+/// without the other messages, is a run of this part with the same facts of these relations.
+pub(super) fn needed_for(program: &Program, wanted: impl Iterator<Item = RelationId>) -> Program {
     let rules = || program.rules.iter().chain(&program.observers);
     let mut remains = vec![false; program.relations.len()];
     let can_fail = !is_faultless(program);
     let failing = program.rules.iter().filter(|_| can_fail).chain(&program.observers).filter(|rule| rule.can_err);
     let failing = failing.map(|rule| rule.head.relation);
-    let mut open: Vec<RelationId> = program.nevers().chain(failing).collect();
+    let mut open: Vec<RelationId> = wanted.chain(failing).collect();
     while let Some(relation) = open.pop() {
         if !std::mem::replace(&mut remains[relation.0 as usize], true) {
             let cancelling = program.environment.cancellations.iter().filter(|rule| rule.timer == relation);
@@ -69,5 +75,5 @@ pub fn relevant(program: &Program) -> Option<Program> {
     };
     let mut facts = program.facts.clone();
     facts.retain(|given| remains[given.fact.relation.0 as usize]);
-    Some(Program { rules: keep(&program.rules), observers: keep(&program.observers), facts, ..program.clone() })
+    Program { rules: keep(&program.rules), observers: keep(&program.observers), facts, ..program.clone() }
 }

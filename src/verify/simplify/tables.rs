@@ -119,7 +119,7 @@ fn judge(program: &Program, search: &mut TableSearch<'_>, end: End, budget: &Bud
                 Err(ImpossibleStep { why, .. }) => {
                     known.cut = StopReason::worse(known.cut.take(), Some(StopReason::Bound(why.bound()?)))
                 }
-                Ok(target) => known.properties[index] = Status::Fails(target?),
+                Ok(part) => known.properties[index] = Status::Fails(part?),
             },
             (Ok(Some(mut schedule)), None) => {
                 let step = failing_step(program, &schedule).filter(|step| step.why.bound().is_none())?;
