@@ -12,7 +12,7 @@
 //! rounds. [`check_lasso`] confirms this. If a node has infinitely many states, the run may never repeat, and a limit
 //! ends it.
 
-use dedalus::program::{Fact, LocatedFact, NodeId, Order, Program};
+use dedalus::program::{Fact, Feature, LocatedFact, NodeId, Order, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
@@ -230,10 +230,10 @@ impl<'p> Progress<'p> {
     /// a round; together they deliver everything in flight to it.
     fn finish(mut self, round: fn(&NodeChoices) -> Vec<ScheduledStep>) -> Run {
         let program = self.simulation.program();
-        let mut boundaries: BTreeMap<(SettledState, Vec<LocatedFact>), usize> = BTreeMap::new();
+        let mut boundaries: BTreeMap<(SettledState, Vec<LocatedFact>, Vec<u64>), usize> = BTreeMap::new();
         let mut timers = Vec::new();
         loop {
-            if let Some(state) = self.simulation.settled().map(|state| (state, timers.clone())) {
+            if let Some(state) = self.simulation.settled().map(|state| (state, timers.clone(), self.leads())) {
                 if let Some(&stem) = boundaries.get(&state) {
                     let schedule = self.schedule(stem);
                     match check_lasso(program, &schedule, &self.budget) {
@@ -256,6 +256,17 @@ impl<'p> Progress<'p> {
                 return self.end(end);
             }
         }
+    }
+
+    /// Returns how many steps each running node is ahead of the slowest one, if the program limits that. A loop must restore
+    /// these leads.
+    fn leads(&self) -> Vec<u64> {
+        let program = self.simulation.program();
+        let running =
+            program.node_ids().filter(|&node| program.has(Feature::Drift) && !self.simulation.has_crashed(node));
+        let steps: Vec<u64> = running.map(|node| self.simulation.steps_taken(node)).collect();
+        let slowest = steps.iter().copied().min().unwrap_or(0);
+        steps.iter().map(|steps| steps - slowest).collect()
     }
 
     fn take_round(&mut self, round: fn(&NodeChoices) -> Vec<ScheduledStep>) -> Result<(), End> {
