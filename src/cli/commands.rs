@@ -330,7 +330,8 @@ pub fn main(arguments: Vec<OsString>, meter: Meter) -> Exit {
     if !cli.command.is_interactive() {
         session.watch();
     }
-    let answered = session.valid(outputs::named(subcommand, matches)).and_then(|outputs| {
+    let outputs = outputs::named(subcommand, matches, &session.request);
+    let answered = session.valid(outputs).and_then(|outputs| {
         session.outputs = outputs;
         cli.command.run(&mut session)
     });

@@ -363,7 +363,10 @@ fn valued(read: Read, options: &ProgramOptions) -> Read {
         },
         None if read.program.is_some() => {
             let finding = Diagnostic::new(codes::BAD_VALUATION, "`--valuation`: the program has no unknowns");
-            wrong(read, vec![finding.help("run the command without `--valuation`")])
+            wrong(
+                read,
+                vec![finding.help("remove `--valuation`, and write the values into any other program that needs them")],
+            )
         }
         None => read,
     }

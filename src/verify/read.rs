@@ -168,7 +168,8 @@ fn values_needed(unknowns: &Unknowns) -> Diagnostic {
             }
         }
     };
-    finding.help("choose values with `--valuation '?v == 1, …'`; only `check` and `explore` answer for all values")
+    finding.help("choose values with `--valuation '?v == 1, …'`, or write them into the program. Only `check`, `explore` and `prove` \
+        answer for all values")
 }
 
 /// Removes errors about missing items that may only be missing because of a syntax error. These are relations whose

@@ -53,7 +53,7 @@ pub struct Arguments {
         help_heading = None,
         value_name = "BOUNDS",
         conflicts_with_all = [
-            "instance", "nodes", "checkpoint", "workers", "processes", "rank",
+            "instance", "valuation", "nodes", "checkpoint", "workers", "processes", "rank",
             "hostfile", "secret_file", "faulty",
         ],
     )]

@@ -2,18 +2,30 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::options::{ProgramOptions, ResourceOptions};
+use crate::session::options::{ProgramOptions, ReadingOptions, ResourceOptions};
 use dedalus::program::Program;
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind, Name};
 use dedalus::syntax::expand::promises;
 use dedalus::syntax::print::print;
+use std::ffi::OsString;
+use std::path::PathBuf;
 use verify::read::read_trees;
 
 /// The arguments of `watershed expand`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Arguments {
-    #[command(flatten)]
-    program: ProgramOptions,
+    /// Files that make up one program; `-` reads standard input
+    #[arg(required = true, value_name = "FILE")]
+    files: Vec<OsString>,
+    /// Evaluate facts with a body for these nodes instead of those of the program, such as `a,b,c`
+    #[arg(long, value_name = "NODES")]
+    nodes: Option<String>,
+    /// Give another value to a `const`, such as `n=5`. Can be repeated
+    #[arg(long = "const", value_name = "NAME=VALUE")]
+    constants: Vec<String>,
+    /// Allow the program to include files below this directory too. Can be repeated
+    #[arg(long, value_name = "DIR")]
+    include: Vec<PathBuf>,
     #[command(flatten)]
     resources: ResourceOptions,
 }
@@ -21,7 +33,10 @@ pub struct Arguments {
 /// Runs `watershed expand`. All files become one program without includes.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     arguments.resources.budget(session)?;
-    let (read, trees) = read_trees(&arguments.program.inputs(), &arguments.program.resolving());
+    let Arguments { files, nodes, constants, include, .. } = arguments.clone();
+    let reading = ReadingOptions { nodes, constants, include, ..ReadingOptions::default() };
+    let options = ProgramOptions { files, compare: None, reading };
+    let (read, trees) = read_trees(&options.inputs(), &options.resolving());
     // Unknown inputs are printed as they are.
     let program = read.program.map(|(program, _)| program).or(read.open.map(|open| open.program));
     let Some(program) = program else {

@@ -134,7 +134,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
 fn read_as(arguments: &Arguments, options: &resolve::Options, session: &mut Session) -> Option<(SourceMap, Program)> {
     if arguments.program.reading.valuation.is_some() {
         let finding = Diagnostic::new(codes::USAGE, "`faults` does not accept `--valuation`");
-        return session.reject(finding.help("write the values into the program, or give all facts with `--instance`"));
+        return session.reject(finding.help("write the values into the program"));
     }
     let inputs = arguments.program.options().inputs();
     let read = match &arguments.program.reading.instance {

@@ -5,7 +5,7 @@ mod stratified;
 use crate::commands::Exit;
 use crate::commands::check::runtime_error_finding;
 use crate::session::answer::Answer;
-use crate::session::format::PageOptions;
+use crate::session::format::{Format, PageOptions};
 use crate::session::options::{ProgramOptions, RunLimitOptions, count};
 use crate::session::{Loaded, Session};
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -83,6 +83,10 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     if stratified && (arguments.fifo || arguments.seed.is_some()) {
         let message = "`--semantics stratified` has no schedule, so it does not accept `--seed` and `--fifo`";
         wrong.push(Diagnostic::new(codes::USAGE, message).help("remove these options"));
+    }
+    if stratified && matches!(session.request.format, Format::Runs(_)) {
+        let message = "`--semantics stratified` has no schedule, so there is no run to write in this format";
+        wrong.push(Diagnostic::new(codes::USAGE, message).help("choose the format `text`, `json` or `html`"));
     }
     session.report_without_span(&wrong);
     let (Ok(limits), true) = (limits, wrong.is_empty()) else { return None };

@@ -3,7 +3,7 @@
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{ArgMatches, Args};
 use dedalus::diagnostic::{Code, Severity};
-use report::formats::FORMATS;
+use report::formats::{FORMATS, Write};
 use std::path::PathBuf;
 
 /// An output format.
@@ -36,6 +36,11 @@ impl Format {
     pub fn with_runs() -> Vec<Format> {
         let runs = (0..FORMATS.len()).map(Format::Runs);
         [Format::Html].into_iter().chain(runs).collect()
+    }
+
+    /// Returns whether the format holds a single run, which `--run` selects.
+    pub fn writes_one_run(self) -> bool {
+        matches!(self, Format::Runs(format) if matches!(FORMATS[format].write, Write::One(_)))
     }
 
     fn value(self) -> PossibleValue {

@@ -50,7 +50,7 @@ impl SourceOptions {
 }
 
 /// Options that change how a program is read.
-#[derive(Debug, Clone, Args)]
+#[derive(Debug, Clone, Default, Args)]
 pub struct ReadingOptions {
     /// Replace the network of the program by these nodes, such as `a,b,c`
     #[arg(long, value_name = "NODES")]
@@ -346,7 +346,13 @@ pub struct LimitOptions {
     #[arg(long, help_heading = "Search")]
     pub no_reduction: bool,
     /// Use only these reductions, such as `eager,symmetry`. If a name is wrong, all are listed [default: all]
-    #[arg(long, value_name = "NAMES", allow_hyphen_values = true, help_heading = "Search")]
+    #[arg(
+        long,
+        value_name = "NAMES",
+        allow_hyphen_values = true,
+        help_heading = "Search",
+        conflicts_with = "no_reduction"
+    )]
     pub reduce: Option<String>,
 }
 
@@ -409,7 +415,7 @@ impl LimitOptions {
     }
 
     fn reductions(&self, wrong: &mut Vec<Diagnostic>) -> Reductions {
-        let Some(text) = self.reduce.as_ref().filter(|_| !self.no_reduction) else {
+        let Some(text) = &self.reduce else {
             return if self.no_reduction { Reductions::NONE } else { Reductions::ALL };
         };
         let expected = format!("one of the reductions {}", Reductions::names().collect::<Vec<_>>().join(", "));

@@ -1,11 +1,12 @@
 //! Checks the output files of a command before it starts, so that no command replaces a file that it reads.
 
 use crate::session::Session;
+use crate::session::format::Request;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Command};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::files;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 
 /// The IDs of the arguments that name output files, for all commands.
@@ -36,6 +37,27 @@ pub fn with_format(command: &Command, matches: &ArgMatches, arguments: &[OsStrin
     Some(complete)
 }
 
+/// Returns the errors of output options that the command would have to ignore: `--run` without a format for one run, and a
+/// file name such as `a.dot` that implies a format which only other commands have.
+fn ignored(command: &Command, matches: &ArgMatches, request: &Request) -> Vec<Diagnostic> {
+    let mut wrong = Vec::new();
+    if request.run.is_some() && !request.format.writes_one_run() {
+        let finding = Diagnostic::new(codes::USAGE, "`--run` selects a run only for `--format itf`");
+        wrong.push(finding.help("add `--format itf`, or remove `--run`"));
+    }
+    let extension = request.output_file.as_deref().and_then(Path::extension).and_then(OsStr::to_str);
+    // If the command had this format, `with_format` would have put it on the command line.
+    if let Some(format @ ("dot" | "sarif")) = extension
+        && matches.value_source("format") != Some(ValueSource::CommandLine)
+    {
+        let message =
+            format!("`{}` cannot write the format `{format}`, which the file name implies", command.get_name());
+        wrong
+            .push(Diagnostic::new(codes::USAGE, message).help("name another file, or choose a format with `--format`"));
+    }
+    wrong
+}
+
 /// A file that the command writes.
 #[derive(Debug, Clone)]
 pub struct Output {
@@ -47,8 +69,8 @@ pub struct Output {
 /// Returns the files that the options of a command line name for output.
 ///
 /// # Errors
-/// Returns an error for each file that the command also reads, or that two options name.
-pub fn named(command: &Command, matches: &ArgMatches) -> Result<Vec<Output>, Vec<Diagnostic>> {
+/// Returns an error for each file that the command also reads, or that two options name, and for each [`ignored`] option.
+pub fn named(command: &Command, matches: &ArgMatches, request: &Request) -> Result<Vec<Output>, Vec<Diagnostic>> {
     let paths = |id: &str| -> Vec<PathBuf> {
         let given = matches.try_get_raw(id).ok().flatten().into_iter().flatten();
         // Standard input may be redirected from a file.
@@ -57,7 +79,7 @@ pub fn named(command: &Command, matches: &ArgMatches) -> Result<Vec<Output>, Vec
         paths.map(|path| if path == "-" { stdin.to_path_buf() } else { PathBuf::from(path) }).collect()
     };
     let mut outputs: Vec<Output> = Vec::new();
-    let mut wrong = Vec::new();
+    let mut wrong = ignored(command, matches, request);
     for id in OUTPUTS {
         let name = command.get_arguments().find(|argument| argument.get_id() == id).and_then(clap::Arg::get_long);
         for path in paths(id) {
