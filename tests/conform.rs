@@ -9,7 +9,6 @@ use crate::cli::invocation::{Output, watershed};
 use crate::seeds;
 use dedalus::program::{Fact, Kind, Program, When, resolve};
 use dedalus::syntax::load::Input;
-use questions::conform::log::Log;
 use questions::conform::question::{Conformance, conform};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
@@ -22,6 +21,7 @@ use std::path::Path;
 use std::process::Command;
 use verify::read::read;
 use watershed::commands::test::walk;
+use witness::log::Log;
 use witness::run::{Policy, run};
 
 /// Returns a line for each step of a run. It has the messages that arrive, and some or all of the facts and

@@ -1,11 +1,10 @@
 //! `conform`: is there a run of the program that explains what a real system logged?
 //!
-//! [`semantics::log`] has the definition, and [`log`] reads the lines. [`engine::log`] looks for a run with a fast evaluator,
-//! and counts copies of messages up to a cap. So it can only err by finding a run that needs more copies than were sent.
-//! [`question`] replays each run, and searches again with a higher cap if a copy is missing.
+//! [`semantics::log`] has the definition, and [`witness::log`] reads the lines. [`engine::log`] looks for a run with a fast
+//! evaluator, and counts copies of messages up to a cap. So it can only err by finding a run that needs more copies than were
+//! sent. [`question`] replays each run, and searches again with a higher cap if a copy is missing.
 //!
 //! If the run violates a `never` property, a second search looks for a run that explains the log and violates none.
 
-pub mod log;
 pub mod question;
 pub mod view;

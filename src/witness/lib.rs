@@ -1,8 +1,9 @@
 //! Witnesses: runs that are given as a schedule. This crate simulates runs, shortens them, explains them and writes them
-//! to files. It executes runs with [`semantics`] alone.
+//! to files, and it reads the logs of real systems. It executes runs with [`semantics`] alone.
 
 pub mod file;
 pub mod hold;
+pub mod log;
 pub mod provenance;
 pub mod reorder;
 pub mod run;

@@ -10,7 +10,6 @@ use dedalus::escape;
 use dedalus::syntax::load::{Input, read_text};
 use questions::answer::ConformObject;
 use questions::answer::{DiagnosticObject, Statistics};
-use questions::conform::log::Log;
 use questions::conform::question::{Conformance, Failure, conform, violation_in_order};
 use questions::conform::view::{ConformCase, document};
 use report::document::Document;
@@ -18,6 +17,7 @@ use semantics::log::{LoggedStep, Options};
 use serde::Serialize;
 use std::ffi::OsString;
 use verify::instance::figures::SearchStatistics;
+use witness::log::Log;
 
 /// The arguments of `watershed conform`.
 #[derive(Debug, clap::Args)]
