@@ -74,7 +74,7 @@ quick:
 
 browser:
 	@.ci/setup --browser
-	WATERSHED_REQUIRE_BROWSER=1 $(CARGO) test $(OPTIONS) --test all -- browser:: --nocapture
+	WATERSHED_FULL=1 WATERSHED_REQUIRE_BROWSER=1 $(CARGO) test $(OPTIONS) --test all -- browser:: --nocapture
 
 book:
 	@.ci/setup --book

@@ -1,12 +1,25 @@
 //! Runs the rows of all artifacts again, and checks that the generated files are up to date. Rows that are marked
 //! `slow` only run if `WATERSHED_SLOW` is set. `watershed reproduce` always runs them.
+//!
+//! `make test` checks a sample: nearly all published results, and one in five of our own expectations.
 
+use crate::seeds::{is_full, sample};
 use dedalus::source::SourceMap;
 use questions::reproduce::reproduced::{Reproduced, line};
-use questions::reproduce::{Artifact, Executable, Status, file_name, find, read, run_figure, run_rows};
+use questions::reproduce::{Artifact, Executable, Row, Status, file_name, find, read, run_figure, run_rows};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
+
+/// The rows that the sample leaves out, because each takes seconds.
+const SLOW: [&str; 6] = [
+    "coordination for the cart",
+    "learned, the log",
+    "log takeover, mutant unchecked, `disagree` never",
+    "order recording, n = 6",
+    "order recording, n = 6, all found",
+    "request-response, 64 rounds, after",
+];
 
 fn directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("paper-artifacts")
@@ -35,14 +48,29 @@ fn executable() -> Executable<'static> {
     }
 }
 
+/// Returns the names of the rows to run.
+fn chosen(artifact: &Artifact) -> Vec<String> {
+    if std::env::var_os("WATERSHED_SLOW").is_some() {
+        return artifact.rows.iter().map(|row| row.name.clone()).collect();
+    }
+    let (published, own): (Vec<&Row>, Vec<&Row>) =
+        artifact.rows.iter().filter(|row| !row.slow).partition(|row| row.is_published());
+    let names = published.into_iter().chain(sample(own, 5)).map(|row| row.name.clone());
+    names.filter(|name| is_full() || !SLOW.contains(&name.as_str())).collect()
+}
+
 #[test]
 fn every_row_stands_as_results_say() {
-    let everything = std::env::var_os("WATERSHED_SLOW").is_some();
+    let artifacts = artifacts();
+    for name in SLOW {
+        assert!(artifacts.iter().flat_map(|artifact| &artifact.rows).any(|row| row.name == name), "no row `{name}`");
+    }
     let executable = executable();
     let mut wrong = Vec::new();
-    for artifact in artifacts() {
+    for artifact in artifacts {
+        let chosen = chosen(&artifact);
         let kept = std::fs::read_to_string(artifact.folder.join("results.md")).unwrap_or_default();
-        let judged = run_rows(&artifact, &executable, |row| everything || !row.slow).expect("nobody interrupts");
+        let judged = run_rows(&artifact, &executable, |row| chosen.contains(&row.name)).expect("nobody interrupts");
         for (row, judged) in artifact.rows.iter().zip(&judged) {
             let Some(judged) = judged else { continue };
             let about = format!("{}, {}", artifact.name, row.name);
@@ -53,7 +81,9 @@ fn every_row_stands_as_results_say() {
                 wrong.push(format!("{about}: results.md has no line {}", line(row, judged)));
             }
         }
-        let is_complete = judged.iter().all(Option::is_some);
+        // `results.md` has only the published rows.
+        let is_complete =
+            artifact.rows.iter().zip(&judged).all(|(row, judged)| judged.is_some() || !row.is_published());
         let reproduced = Reproduced { artifact, judged };
         for (file, text) in reproduced.files().into_iter().filter(|&(file, _)| is_complete || file != "results.md") {
             let found = std::fs::read_to_string(reproduced.artifact.folder.join(file)).ok();

@@ -11,12 +11,16 @@
 #![cfg(unix)]
 
 use crate::pages::{commands, links};
+use crate::seeds::is_full;
 use rayon::prelude::*;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use commands::{Block, Piece};
+
+/// The chapter whose commands `make test` does not run, because its proofs take longer than the rest of the book.
+const SLOW: &str = "proofs.md";
 
 fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
@@ -55,8 +59,11 @@ fn chapters_show_what_their_commands_print() {
         let (printed, commands) = commands::run_all(&written, directory().path());
         (chapter, written, printed, commands)
     };
+    let mut chosen = chapters();
+    assert!(chosen.iter().any(|chapter| chapter.ends_with(SLOW)), "there is no chapter {SLOW}");
+    chosen.retain(|chapter| is_full() || !chapter.ends_with(SLOW));
     let (mut differences, mut commands) = (Vec::new(), 0);
-    for (chapter, written, printed, run) in chapters().into_par_iter().map(run).collect::<Vec<_>>() {
+    for (chapter, written, printed, run) in chosen.into_par_iter().map(run).collect::<Vec<_>>() {
         let silent = printed
             .lines()
             .zip(printed.lines().skip(1))

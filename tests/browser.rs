@@ -2,10 +2,12 @@
 //! difference is shown, and no symbol of a program runs as a script. `browser/serve.py` tests the page of `serve`.
 //!
 //! `make browser` installs Chromium and Playwright. Without them, this test is skipped. If `WATERSHED_SCREENSHOTS`
-//! names a directory, the pages and screenshots are saved there.
+//! names a directory, the pages and screenshots are saved there. `make browser` runs all checks, whereas `make test`
+//! runs a sample: the basic use of each page, and the attacks on it.
 
 #![cfg(unix)]
 
+use crate::seeds::{is_full, size};
 use crate::serve::Served;
 use std::env;
 use std::fs;
@@ -65,21 +67,24 @@ fn pages_in_a_browser() {
 
     let marriage = "benchmarks/programs/papers/marriage.ded";
     page(&directory, "marriage.html", &["check", marriage, "--witness", witness], 1);
-    page(&directory, "replayed.html", &["replay", marriage, "--schedule", witness], 0);
-    page(&directory, "coordinate.html", &["coordinate", marriage], 0);
-    page(&directory, "wide.html", &["check", "tests/report/wide.ded"], 1);
-    page(&directory, "violated.html", &["check", "benchmarks/programs/paxos/mutant-no-promise-check.ded"], 1);
-    let kafka = "benchmarks/programs/faults/kafka.ded";
-    page(&directory, "faults.html", &["faults", kafka, "--eot", "6", "--eff", "4", "--crashes", "1"], 1);
-    let takeover = "benchmarks/programs/paxos/takeover.ded";
-    page(&directory, "explored.html", &["explore", "benchmarks/programs/kvs/diverging.ded"], 1);
-    page(&directory, "bound.html", &["explore", takeover, "--no-reduction", "--max-states", "300"], 3);
     let scripted = "tests/browser/scripted.ded";
     page(&directory, "scripted.html", &["check", scripted], 1);
     page(&directory, "scripted-run.html", &["run", scripted], 0);
     page(&directory, "scripted-coordinate.html", &["coordinate", scripted], 0);
+    if is_full() {
+        page(&directory, "replayed.html", &["replay", marriage, "--schedule", witness], 0);
+        page(&directory, "coordinate.html", &["coordinate", marriage], 0);
+        page(&directory, "wide.html", &["check", "tests/report/wide.ded"], 1);
+        page(&directory, "violated.html", &["check", "benchmarks/programs/paxos/mutant-no-promise-check.ded"], 1);
+        let kafka = "benchmarks/programs/faults/kafka.ded";
+        page(&directory, "faults.html", &["faults", kafka, "--eot", "6", "--eff", "4", "--crashes", "1"], 1);
+        let takeover = "benchmarks/programs/paxos/takeover.ded";
+        page(&directory, "explored.html", &["explore", "benchmarks/programs/kvs/diverging.ded"], 1);
+        page(&directory, "bound.html", &["explore", takeover, "--no-reduction", "--max-states", "300"], 3);
+    }
 
-    passes(Command::new(python).arg(root().join("tests/browser/pages.py")).arg(&directory), 10);
+    let sample = ["marriage_steps", "symbols_are_text", "nothing_else_may_run"];
+    passes(Command::new(python).arg(root().join("tests/browser/pages.py")).arg(&directory), &sample, 10);
 }
 
 #[test]
@@ -90,11 +95,17 @@ fn serve_in_a_browser() {
     let marriage = Served::new(&["--timeout=100", "benchmarks/programs/papers/marriage.ded"]);
     let mut script = Command::new(python);
     script.arg("-B").arg(root().join("tests/browser/serve.py")).arg(directory(temporary.path()));
-    passes(script.args([&example.host, &marriage.host]), 8);
+    let sample = ["edit_and_check", "programs_and_links_inject_nothing", "other_origins_are_refused"];
+    passes(script.args([&example.host, &marriage.host]), &sample, 8);
 }
 
-/// Runs a script, which must pass at least this number of checks, and fail none.
-fn passes(script: &mut Command, checks: usize) {
+/// Runs the checks of a script that `sample` names, or in a full run all of them, which must be at least `full`. Each
+/// check must pass.
+fn passes(script: &mut Command, sample: &[&str], full: usize) {
+    if !is_full() {
+        script.args(sample);
+    }
+    let checks = size(sample.len(), full);
     let output = script.output().expect("the checks run");
     let said = String::from_utf8_lossy(&output.stdout);
     println!("{said}");

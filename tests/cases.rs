@@ -6,9 +6,28 @@
 #![cfg(all(unix, feature = "z3"))]
 
 use crate::pages::commands::{compare, run};
+use crate::seeds::is_full;
 use rayon::prelude::*;
 use std::fs;
 use std::path::{Path, PathBuf};
+
+/// The files that `make test` leaves out, because each takes seconds. Together they take longer than all the others.
+const SLOW: [&str; 14] = [
+    "answers/cap-is-a-symbol.out",
+    "answers/dead-rule-in-large-search.out",
+    "answers/facts-without-network.out",
+    "answers/join-with-nothing.out",
+    "answers/two-payments.out",
+    "answers/wide-message-choice.out",
+    "commands/coordinate-breaks-retry.out",
+    "environment/prove.out",
+    "proofs/bottom-is-no-fact.out",
+    "proofs/too-large.out",
+    "side-conditions/cell-grows-forever.out",
+    "side-conditions/history-counter.out",
+    "side-conditions/unknown-duplicated.out",
+    "verdicts/stamped-writers.out",
+];
 
 fn entries(folder: &Path) -> Vec<PathBuf> {
     fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path()).collect()
@@ -35,7 +54,11 @@ fn commands_print_what_their_files_show() {
     for program in all.iter().filter(|file| has(file, "ded")) {
         assert!(program.with_extension("out").exists(), "{} has no commands", program.display());
     }
+    for name in SLOW {
+        assert!(all.iter().any(|file| file.ends_with(name)), "there is no case {name}");
+    }
+    let is_chosen = |file: &&PathBuf| is_full() || !SLOW.iter().any(|name| file.ends_with(name));
     let wrong: Vec<String> =
-        all.par_iter().filter(|file| has(file, "out")).filter_map(|file| check(file).err()).collect();
+        all.par_iter().filter(|file| has(file, "out")).filter(is_chosen).filter_map(|file| check(file).err()).collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
 }

@@ -451,7 +451,7 @@ fn no_text_causes_an_internal_error() {
     let mut client = session("");
     let files = programs();
     let mut answers = 0;
-    for (number, file) in files.iter().enumerate().step_by(9) {
+    for (number, file) in files.iter().enumerate().step_by(crate::seeds::size(27, 9)) {
         let text = fs::read_to_string(file).expect("a program");
         let cut = text.char_indices().map(|(at, _)| at).nth(text.chars().count() * (number % 7) / 7).unwrap_or(0);
         for text in [&text, &text[..cut]] {
@@ -474,7 +474,7 @@ fn no_text_causes_an_internal_error() {
             }
         }
     }
-    assert!(answers > 1000, "only {answers} answers");
+    assert!(answers > crate::seeds::size(333, 1000), "only {answers} answers");
 }
 
 /// `cargo bench --bench lsp` measures the time of these answers.

@@ -2,17 +2,23 @@
 //! A limit, `--points`, an unread `maybe` and the like must not change the answer to a question, except to open.
 //!
 //! One process for each pair would take minutes. So a process gets a group of ingredients, and each pair is in some
-//! group. With `WATERSHED_RANDOM`, each pair runs alone.
+//! group. With `WATERSHED_RANDOM`, each pair runs alone. `make test` checks a sample of the groups, in which nearly
+//! every ingredient still occurs.
 
 mod command;
 mod ingredients;
 
+use crate::seeds::is_full;
 use command::{Case, Command, Execution, ingredients, meaning, named};
 use ingredients::{EXEMPT, INGREDIENTS, Role};
 use rayon::prelude::*;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
+
+/// The limits that the sample of `prove` leaves out. They end the search before it refutes the program, and the attempts
+/// at a proof that follow can take seconds.
+const SLOW_IN_PROVE: &[&str] = &["--max-states=4", "--max-transitions=9", "--max-facts=3"];
 
 /// The indices of two ingredients, the smaller one first.
 type Pair = (usize, usize);
@@ -70,11 +76,13 @@ impl Campaign {
     }
 
     /// Puts the wanted pairs into groups of at most `size` members. Each group grows by the ingredient that adds the most new pairs.
+    ///
+    /// If `size` is more than 2, the sample drops a pair as soon as both of its ingredients are in some group.
     fn groups(&self, size: usize, wanted: impl Fn(&Pair) -> bool) -> Vec<Group> {
         let size = if std::env::var_os("WATERSHED_RANDOM").is_some() { 2 } else { size };
         let is_possible = |&(one, other): &Pair| self.is_possible(&Case::from([one, other]));
         let mut left: BTreeSet<Pair> = pairs(&self.accepted).filter(wanted).filter(is_possible).collect();
-        let mut groups = Vec::new();
+        let (mut groups, mut used) = (Vec::new(), Case::new());
         while let Some(&(one, other)) = left.first() {
             let mut members = Case::from([one, other]);
             while members.len() < size {
@@ -87,6 +95,10 @@ impl Campaign {
                 members = best;
             }
             let pairs = tested(&members).filter(|pair| left.remove(pair)).collect();
+            if size > 2 && !is_full() {
+                used.extend(members.iter().copied());
+                left.retain(|(one, other)| !used.contains(one) || !used.contains(other));
+            }
             groups.push(Group { members, pairs });
         }
         groups
@@ -156,6 +168,10 @@ impl Campaign {
         let failures: Vec<&str> =
             results.iter().filter_map(|result| result.as_ref().err()).map(String::as_str).collect();
         assert!(failures.is_empty(), "{} cases fail\n\n{}", failures.len(), failures.join("\n"));
+        // Finding the unsupported ingredients takes more processes, and can only lower the number that is required.
+        if accepted * 2 >= results.len() {
+            return;
+        }
         let unsupported: Case = self.accepted.iter().copied().filter(|&index| self.is_unsupported(index)).collect();
         let is_supported = |(one, other): &&Pair| !unsupported.contains(one) && !unsupported.contains(other);
         let supported = groups.iter().flat_map(|group| &group.pairs).filter(is_supported).count();
@@ -230,7 +246,7 @@ fn each_ingredient_matters() {
     for (index, ingredient) in INGREDIENTS.iter().enumerate().filter(|(_, one)| one.role != Role::Invisible) {
         let campaign = campaigns.iter().find(|campaign| campaign.accepted.contains(&index)).expect("a command");
         let mut case = campaign.case(&Case::from([index]));
-        let run = |case: &Case| campaign.command.run(case, &campaign.replay).unwrap_or_else(|error| panic!("{error}"));
+        let run = |case: &Case| campaign.reference(case.clone()).unwrap_or_else(|error| panic!("{error}"));
         let with = run(&case);
         assert_ne!(with.output.code, Some(2), "{}{}", with.description, with.output.stderr);
         case.remove(&index);
@@ -248,7 +264,9 @@ fn check_variant(common: &[&str]) {
         [one, other].iter().all(|index| important.contains(index) || INGREDIENTS[*index].name.starts_with("--max-"))
     };
     campaign.test_pairs(2, is_pure);
-    campaign.test_pairs(8, |pair| !is_pure(pair) && (important.contains(&pair.0) || important.contains(&pair.1)));
+    // A partner that hides others needs a group of its own, so the sample leaves it out.
+    let is_wanted = |one: usize, partner: usize| important.contains(&one) && (is_full() || !INGREDIENTS[partner].hides);
+    campaign.test_pairs(8, |pair| !is_pure(pair) && (is_wanted(pair.0, pair.1) || is_wanted(pair.1, pair.0)));
 }
 
 #[test]
@@ -266,11 +284,17 @@ fn check_with_a_property_that_holds() {
     check_variant(&["--all", "finally never"]);
 }
 
+fn test_command(line: &'static str, size: usize) {
+    let campaign = Campaign::new(line, &[]);
+    let skipped = if campaign.command.name() == "prove" && !is_full() { named(SLOW_IN_PROVE) } else { Case::new() };
+    campaign.test_pairs(size, |pair| !skipped.contains(&pair.0) && !skipped.contains(&pair.1));
+}
+
 macro_rules! commands {
     ($($name:ident $line:literal $size:literal)*) => {
         $(#[test]
         fn $name() {
-            Campaign::new($line, &[]).test_pairs($size, |_| true);
+            test_command($line, $size);
         })*
     };
 }

@@ -1,9 +1,9 @@
 """Opens web pages in headless Chromium and checks them. Prints one line for each check: `ok NAME` or `failed NAME: why`.
 
-    python pages.py DIRECTORY
+    python pages.py DIRECTORY [CHECK...]
 
 The directory contains the pages that `tests/browser.rs` has written. If WATERSHED_SCREENSHOTS is set, screenshots are saved
-there, too.
+there, too. Without names of checks, all of them run.
 """
 
 import os
@@ -257,7 +257,9 @@ CHECKS = [
 ]
 
 
-def main(checks):
+def main(checks, names):
+    known = {check.__name__: check for check in checks}
+    checks = [known[name] for name in names] or checks
     failed = 0
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"), args=QUIET)
@@ -274,4 +276,4 @@ def main(checks):
 
 
 if __name__ == "__main__":
-    sys.exit(main(CHECKS))
+    sys.exit(main(CHECKS, sys.argv[2:]))

@@ -1,6 +1,6 @@
 """Uses the page of `watershed serve` in headless Chromium. Prints one line for each check, like `pages.py`.
 
-    python serve.py DIRECTORY HOST OTHER_HOST
+    python serve.py DIRECTORY HOST OTHER_HOST [CHECK...]
 
 The first server has the example, and the second one has `marriage.ded`. Screenshots are saved in the directory.
 """
@@ -239,4 +239,4 @@ sys.exit(pages.main([
     edit_and_check, step_undo_and_jump, runs_of_a_verdict_and_what_must_arrive, a_link_opens_on_another_server,
     violations_load_with_their_inputs, programs_and_links_inject_nothing, damaged_links_are_ignored,
     other_origins_are_refused,
-]))
+], sys.argv[4:]))

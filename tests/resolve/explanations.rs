@@ -1,8 +1,13 @@
 //! Checks the examples in the table of codes. Each wrong example causes the diagnostic, and each right one does not.
 
 use super::reading::findings_with;
+use crate::seeds::is_full;
 use dedalus::diagnostic::codes::TABLE;
 use dedalus::program::resolve::Options;
+
+/// The code whose wrong example `make test` leaves out, because the resolver computes thousands of addresses before it
+/// gives up, which takes half a minute.
+const SLOW: &str = "E0508";
 
 /// Returns the program after a heading such as `wrong:`, up to the next heading.
 fn example(text: &str, headings: [&str; 2]) -> Option<String> {
@@ -14,6 +19,7 @@ fn example(text: &str, headings: [&str; 2]) -> Option<String> {
 
 #[test]
 fn examples_show_what_they_say() {
+    assert!(TABLE.iter().any(|entry| entry.0 == SLOW), "there is no code {SLOW}");
     let mut tried = 0;
     for &(code, _, text) in TABLE {
         // The examples of some codes are command lines. Other tests cover these codes: `mistakes::networks` and those
@@ -26,7 +32,9 @@ fn examples_show_what_they_say() {
         let right = example(text, ["right:", "sure:"]).unwrap_or_else(|| panic!("{code} has no right example"));
         let options = Options { synchronous: ["W0303", "W0504"].contains(&code), ..Options::default() };
         let has = |program: &str| findings_with(program, &options).iter().any(|(found, _)| *found == code);
-        assert!(has(&wrong), "{code}, wrong:{wrong}\n{:?}", findings_with(&wrong, &options));
+        if is_full() || code != SLOW {
+            assert!(has(&wrong), "{code}, wrong:{wrong}\n{:?}", findings_with(&wrong, &options));
+        }
         assert!(!has(&right), "{code}, right:{right}");
         let errors = findings_with(&right, &options).into_iter().any(|(found, _)| found.starts_with('E'));
         assert!(!errors, "{code}, right:{right}\n{:?}", findings_with(&right, &options));

@@ -1,6 +1,7 @@
 //! Renaming variables and replacing constants by `const` changes no verdict of the corpus: the resolved programs are
 //! the same, apart from positions and the names of variables.
 
+use crate::seeds::sample;
 use dedalus::program::resolve::{Options, resolve};
 use dedalus::syntax::ast::{TermKind, Time};
 use dedalus::syntax::load::{Input, load, load_alone};
@@ -72,7 +73,7 @@ fn names_of_variables_and_constants_change_no_program_of_the_corpus() {
     for file in super::corpus::files() {
         let original = meaning(&file, std::fs::read_to_string(&file).expect("a text"));
         valid += usize::from(original.is_some());
-        for shift in [0, 1, 4].into_iter().filter(|_| original.is_some()) {
+        for shift in sample([0, 1, 4], 3).into_iter().filter(|_| original.is_some()) {
             let text = reworded(&file, shift);
             assert!(meaning(&file, text.clone()) == original, "{}:\n{text}", file.display());
         }
