@@ -66,28 +66,37 @@ fn with_timeout(command: &str, program: &str, options: &[&str]) -> Output {
 
 #[test]
 fn reading_ends_with_an_answer_in_each_format() {
-    for command in ["check", "classify", "run", "prove", "coordinate", "faults", "equiv", "flow", "replay"] {
+    // Each command waits for most of a second, so all of them start before the first is examined.
+    let commands = ["check", "classify", "run", "prove", "coordinate", "faults", "equiv", "flow", "replay"];
+    let objects = commands.map(|command| {
         let more: &[&str] = match command {
             "equiv" => &["--", "benchmarks/programs/papers/marriage.ded"],
             "replay" => &["--schedule", "a"],
             _ => &[],
         };
         let arguments = [&[command, "--timeout", "0.1", "--format", "json", "-"], more].concat();
-        let (code, stdout) = ended(waiting(&arguments));
+        (command, waiting(&arguments))
+    });
+    let text = waiting(&["check", "-", "--timeout", "0.1"]);
+    let sarif = waiting(&["check", "-", "--timeout", "0.1", "--format", "sarif"]);
+    let documents = [&["fmt", "-"][..], &["check", "-", "--format", "svg"]]
+        .map(|command| (command, waiting(&[command, &["--timeout", "0.1"]].concat())));
+    for (command, child) in objects {
+        let (code, stdout) = ended(child);
         assert_eq!(code, Some(3), "{command}: {stdout}");
         let json: Value = serde_json::from_str(&stdout).expect("one object");
         assert_eq!((&json["verdict"], &json["basis"]), (&"inconclusive".into(), &"bound:time".into()), "{command}");
         assert_eq!(json["program"][0], "<stdin>", "{command}");
         assert_eq!(errors(&strict(command), &json), Vec::<String>::new(), "{command}");
     }
-    let (code, text) = ended(waiting(&["check", "-", "--timeout", "0.1"]));
+    let (code, text) = ended(text);
     assert_eq!((code, text.lines().count()), (Some(3), 2), "{text}");
     assert!(text.starts_with("inconclusive: the time limit was reached"), "{text}");
-    let (code, sarif) = ended(waiting(&["check", "-", "--timeout", "0.1", "--format", "sarif"]));
+    let (code, sarif) = ended(sarif);
     let sarif: Value = serde_json::from_str(&sarif).expect("one object");
     assert_eq!((code, &sarif["runs"][0]["results"][0]["ruleId"]), (Some(3), &"inconclusive".into()));
-    for command in [&["fmt", "-"][..], &["check", "-", "--format", "svg"]] {
-        let (code, stdout) = ended(waiting(&[command, &["--timeout", "0.1"]].concat()));
+    for (command, child) in documents {
+        let (code, stdout) = ended(child);
         assert_eq!((code, stdout.as_str()), (Some(3), ""), "{command:?}: standard output is for a document");
     }
 }
@@ -164,8 +173,8 @@ fn rounds_with_faults_are_limited() {
 #[cfg(feature = "z3")]
 #[test]
 fn proofs_are_limited() {
-    for seconds in ["0", "1"] {
-        let output = with_input(&["prove", "-", "--timeout", seconds], HARD_TO_PROVE);
+    let at_once = with_input(&["prove", "-", "--timeout", "0"], HARD_TO_PROVE);
+    for output in [at_once, with_timeout("prove", HARD_TO_PROVE, &[])] {
         assert_eq!(output.code, Some(3), "{output:#?}");
     }
 }
