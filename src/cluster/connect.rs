@@ -448,6 +448,8 @@ impl Host<'_> {
 mod tests {
     use super::*;
 
+    type Connected = Result<Vec<Option<TcpStream>>, Unconnected>;
+
     fn greeting(process: u32) -> Greeting {
         Greeting { process, processes: 3, workers: 1, question: 0x1234_5678_9abc_def0 }
     }
@@ -506,9 +508,16 @@ mod tests {
         });
     }
 
-    /// Connects two processes with these questions and secrets, and returns the results of both.
-    fn pair(questions: [u64; 2], secrets: [&[u8]; 2]) -> [Result<Vec<Option<TcpStream>>, Unconnected>; 2] {
-        let (addresses, budget) = (free_addresses(2), budget(3000));
+    /// Connects two processes with these questions and secrets, and returns the results of both. After a refusal, process
+    /// 0 waits for a better partner until its time is up. So it gets little time first, and more only if the two did not meet.
+    fn pair(questions: [u64; 2], secrets: [&[u8]; 2]) -> [Connected; 2] {
+        let found = pair_within(250, questions, secrets);
+        let is_late = found.iter().any(|one| matches!(one, Err(Unconnected::Bound(_))));
+        if is_late { pair_within(3000, questions, secrets) } else { found }
+    }
+
+    fn pair_within(milliseconds: u64, questions: [u64; 2], secrets: [&[u8]; 2]) -> [Connected; 2] {
+        let (addresses, budget) = (free_addresses(2), budget(milliseconds));
         std::thread::scope(|scope| {
             let join = |process: usize| {
                 let me = Greeting { processes: 2, question: questions[process], ..greeting(process as u32) };
