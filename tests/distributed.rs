@@ -102,7 +102,7 @@ const BOUNDS: [&str; 4] = ["--max-states", "3000", "--max-transitions", "20000"]
 
 #[test]
 fn two_processes_answer_as_one() {
-    for (number, file) in corpus().iter().enumerate().step_by(7) {
+    for (number, file) in corpus().iter().enumerate().step_by(seeds::size(49, 7)) {
         let file = file.to_str().expect("a name in UTF-8");
         let reduction: &[&str] = if number % 2 == 0 { &["--no-reduction"] } else { &[] };
         let arguments = [&["explore", file, "--format", "json"][..], &BOUNDS, reduction].concat();
@@ -124,7 +124,8 @@ fn two_processes_answer_as_one_about_random_programs() {
 fn two_processes_search_for_never_as_one() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/protocols");
     let cases = [("multi-paxos.ded", "10000"), ("heartbeat.ded", "10000"), ("raft.ded", "700"), ("lease.ded", "10000")];
-    for (name, states) in cases {
+    // One search of the sample ends, and one reaches its limit.
+    for &(name, states) in seeds::size(&[("lease.ded", "10000"), ("raft.ded", "100")][..], &cases[..]) {
         let file = folder.join(name);
         compare(&["check", file.to_str().expect("a name in UTF-8"), "--format", "json", "--max-states", states], 2);
     }
@@ -161,7 +162,7 @@ fn working_ahead_leaves_out_large_states() {
     (1..=7).for_each(|x| writeln!(file, "go(#c, s, x{x})@1; all(#s, x{x});").expect("written"));
     (0..20).for_each(|n| writeln!(file, "n(#s, {n});").expect("written"));
     let line = "explore --no-reduction --max-states 58000 --max-memory 100MiB --workers 3 --format json";
-    for _ in 0..6 {
+    for _ in 0..seeds::size(2, 6) {
         let output = watershed(&[]).args(line.split(' ')).arg(file.path()).output().expect("a process");
         assert_eq!(answer(&output)["statistics"]["states"], 58_000);
     }
@@ -248,25 +249,39 @@ fn without_process_zero_the_others_end_with_a_diagnostic() {
     assert!(errors.contains("E0622") && !errors.contains("internal error"), "{errors}");
 }
 
+/// Runs two processes with these arguments, and checks that both refuse to work together for this reason. Returns
+/// their errors. Process 0 waits for a better partner until its timeout, so a short one is tried first. On a busy
+/// machine, that one may pass before the processes meet.
+fn refused(arguments: [&[&str]; 2], reason: &str) -> [String; 2] {
+    let run = |timeout: &str| {
+        let hosts = hostfile(2);
+        let children = [0, 1].map(|process| {
+            let arguments = [arguments[process], &["--timeout", timeout][..]].concat();
+            start(&arguments, hosts.path(), 2, process)
+        });
+        children.map(|child| ended_within(child, 60))
+    };
+    let errors = |output: &Output| String::from_utf8_lossy(&output.stderr).into_owned();
+    let is_refused = |output: &Output| {
+        output.status.code() == Some(2) && errors(output).contains("E0621") && errors(output).contains(reason)
+    };
+    let mut outputs = run("0.5");
+    if !outputs.iter().all(is_refused) {
+        outputs = run("5");
+    }
+    assert!(outputs.iter().all(is_refused), "{outputs:?}");
+    outputs.each_ref().map(errors)
+}
+
 #[test]
 fn processes_that_were_asked_something_else_are_refused() {
-    let mut files = ["p(#a, b);", "p(#a, c);"].map(|text| {
+    let files = ["p(#a, b);", "p(#a, c);"].map(|text| {
         let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
         file.write_all(text.as_bytes()).expect("written");
         file
     });
-    let hosts = hostfile(2);
-    let children = [0, 1].map(|process| {
-        let file = files[process].path().to_str().expect("a name in UTF-8");
-        start(&["explore", file, "--timeout", "5"], hosts.path(), 2, process)
-    });
-    for child in children {
-        let output = ended_within(child, 60);
-        let errors = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert_eq!(output.status.code(), Some(2), "{errors}");
-        assert!(errors.contains("E0621") && errors.contains("another program"), "{errors}");
-    }
-    files.iter_mut().for_each(|file| file.flush().expect("still there"));
+    let [one, other] = files.each_ref().map(|file| ["explore", file.path().to_str().expect("a name in UTF-8")]);
+    refused([&one[..], &other[..]], "another program");
 }
 
 #[test]
@@ -299,10 +314,11 @@ fn a_process_that_starts_early_stays_until_the_end() {
     let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
     file.write_all(RACE.replace("@20", "@90").as_bytes()).expect("written");
     let file = file.path().to_str().expect("a name in UTF-8");
-    let arguments = ["explore", file, "-q", "--no-reduction", "--timeout", "6", "--max-states", "100000000"];
+    let (timeout, lead) = seeds::size(("3", Duration::from_millis(1500)), ("6", Duration::from_secs(2)));
+    let arguments = ["explore", file, "-q", "--no-reduction", "--timeout", timeout, "--max-states", "100000000"];
     let hosts = hostfile(2);
     let early = start(&arguments, hosts.path(), 2, 1);
-    sleep(Duration::from_secs(2));
+    sleep(lead);
     let [late, _] = [start(&arguments, hosts.path(), 2, 0), early].map(|child| ended_within(child, 60));
     assert!(!late.stdout.is_empty() && !format!("{late:?}").contains("W0620"), "{late:?}");
 }
@@ -379,21 +395,15 @@ fn only_processes_that_know_the_secret_join() {
         writeln!(file, "{text}").expect("written");
         file
     });
-    let run = |of: [usize; 2]| {
-        let hosts = hostfile(2);
-        let children = [0, 1].map(|process| {
-            let secret = secrets[of[process]].path().to_str().expect("a name in UTF-8");
-            start(&["explore", &program, "--timeout", "3", "--secret-file", secret], hosts.path(), 2, process)
-        });
-        children.map(|child| ended_within(child, 30))
-    };
-    assert!(run([0, 0]).iter().all(|output| matches!(output.status.code(), Some(0 | 1))));
-    for output in run([0, 1]) {
-        let errors = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert!(output.status.code() == Some(2) && errors.contains("E0621") && errors.contains("secret"), "{errors}");
+    let [ours, theirs, short] = secrets
+        .each_ref()
+        .map(|secret| ["explore", program.as_str(), "--secret-file", secret.path().to_str().expect("a name in UTF-8")]);
+    let run = |arguments: &[&str]| together(&[arguments, &["--timeout", "30"][..]].concat(), 2);
+    assert!(run(&ours[..]).iter().all(|output| matches!(output.status.code(), Some(0 | 1))));
+    for errors in refused([&ours[..], &theirs[..]], "secret") {
         assert!(!errors.contains("long enough"), "the secret is printed: {errors}");
     }
-    for output in run([2, 2]) {
+    for output in run(&short[..]) {
         let errors = String::from_utf8_lossy(&output.stderr).into_owned();
         assert!(output.status.code() == Some(2) && errors.contains("E0620"), "{errors}");
     }

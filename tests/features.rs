@@ -2,6 +2,7 @@
 
 use crate::cli::invocation::{directory, file, watershed};
 use crate::pages::commands::compare;
+use crate::seeds;
 use dedalus::program::Feature;
 use dedalus::program::environment::Word;
 use dedalus::program::feature::Supports;
@@ -108,8 +109,10 @@ fn each_command_refuses_exactly_its_gaps() {
     let written = |name, text: &str| file(directory.path(), name, text).display().to_string();
     let (log, graph) = (written("log", r#"{"node": "a"}"#), written("g.yaml", "program: p.ded\ncomponents: {}\n"));
     let mut wrong = Vec::new();
-    for (construct, rules) in USES {
-        for (line, facts, gaps) in commands.iter().filter(|(_, facts, _)| cfg!(feature = "z3") || facts.is_empty()) {
+    for (number, (construct, rules)) in USES.into_iter().enumerate() {
+        let available = commands.iter().filter(|(_, facts, _)| cfg!(feature = "z3") || facts.is_empty());
+        // The sample has every second pair of a construct and a command.
+        for (line, facts, gaps) in seeds::sample(available.skip(seeds::size(number % 2, 0)), 2) {
             let base = "nodes a, b; output got; keep got; go(#a, 1)@1; got(#b, X)@async :- go(X);";
             let specified =
                 if line.starts_with("faults") { "pre(#b, X) :- got(#b, X); post(#b, X) :- got(#b, X);" } else { "" };

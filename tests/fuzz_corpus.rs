@@ -1,8 +1,9 @@
-//! Runs the stored fuzzing corpus and some thousand mutants, with the mutator and the targets of `fuzz/`.
+//! Runs the stored fuzzing corpus and mutants of it, with the mutator and the targets of `fuzz/`.
 
 #[path = "fuzz/shared.rs"]
 mod fuzz;
 
+use crate::seeds::size;
 use fuzz::mutate::{LONGEST_SEED, Mutator};
 use fuzz::target::{Limits, Target, Trail};
 use fuzz::watch::Watch;
@@ -73,21 +74,21 @@ fn reaches(trail: &Trail, marks: &[(&str, &str)]) {
 
 #[test]
 fn any_text_is_classified() {
-    let trail = campaign(Target::Classify, "classify", 2000, 0);
+    let trail = campaign(Target::Classify, "classify", size(400, 2000), 0);
     reaches(&trail, &[("class", "dedalus+"), ("class", "dedalus-s"), ("class", "dedalus"), ("observers", "some")]);
     assert!(trail.iter().filter(|(what, _)| *what == "code").count() >= 50, "{trail:?}");
 }
 
 #[test]
 fn any_program_is_checked() {
-    let trail = campaign(Target::Check, "check", 500, 300);
+    let trail = campaign(Target::Check, "check", size(100, 500), 300);
     reaches(&trail, &[("verdict", "confluent"), ("verdict", "diffluent"), ("verdict", "violated")]);
     reaches(&trail, &[("verdict", "inconclusive"), ("verdict", "fault"), ("witness", "replayed")]);
 }
 
 #[test]
 fn any_witness_is_replayed_or_refused() {
-    let trail = campaign(Target::Replay, "replay", 500, 100);
+    let trail = campaign(Target::Replay, "replay", size(150, 500), 100);
     reaches(&trail, &[("witness file", "reproduced"), ("witness file", "refused")]);
     reaches(&trail, &[("schedule", "possible"), ("schedule", "impossible")]);
 }

@@ -1,6 +1,7 @@
 //! Limits: the answer is inconclusive, names the limit and the progress, and suggests what to try. Also tests signals.
 
 use crate::cli::invocation::{binary, corpus, signal_after, watershed, with_input};
+use crate::seeds;
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -17,7 +18,10 @@ fn each_bound_is_named() {
         ("--timeout", "0", "time"),
         ("--max-memory", "1", "memory"),
     ] {
-        let output = watershed(&["check", &duel, option, value, "--format", "json"]);
+        let mut arguments = vec!["check", &duel, option, value, "--format", "json"];
+        // After a limit on the search, the solver tries for seconds to find a proof.
+        arguments.extend(seeds::size(Some("--no-theorems"), None));
+        let output = watershed(&arguments);
         assert_eq!(output.code, Some(3), "{option}: {output:#?}");
         let json = output.json();
         assert_eq!(json["verdict"], "inconclusive", "{option}");

@@ -1,8 +1,9 @@
 //! `--checkpoint`: searches that are killed, interrupted or stopped by a limit, and then resumed.
 
 use crate::cli::invocation::{binary, corpus, directory, file, signal_after, watershed};
-use std::process::Stdio;
-use std::time::Duration;
+use crate::seeds;
+use std::process::{Child, Stdio};
+use std::time::{Duration, Instant};
 
 /// Returns a program that records the order in which messages arrive. The messages are symmetric, so the search renames
 /// states.
@@ -36,23 +37,35 @@ fn answer(stdout: &str) -> serde_json::Value {
     answer
 }
 
+/// Kills a process after some time, unless it ends earlier.
+fn kill_after(child: &mut Child, time: Duration) {
+    let start = Instant::now();
+    while start.elapsed() < time && child.try_wait().expect("a child").is_none() {
+        std::thread::sleep(Duration::from_millis(2));
+    }
+    child.kill().expect("killed or ended");
+}
+
 #[test]
 fn a_search_that_is_killed_goes_on_to_the_same_answer() {
     let directory = directory();
     let checkpoint = directory.path().join("kept").display().to_string();
     let mut kills = 0;
-    for (name, text, wait) in [
-        ("order", order_recording(7), 250),
+    let programs = [
+        ("order", order_recording(7), 250u64),
         ("alike", ALIKE.to_string(), 10),
         ("counters", COUNTERS.to_string(), 30),
         ("resent", RESENT.to_string(), 5),
-    ] {
+    ];
+    for (number, (name, text, wait)) in programs.into_iter().enumerate() {
         let program = file(directory.path(), &format!("{name}.ded"), &text).display().to_string();
-        for reductions in [&["--no-reduction"][..], &[], &["--reduce", "symmetry"]] {
+        // The sample has every second pair of a program and its reductions.
+        let choices = [&["--no-reduction"][..], &[], &["--reduce", "symmetry"]];
+        for reductions in seeds::sample(choices.into_iter().skip(seeds::size(number % 2, 0)), 2) {
             let whole = [&["explore", &program, "--format", "json"], reductions].concat();
             let expected = watershed(&whole);
             let kept = [&whole[..], &["--checkpoint", &checkpoint, "--checkpoint-every", "0"]].concat();
-            for round in 1..=3 {
+            for round in 1..=seeds::size(2usize, 3) {
                 let mut child = binary()
                     .args(&kept)
                     .args(["--threads", ["1", "2"][round % 2]])
@@ -60,8 +73,7 @@ fn a_search_that_is_killed_goes_on_to_the_same_answer() {
                     .stderr(Stdio::null())
                     .spawn()
                     .expect("a process");
-                std::thread::sleep(Duration::from_millis(2 * wait * round as u64));
-                child.kill().expect("killed or ended");
+                kill_after(&mut child, Duration::from_millis(seeds::size(1u64, 2) * wait * round as u64));
                 kills += usize::from(!child.wait().expect("ended").success());
             }
             let resumed = watershed(&kept);
@@ -101,7 +113,7 @@ fn check_ends_early_with_a_checkpoint() {
     let named = checkpoint.display().to_string();
     let race = order_recording(9);
     let with_invariant = format!("{race} never lost; lost() :- seen(X), notin all(X);");
-    for (text, cuts) in [(race, ["100000", "600000"]), (with_invariant, ["1000", "100000"])] {
+    for (text, cuts) in seeds::sample([(race, ["100000", "600000"]), (with_invariant, ["1000", "100000"])], 2) {
         let program = file(directory.path(), "order.ded", &text).display().to_string();
         let ask = ["check", &program, "--format", "json", "--no-reduction"];
         let expected = answer(&watershed(&ask).stdout);
@@ -228,6 +240,9 @@ fn a_file_is_deleted_only_when_the_answer_is_complete() {
         assert!(complete || checkpoint.exists(), "--timeout {timeout}: {}", cut.stdout);
         incomplete += usize::from(!complete);
         let _ = std::fs::remove_file(&checkpoint);
+        if incomplete == 2 && !seeds::is_full() {
+            break;
+        }
     }
     assert!(incomplete > 0, "every answer was complete");
     assert_eq!(answer(&watershed(&ask).stdout)["models_complete"], true);

@@ -1,11 +1,14 @@
 //! Tests `watershed coordinate`: its programs are confluent, and its JSON objects and exit codes are as documented.
 
 use crate::cli::invocation::{corpus, directory, file, watershed};
+use crate::seeds;
 
 #[test]
 fn printed_programs_are_confluent() {
     let directory = directory();
-    for program in ["papers/marriage.ded", "papers/dequeue-static.ded", "cart/destructive.ded", "gc/racing.ded"] {
+    // The solver spends seconds on the plan for the cart.
+    let slow = seeds::is_full().then_some("cart/destructive.ded");
+    for program in ["papers/marriage.ded", "papers/dequeue-static.ded", "gc/racing.ded"].into_iter().chain(slow) {
         let output = watershed(&["coordinate", &corpus(program)]);
         assert_eq!(output.code, Some(0), "{program}: {}", output.stderr);
         assert!(output.stdout.starts_with("// found: "), "{program}: {}", output.stdout);
@@ -40,13 +43,11 @@ fn json_has_the_plan_and_the_rejected_plans() {
     let directory = directory();
     let written = directory.path().join("plan.ded");
     let written = written.to_str().expect("UTF-8");
-    let output = watershed(&["coordinate", &corpus("kvs/diverging.ded"), "--format", "json", "-o", written]);
+    let (program, aim) = seeds::size(("gc/racing.ded", "stratified"), ("kvs/diverging.ded", "own"));
+    let output = watershed(&["coordinate", &corpus(program), "--format", "json", "-o", written]);
     assert_eq!(output.code, Some(0), "{}", output.stderr);
     let json = output.json();
-    assert_eq!(
-        (&json["verdict"], &json["before"], &json["aim"]),
-        (&"found".into(), &"diffluent".into(), &"own".into())
-    );
+    assert_eq!((&json["verdict"], &json["before"], &json["aim"]), (&"found".into(), &"diffluent".into(), &aim.into()));
     let (plan, rejected) = (&json["plan"], json["rejected"].as_array().expect("a list"));
     assert_eq!(plan["recheck"], "confluent");
     assert!(plan["states"].as_u64() > Some(100), "{plan}");
@@ -105,12 +106,15 @@ fn plans_can_be_checked_on_small_instances() {
     };
     let marriage = plan("papers/marriage.ded", "nodes<=2, values<=2, facts<=2");
     assert!(marriage["plan"]["small_instances"].as_u64() > Some(10), "{marriage}");
-    let cart = plan("cart/destructive.ded", "nodes<=2, values<=1, facts<=2");
-    assert!(cart["plan"]["name"].as_str().is_some_and(|name| name.ends_with("by a sequencer")), "{cart}");
-    let why = |other: &serde_json::Value| {
-        other["why"].as_str().is_some_and(|why| why.starts_with("good here, but still diffluent with"))
-    };
-    assert!(cart["rejected"].as_array().is_some_and(|rejected| rejected.iter().any(why)), "{cart}");
+    // The cart takes more than ten seconds.
+    if seeds::is_full() {
+        let cart = plan("cart/destructive.ded", "nodes<=2, values<=1, facts<=2");
+        assert!(cart["plan"]["name"].as_str().is_some_and(|name| name.ends_with("by a sequencer")), "{cart}");
+        let why = |other: &serde_json::Value| {
+            other["why"].as_str().is_some_and(|why| why.starts_with("good here, but still diffluent with"))
+        };
+        assert!(cart["rejected"].as_array().is_some_and(|rejected| rejected.iter().any(why)), "{cart}");
+    }
     let refused = watershed(&["coordinate", &corpus("papers/marriage.ded"), "--up-to", "nodes<=0"]);
     assert_eq!(refused.code, Some(2), "{}", refused.stderr);
 }

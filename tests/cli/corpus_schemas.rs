@@ -1,8 +1,10 @@
 //! Validates the JSON output of each command for each program of the corpus. It must match the schema, and must not
 //! have other fields. Limits keep each command short, and an answer that reached a limit has the same schema.
+//! `make test` takes one program in 17.
 
 use crate::cli::invocation::{corpus, directory, watershed};
 use crate::cli::schemas::{errors, strict};
+use crate::seeds;
 use jsonschema::Validator;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -111,6 +113,7 @@ fn what_the_corpus_prints_validates() {
     files.sort();
     files.dedup();
     assert!(files.len() >= 230, "the corpus has {} programs", files.len());
+    let files = seeds::sample(files, 17);
     let schemas = [
         "check",
         "classify",
@@ -150,12 +153,22 @@ fn what_the_corpus_prints_validates() {
     for program in ["papers/flip-flop.ded", "papers/errors/aggregate-cycle.ded"] {
         seen.run("check F", &corpus(program), Path::new("unused"));
     }
+    // The sample changes as the corpus grows, so it may lack a program with one of the verdicts below.
+    if !seeds::is_full() {
+        for (line, program) in [
+            ("explore F --max-states 5", "paxos/duel.ded"),
+            ("flow F", "flow/ads-poor.yaml"),
+            ("run F", "papers/marriage.ded"),
+        ] {
+            seen.run(line, &corpus(program), Path::new("unused"));
+        }
+    }
     let wrong = seen.wrong.into_inner().expect("no test panics here");
     assert!(wrong.is_empty(), "{} are not as their schemas say:\n{}", wrong.len(), wrong.join("\n"));
     let printed = seen.printed.into_inner();
     let verdicts = seen.verdicts.into_inner().expect("no test panics here");
     println!("{printed} objects");
-    assert!(printed >= 1200, "{printed} objects");
+    assert!(printed >= seeds::size(100, 1200), "{printed} objects");
     for verdict in
         ["check \"confluent\"", "check null", "explore \"inconclusive\"", "flow \"anomaly\"", "run \"ended\""]
     {

@@ -4,6 +4,7 @@
 use crate::cli::checkpoints::order_recording;
 use crate::cli::files::contents;
 use crate::cli::invocation::{binary, corpus, directory, file};
+use crate::seeds;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process::{Output, Stdio};
@@ -23,9 +24,15 @@ const COMMANDS: [&str; 15] = [
     "classify inner/up.ded",
     "explore outer.ded --processes 1 --hostfile hosts --secret-file secret",
     "reproduce --artifacts artifacts --write",
-    "reproduce --list borders-2013",
+    UNPACKING,
     LONG,
 ];
+
+/// The commands that `make test` leaves out because they take seconds. Each makes one call that no other command makes.
+const SLOW: [&str; 2] = [UNPACKING, LONG];
+
+/// A command that unpacks the embedded artifacts, which are hundreds of files.
+const UNPACKING: &str = "reproduce --list borders-2013";
 
 /// A command that is long enough to save two searches in one file. Only calls that no earlier command makes fail here.
 const LONG: &str = "explore long.ded --no-reduction --max-states 150000 --checkpoint %long.search --checkpoint-every 0";
@@ -113,20 +120,23 @@ fn every_call_fails_once_and_the_files_of_the_user_stay() {
     let log = log.path().join("calls");
     let mut made: BTreeSet<String> = BTreeSet::new();
     let (mut failures, mut wrong) = (0, Vec::new());
-    for command in COMMANDS {
-        let directory = directory();
-        let at = directory.path();
-        prepare(at);
-        let before = contents(at);
-        let restore = |files: &BTreeMap<_, _>| {
-            contents(at).into_keys().for_each(|path| std::fs::remove_file(path).expect("removed"));
-            files.iter().for_each(|(path, text)| std::fs::write(path, text).expect("written"));
-        };
+    let directory = directory();
+    let at = directory.path();
+    prepare(at);
+    let before = contents(at);
+    let restore = |files: &BTreeMap<_, _>| {
+        contents(at).into_keys().for_each(|path| std::fs::remove_file(path).expect("removed"));
+        files.iter().for_each(|(path, text)| std::fs::write(path, text).expect("written"));
+    };
+    for command in COMMANDS.into_iter().filter(|command| seeds::is_full() || !SLOW.contains(command)) {
+        restore(&before);
         let whole = run(at, command, Some((&log, 0)));
         let after = contents(at);
         let calls: Vec<String> = std::fs::read_to_string(&log).expect("a log").lines().map(str::to_string).collect();
         let written: Vec<_> = command.split(' ').filter_map(|word| word.strip_prefix('%')).collect();
-        let sites: BTreeSet<&String> = calls.iter().filter(|&site| command != LONG || !made.contains(site)).collect();
+        // In the sample, a call fails only in the first command that makes it, and in those that rewrite files in place.
+        let repeats = seeds::size(command.contains("--write"), command != LONG);
+        let sites: BTreeSet<&String> = calls.iter().filter(|&site| repeats || !made.contains(site)).collect();
         for site in sites {
             // Test the first and the last call from each place.
             let first = calls.iter().position(|call| call == site);
@@ -159,7 +169,7 @@ fn every_call_fails_once_and_the_files_of_the_user_stay() {
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     let missing: Vec<String> = call_sites().into_iter().filter(|site| !made.contains(site)).collect();
-    assert!(missing.is_empty(), "no command makes these calls: {missing:#?}");
+    assert!(missing.len() <= seeds::size(SLOW.len(), 0), "no command makes these calls: {missing:#?}");
     println!("calls failed at {} places in the sources", made.len());
     assert!(failures > made.len(), "{failures} failures of {} calls", made.len());
 }

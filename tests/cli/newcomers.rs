@@ -2,6 +2,7 @@
 //! each other.
 
 use crate::cli::invocation::{binary, with_input};
+use crate::seeds;
 
 /// Two clients write to a server that keeps the last write. The server has no facts, so only messages show that it is a
 /// node.
@@ -27,8 +28,12 @@ fn addresses_belong_to_a_network_that_is_not_declared() {
         let json = with_input(&["check", "-", "--format", "json"], program).json();
         assert_eq!(json["nodes"], serde_json::json!(nodes), "{program}");
     }
-    let endless = with_input(&["check", "-"], "t(#M)@async :- t(#N), M == N + 1; t(#0)@1;");
-    assert!(endless.code == Some(2) && endless.stderr.contains("E0508"), "{endless:#?}");
+    // Addresses that double reach the limit within a few passes over the rules. Those that count take thousands.
+    let doubling = "t(#M, M)@async :- t(#N, K), M == N + K; t(#1, 1)@1;";
+    for program in seeds::sample([doubling, "t(#M)@async :- t(#N), M == N + 1; t(#0)@1;"], 2) {
+        let endless = with_input(&["check", "-"], program);
+        assert!(endless.code == Some(2) && endless.stderr.contains("E0508"), "{endless:#?}");
+    }
 }
 
 #[test]

@@ -1,6 +1,13 @@
 //! `prove`: its answers, their format, and its exit codes.
 
 use crate::cli::invocation::{corpus, directory, watershed, with_input};
+use crate::seeds;
+
+/// Returns a program on which `prove` fails sooner, unless campaigns run in full. The added rule never fires, but it looks
+/// like a step that may not end, so the prover of whole runs does not spend seconds on the program in vain.
+pub fn failing_sooner(program: &str) -> String {
+    format!("{program}{}", seeds::size("\nunused(N + 1) :- unused(N);", ""))
+}
 
 #[test]
 fn proofs_cover_all_instances() {
@@ -51,15 +58,17 @@ fn refuted_programs_have_two_runs_that_replay() {
 
 #[test]
 fn without_proof_and_counterexample_the_answer_is_inconclusive() {
-    let file = corpus("channels/turns.ded");
-    let output = watershed(&["prove", &file, "--format", "json"]);
+    let program = failing_sooner(&std::fs::read_to_string(corpus("channels/turns.ded")).expect("a program"));
+    let output = with_input(&["prove", "-", "--format", "json"], &program);
     assert_eq!(output.code, Some(3));
     let json = output.json();
     assert_eq!((&json["verdict"], &json["basis"]), (&"inconclusive".into(), &"bound:proof".into()));
     assert_eq!(json["instance_confluent"], true);
-    let cut = watershed(&["prove", &file, "--max-states", "2", "--format", "json"]);
+    let cut = with_input(&["prove", "-", "--max-states", "2", "--format", "json"], &program);
     assert_eq!((cut.code, &cut.json()["instance_confluent"]), (Some(3), &serde_json::Value::Null));
-    assert!(watershed(&["prove", &file]).stdout.starts_with("not proved"));
+    let shown = with_input(&["prove", "-"], &program).stdout;
+    assert!(shown.starts_with("not proved") && shown.contains("on this network or on small ones"), "{shown}");
+    assert!(shown.contains("within nodes<=2, values<=2, facts<=3, steps<=1, up to renaming"), "{shown}");
 }
 
 #[test]

@@ -86,7 +86,7 @@ fn the_programs_own_instance_can_refute_it() {
 #[cfg(feature = "z3")]
 #[test]
 fn an_obligation_that_fails_refutes_nothing() {
-    let output = with_input(&["prove", "-", "--format", "json"], LATE);
+    let output = with_input(&["prove", "-", "--format", "json"], &crate::cli::proofs::failing_sooner(LATE));
     let json = output.json();
     assert_eq!((output.code, &json["instance_confluent"], &json["instance"]), (Some(3), &true.into(), &Value::Null));
     assert!(json["instances"]["checked"].as_u64() > Some(20), "{}", json["instances"]);
@@ -100,7 +100,10 @@ fn an_obligation_that_fails_refutes_nothing() {
         (&cell["counterexample"]["then"], &cell["counterexample"]["differs"]),
         (&Value::Null, &"late(V1) is carried on only if before it".into())
     );
-    let shown = with_input(&["prove", "-"], LATE).stdout;
-    assert!(shown.starts_with("not proved") && shown.contains("on this network or on small ones"), "{shown}");
-    assert!(shown.contains("within nodes<=2, values<=2, facts<=3, steps<=1, up to renaming"), "{shown}");
+    // `proofs.rs` checks the same text for a cheaper program.
+    if crate::seeds::is_full() {
+        let shown = with_input(&["prove", "-"], LATE).stdout;
+        assert!(shown.starts_with("not proved") && shown.contains("on this network or on small ones"), "{shown}");
+        assert!(shown.contains("within nodes<=2, values<=2, facts<=3, steps<=1, up to renaming"), "{shown}");
+    }
 }

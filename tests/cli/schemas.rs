@@ -2,6 +2,7 @@
 //! `docs/interface.md` is valid, too.
 
 use crate::cli::invocation::{corpus, directory, file, watershed, with_input};
+use crate::seeds;
 use jsonschema::Validator;
 use serde_json::Value;
 use std::path::Path;
@@ -74,12 +75,25 @@ fn spread() -> Vec<String> {
     .to_vec()
 }
 
+/// The commands and programs that `make test` leaves out, because the solver spends seconds on them.
+const SLOW: [(&str, &str); 4] = [
+    ("prove", "commit/2pc-mutant-hasty.ded"),
+    ("prove", "unknown/forwarding-apart.ded"),
+    ("coordinate", "cart/destructive.ded"),
+    ("coordinate", "kvs/diverging.ded"),
+];
+
+fn is_sampled(command: &str, path: &str) -> bool {
+    assert!(SLOW.iter().all(|(_, program)| Path::new(&corpus(program)).exists()), "`SLOW` names a missing program");
+    seeds::is_full() || !SLOW.iter().any(|&(slow, program)| slow == command && path.ends_with(program))
+}
+
 #[test]
 fn what_each_command_prints_validates() {
     let (mut verdicts, mut bases) = (Vec::new(), Vec::new());
     for command in ["check", "explore", "classify", "prove", "run", "test"] {
         let validator = validator(command);
-        for program in spread() {
+        for program in spread().into_iter().filter(|program| is_sampled(command, program)) {
             let json = watershed(&[command, &program, "--format", "json"]).json();
             validate(&validator, &json, &format!("{command} {program}"));
             verdicts.push(json["verdict"].to_string());
@@ -103,9 +117,9 @@ fn what_each_command_prints_validates() {
         verdicts.push(json["verdict"].to_string());
     }
     let coordinate = validator("coordinate");
-    for program in
-        ["papers/marriage.ded", "papers/reachability.ded", "cart/destructive.ded", "kvs/diverging.ded", "no/such.ded"]
-    {
+    let programs =
+        ["papers/marriage.ded", "papers/reachability.ded", "cart/destructive.ded", "kvs/diverging.ded", "no/such.ded"];
+    for program in programs.into_iter().filter(|program| is_sampled("coordinate", program)) {
         let json = watershed(&["coordinate", &corpus(program), "--format", "json"]).json();
         validate(&coordinate, &json, &format!("coordinate {program}"));
         verdicts.push(json["verdict"].to_string());

@@ -1,6 +1,7 @@
 //! `expand`: prints the plain program for a program with shorthands.
 
 use crate::cli::invocation::{directory, file, watershed, with_input};
+use crate::seeds;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 
@@ -56,32 +57,34 @@ fn the_last_file_counts_for_a_constant() {
 /// Each program with shorthands has the same answer as its plain program.
 #[test]
 fn plain_programs_have_the_same_answers() {
-    let mut compared = 0;
+    let mut programs = Vec::new();
     for family in ["services", "questions"] {
         let files = std::fs::read_dir(Path::new("benchmarks/programs").join(family)).expect("a family of programs");
         for path in files.map(|entry| entry.expect("a readable directory").path()) {
-            let path = path.to_str().expect("UTF-8");
-            let text = std::fs::read_to_string(path).expect("a program");
+            let text = std::fs::read_to_string(&path).expect("a program");
             let words = ["const ", "keep ", "once ", "table ", "key "];
-            if !text.lines().any(|line| words.iter().any(|word| line.starts_with(word))) {
-                continue;
+            if text.lines().any(|line| words.iter().any(|word| line.starts_with(word))) {
+                programs.push(path);
             }
-            let long = watershed(&["expand", path]).stdout;
-            let answer = |output: crate::cli::invocation::Output| {
-                let mut json = output.json();
-                let states: Vec<Value> = json["invariants"]
-                    .as_array()
-                    .expect("a list of properties")
-                    .iter()
-                    .map(|property| property["holds"].clone())
-                    .collect();
-                let found = ["verdict", "certain", "contested", "chosen"].map(|key| json[key].take());
-                (output.code, found, states)
-            };
-            let short = answer(watershed(&["check", path, "--format", "json"]));
-            assert_eq!(short, answer(with_input(&["check", "-", "--format", "json"], &long)), "{path}");
-            compared += 1;
         }
     }
-    assert!(compared >= 35, "{compared} programs");
+    assert!(programs.len() >= 35, "{} programs", programs.len());
+    programs.sort();
+    for path in seeds::sample(programs, 4) {
+        let path = path.to_str().expect("UTF-8");
+        let long = watershed(&["expand", path]).stdout;
+        let answer = |output: crate::cli::invocation::Output| {
+            let mut json = output.json();
+            let states: Vec<Value> = json["invariants"]
+                .as_array()
+                .expect("a list of properties")
+                .iter()
+                .map(|property| property["holds"].clone())
+                .collect();
+            let found = ["verdict", "certain", "contested", "chosen"].map(|key| json[key].take());
+            (output.code, found, states)
+        };
+        let short = answer(watershed(&["check", path, "--format", "json"]));
+        assert_eq!(short, answer(with_input(&["check", "-", "--format", "json"], &long)), "{path}");
+    }
 }

@@ -1,11 +1,18 @@
 //! `test`: checks the expectations in programs.
 
-use crate::cli::invocation::{directory, file, watershed};
+use crate::cli::invocation::{corpus, directory, file, watershed};
+use crate::seeds;
+
+/// The families of programs that `make test` gives to the command. `tests/corpus.rs` checks expectations in the library.
+const SAMPLE: [&str; 5] = ["channels", "counting", "papers", "reclamation", "unknown"];
 
 #[test]
 #[cfg_attr(not(feature = "z3"), ignore = "some answers need the solver")]
 fn every_program_of_the_corpus_meets_its_expectations() {
-    let output = watershed(&["test", "benchmarks/programs", "--format", "json"]);
+    let folders = seeds::size(SAMPLE.map(corpus).to_vec(), vec!["benchmarks/programs".to_string()]);
+    let mut arguments = vec!["test", "--format", "json"];
+    arguments.extend(folders.iter().map(String::as_str));
+    let output = watershed(&arguments);
     let json = output.json();
     let programs = json["programs"].as_array().expect("programs");
     assert!(programs.len() > 100);
