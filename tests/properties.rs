@@ -439,13 +439,13 @@ fn a_planted_mistake_in_a_reduction_is_caught() {
     use reduce::Mutation;
     // Each mutation has the seed of a program that reveals it. The other programs are tried only if this one no longer
     // does.
-    let plain = [(Mutation::Latches, 124), (Mutation::Shown, 67), (Mutation::Senders, 149), (Mutation::Seen, 1192)];
+    let plain = [(Mutation::Latches, 124), (Mutation::Shown, 67), (Mutation::Senders, 54), (Mutation::Seen, 1192)];
     let renaming = [(Mutation::Aggregated, 44), (Mutation::Unrenamed, 14)];
     type Made<'f> = (fn(u64) -> Model, &'f [(Mutation, u64)]);
     let made: [Made; 4] = [
         (random, &plain),
         (relays::program, &[(Mutation::Coinciding, 153)]),
-        (random, &[(Mutation::Alike, 8)]),
+        (random, &[(Mutation::Alike, 26)]),
         (alike::program, &renaming),
     ];
     for (program, flaws) in made {
@@ -505,8 +505,11 @@ fn what_temporal_polarity_accepts_of_other_programs_is_confluent() {
 fn a_planted_mistake_in_the_type_system_is_caught() {
     let elsewhere = [Mutation::Counters, Mutation::Late, Mutation::Exactness, Mutation::Distribution];
     let finite = Mutation::ALL.into_iter().filter(|mutation| !elsewhere.contains(mutation));
+    // These programs reveal all mutations. The others are tried only if they no longer do.
+    let known = [10, 21, 44, 56, 93, 395, 695, 797, 1321];
     for mutation in finite {
-        let caught = (0..5000).find(|&seed| polarity::is_caught(&guarded::program(seed).text(), mutation));
+        let mut seeds = known.into_iter().chain(0..5000);
+        let caught = seeds.find(|&seed| polarity::is_caught(&guarded::program(seed).text(), mutation));
         println!("{mutation:?}: caught by the program of seed {caught:?}");
         assert!(caught.is_some(), "{mutation:?} is not caught");
     }
