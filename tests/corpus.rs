@@ -2,8 +2,10 @@
 //! search with reductions, and of a search without them.
 //!
 //! Also creates a table with the class, the verdict and the number of states and transitions of each program. The last
-//! two columns are for the search with reductions. `cargo test corpus:: -- --nocapture` prints it.
+//! two columns are for the search with reductions.
+//! `WATERSHED_FULL=1 cargo test corpus:: -- --nocapture` prints all of it.
 
+use crate::seeds;
 use engine::reduce::Reductions;
 use rayon::prelude::*;
 use semantics::budget::Budget;
@@ -13,11 +15,42 @@ use verify::instance::figures::SearchStatistics;
 use watershed::commands::test::examine::{Examined, examine};
 use watershed::commands::test::walk;
 
+/// The programs that take longest without theorems and reductions. The sample checks only their answer with both.
+const SLOW: &[&str] = &[
+    "actors/paxos-register-mutant-own-value.ded",
+    "actors/paxos-register.ded",
+    "actors/two-phase-commit.ded",
+    "corfu/capability.ded",
+    "counting/bank.ded",
+    "crdt/counter-mutant-unattributed.ded",
+    "faults/3pc.ded",
+    "faults/bully.ded",
+    "faults/flux.ded",
+    "faults/kafka.ded",
+    "faults/paxos-as-published.ded",
+    "faults/paxos-repaired.ded",
+    "faults/redundant.ded",
+    "lattices/encoded/distance-vector.ded",
+    "lattices/encoded/whole-set-seen.ded",
+    "lattices/newest-values.ded",
+    "order-recording/n6.ded",
+    "paxos/duel.ded",
+    "paxos/takeover.ded",
+    "questions/account-mutant-two-withdrawals.ded",
+    "questions/account.ded",
+    "services/chain-repair.ded",
+    "services/linearizable-register.ded",
+    "services/raft-servers.ded",
+];
+
 #[test]
 fn every_program_is_answered_as_it_expects() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs");
     let mut files = Vec::new();
     walk(&root, &mut files).expect("the corpus can be read");
+    for name in SLOW {
+        assert!(files.contains(&root.join(name)), "the corpus has no program {name}");
+    }
     files.retain(|file| cfg!(feature = "z3") || !file.components().any(|part| part.as_os_str() == "unknown"));
     assert!(files.len() >= 40, "the corpus has {} programs", files.len());
 
@@ -44,15 +77,21 @@ fn compare(root: &Path, file: &Path) -> Compared {
     let name = file.strip_prefix(root).expect("a file of the corpus").display().to_string();
     let mut failures = Vec::new();
     let whole = Options { reductions: Reductions::NONE, ..Options::default() };
-    let explored = examine(file, &[], &budget, whole, false);
-    let reduced = examine(file, &[], &budget, Options::default(), false);
+    let is_searched = seeds::is_full() || !SLOW.iter().any(|slow| root.join(slow) == file);
+    let searches =
+        is_searched.then(|| [whole, Options::default()].map(|options| examine(file, &[], &budget, options, false)));
     let answered = examine(file, &[], &budget, Options::default(), true);
-    for Examined { expectations, failures: found, broken, .. } in [&explored, &reduced, &answered] {
+    for Examined { expectations, failures: found, broken, .. } in searches.iter().flatten().chain([&answered]) {
         if *expectations < 1 || !broken.is_empty() {
             failures.push(format!("{name}: expectations are missing or cannot be read"));
         }
         failures.extend(found.iter().map(|failure| format!("{name}: {}", failure.message)));
     }
+    let Some([explored, reduced]) = searches else {
+        let class = answered.class.map_or("-", |class| class.name());
+        let row = [name.as_str(), class, answered.verdict_name(), "-", "-", "-", "-"].map(str::to_string);
+        return Compared { row, failures };
+    };
     if explored.verdict != answered.verdict {
         failures.push(format!("{name}: a theorem says {:?}, exploring {:?}", answered.verdict, explored.verdict));
     }

@@ -7,6 +7,7 @@ mod large;
 pub mod random;
 mod text;
 
+use crate::seeds;
 use dedalus::program::NodeId;
 use engine::eval::ground::Ground;
 use engine::eval::seminaive::SemiNaive;
@@ -92,11 +93,15 @@ fn ground_is_naive() {
             steps.set(steps.get() + ground_equals_naive(&choices, fragment)?);
             Ok(())
         };
-        if let Err(failure) = runner(3000).run(&choices(), check) {
+        if let Err(failure) = runner(seeds::size(600, 3000)).run(&choices(), check) {
             panic!("{failure}");
         }
         println!("{fragment:?}: {} steps", steps.get());
-        assert!(steps.get() >= 1000, "{fragment:?}: hardly any program is ground; {} steps", steps.get());
+        assert!(
+            steps.get() >= seeds::size(200, 1000),
+            "{fragment:?}: hardly any program is ground; {} steps",
+            steps.get()
+        );
     }
 }
 
@@ -110,7 +115,7 @@ fn choices() -> impl Strategy<Value = Vec<u16>> {
 
 #[test]
 fn semi_naive_is_naive() {
-    if let Err(failure) = runner(6000).run(&choices(), |choices| semi_naive_equals_naive(&choices)) {
+    if let Err(failure) = runner(seeds::size(1200, 6000)).run(&choices(), |choices| semi_naive_equals_naive(&choices)) {
         panic!("{failure}");
     }
     let met = MET.lock().expect("no test panics while it counts");
@@ -126,7 +131,7 @@ fn semi_naive_is_naive() {
         "too many facts",
     ] {
         assert!(
-            met.get(kind).is_some_and(|&times| times >= 10),
+            met.get(kind).is_some_and(|&times| times >= seeds::size(2, 10)),
             "the random programs hardly ever show: {kind}; {met:?}"
         );
     }

@@ -342,13 +342,13 @@ fn every_witness_replays() {
 
 #[test]
 fn printing_order_and_names_do_not_matter() {
-    let tally = campaign(1000, random, spelling::does_not_matter);
+    let tally = campaign(seeds::size(300, 1000), random, spelling::does_not_matter);
     assert!(tally.of("diffluent") * 4 >= tally.programs(), "too few programs are diffluent");
 }
 
 #[test]
 fn reductions_keep_every_answer() {
-    let tally = campaign(1000, random, reductions::reductions_change_nothing);
+    let tally = campaign(seeds::size(400, 1000), random, reductions::reductions_change_nothing);
     let all = tally.programs();
     assert!(tally.of("all leave out transitions") * 4 >= all, "too few programs are reduced");
     assert!(tally.of("undecided only with a reduction") * 100 <= all, "reductions leave too much undecided");
@@ -356,7 +356,7 @@ fn reductions_keep_every_answer() {
 
 #[test]
 fn reductions_keep_every_answer_of_programs_in_parts() {
-    let tally = campaign(320, apart::program, reductions::reductions_change_nothing);
+    let tally = campaign(seeds::size(120, 320), apart::program, reductions::reductions_change_nothing);
     let all = tally.programs();
     assert!(tally.of("cut without reductions") * 2 <= all, "too few programs can be compared");
 }
@@ -368,7 +368,7 @@ fn what_is_proved_holds_in_small_instances() {
         1 => overwriting::program(seed),
         _ => random(seed),
     };
-    let tally = campaign(250, programs, instances::what_is_proved_holds_in_small_instances);
+    let tally = campaign(seeds::size(50, 250), programs, instances::what_is_proved_holds_in_small_instances);
     let all = tally.programs();
     assert!(tally.of("proved, and confluent in all small instances") * 10 >= all, "too few programs are proved");
     assert!(
@@ -379,7 +379,7 @@ fn what_is_proved_holds_in_small_instances() {
 
 #[test]
 fn small_instances_are_not_missed() {
-    let tally = campaign(300, random, instances::no_instance_is_missed);
+    let tally = campaign(seeds::size(90, 300), random, instances::no_instance_is_missed);
     assert!(tally.of("searched") * 10 >= tally.programs(), "too few programs are searched");
     assert!(tally.of("diffluent or violated instances") * 20 >= tally.programs(), "too few instances are diffluent");
 }
@@ -387,7 +387,7 @@ fn small_instances_are_not_missed() {
 #[cfg(feature = "z3")]
 #[test]
 fn no_values_of_unknowns_are_missed() {
-    let tally = campaign(300, random, unknowns::no_values_are_missed);
+    let tally = campaign(seeds::size(60, 300), random, unknowns::no_values_are_missed);
     let all = tally.programs();
     assert!(tally.of("searched") * 2 >= all, "too few programs are searched");
     assert!(tally.of("several verdicts") * 20 >= all, "too few programs have several verdicts");
@@ -460,7 +460,7 @@ fn a_planted_mistake_in_a_reduction_is_caught() {
 
 #[test]
 fn what_temporal_polarity_accepts_is_confluent() {
-    let tally = campaign(2500, guarded::program, polarity::what_is_accepted_is_confluent);
+    let tally = campaign(seeds::size(1000, 2500), guarded::program, polarity::what_is_accepted_is_confluent);
     let all = tally.programs();
     assert!(tally.of("accepted") * 4 >= all, "too few programs are accepted");
     assert!(tally.of("accepted, outside Dedalus+") * 2 >= tally.of("accepted"), "too few are outside Dedalus+");
@@ -471,7 +471,7 @@ fn what_temporal_polarity_accepts_is_confluent() {
 #[cfg(feature = "z3")]
 #[test]
 fn what_is_proved_by_meaning_is_confluent() {
-    let tally = campaign(200, overwriting::program, meaning::what_is_proved_is_confluent);
+    let tally = campaign(seeds::size(100, 200), overwriting::program, meaning::what_is_proved_is_confluent);
     let all = tally.programs();
     assert!(tally.of("joining-deliveries") * 20 >= all, "too few programs are proved by joining deliveries");
     assert!(tally.of("not proved, and diffluent") * 7 >= all, "too few programs are diffluent");
@@ -517,7 +517,7 @@ fn a_planted_mistake_in_the_type_system_is_caught() {
 
 #[test]
 fn what_is_accepted_of_retry_loops_is_confluent() {
-    let count = seeds::count(600);
+    let count = seeds::count(seeds::size(200, 600));
     let compare = |seed: u64| {
         let (text, mut tally) = (retries::program(seed), Tally::default());
         polarity::compare(&text, &mut tally).unwrap_or_else(|error| panic!("seed {seed}: {error}\n{text}"));

@@ -169,7 +169,7 @@ fn check(protocol: &Protocol, seed: u64, mutation: Option<Mutation>) -> Report {
 
 #[test]
 fn reductions_keep_all_answers() {
-    let count = seeds::count(300);
+    let count = seeds::count(seeds::size(60, 300));
     if count == 1 {
         println!("{}", protocol(seeds::first()).command());
     }
@@ -181,7 +181,7 @@ fn reductions_keep_all_answers() {
     counts.iter().for_each(|(case, count)| println!("{count:>7}  {case}"));
     assert_eq!(reports.iter().filter(|report| !report.failures.is_empty()).count(), 0, "programs get wrong answers");
     // The shares mean little for a few programs, such as the one of a seed that failed.
-    if count >= 300 {
+    if count >= seeds::size(60, 300) {
         let [large, open] = ["too large", "open"].map(|case| counts.remove(case).unwrap_or(0));
         assert!(large * 3 <= count && open * 20 <= count, "too many programs are too large, or have an open goal");
         assert!(counts.len() == 20 && counts.values().all(|&cases| cases * 100 >= count), "a case is too rare");
@@ -208,7 +208,7 @@ fn with_images(program: &Program, mut open: Vec<Vec<BTreeSet<Fact>>>) -> BTreeSe
 /// knows, and no snapshot stands for another one.
 #[test]
 fn the_search_on_tables_reaches_the_same_snapshots() {
-    let count = seeds::count(300);
+    let count = seeds::count(seeds::size(40, 300));
     let compare = |seed: u64| {
         let mut protocol = protocol(seed);
         protocol.text += "never unseen; unit(1); unseen(#A) :- unit(#A, X), unit(#B, Y), X + Y == 0;\n";
@@ -238,7 +238,7 @@ fn the_search_on_tables_reaches_the_same_snapshots() {
     };
     let compared: u64 = seeds::range(count).into_par_iter().map(compare).sum();
     println!("{compared} programs with more than four snapshots have the same ones");
-    assert!(count < 300 || compared * 5 > count, "only {compared} programs were compared");
+    assert!(count < seeds::size(40, 300) || compared * 5 > count, "only {compared} programs were compared");
 }
 
 /// Returns whether the comparison passes with the true reductions, and a deliberate bug makes an answer wrong or open.

@@ -2,6 +2,7 @@
 //! programs.
 #![cfg(feature = "z3")]
 
+use crate::seeds;
 use dedalus::program::resolve;
 use dedalus::syntax::ast::TermKind;
 use dedalus::syntax::load::Input;
@@ -81,7 +82,8 @@ fn order_types(unknowns: &[String]) -> Vec<BTreeMap<String, i64>> {
     ways.iter().map(valued).collect()
 }
 
-/// Returns the verdicts for all orders that satisfy the assumptions, and the number of these orders.
+/// Returns the verdicts for the orders that satisfy the assumptions, or for a sample of them, and the number of all
+/// these orders.
 fn by_enumeration(open: &Open) -> (BTreeSet<Verdict>, usize) {
     let names: Vec<String> = open.unknowns.constants.iter().map(|(name, _)| name.clone()).collect();
     let mut met = Vec::new();
@@ -92,10 +94,11 @@ fn by_enumeration(open: &Open) -> (BTreeSet<Verdict>, usize) {
             met.push(valuation);
         }
     }
+    let checked = seeds::sample(&met, 23);
     let next = AtomicUsize::new(0);
     let work = || {
         let mut verdicts = BTreeSet::new();
-        while let Some(valuation) = met.get(next.fetch_add(1, Ordering::Relaxed)) {
+        while let Some(valuation) = checked.get(next.fetch_add(1, Ordering::Relaxed)) {
             verdicts.insert(of_values(open, valuation));
         }
         verdicts

@@ -2,6 +2,7 @@
 
 use super::{MAX_TRANSITIONS, generate, has_undefined_rows, holds, is_confluent, judge};
 use crate::sampling::runs_only;
+use crate::seeds;
 use dedalus::program::{Order, Program, resolve};
 use dedalus::syntax::load::Input;
 use engine::sample::Sampler;
@@ -76,8 +77,8 @@ fn check(seed: u64) -> Option<Vec<bool>> {
 
 #[test]
 fn random_runs_are_real_and_find_most_counterexamples() {
-    let count = crate::seeds::count(200);
-    let goals: Vec<bool> = crate::seeds::range(count).into_par_iter().filter_map(check).flatten().collect();
+    let count = seeds::count(seeds::size(20, 200));
+    let goals: Vec<bool> = seeds::range(count).into_par_iter().filter_map(check).flatten().collect();
     let found = goals.iter().filter(|&&is_found| is_found).count();
     println!("random runs find {found} of {} counterexamples", goals.len());
     assert!(goals.len() as u64 * 4 >= count && found * 10 >= goals.len() * 9, "{found} of {}", goals.len());

@@ -5,6 +5,7 @@ use super::brute::{self, Excess, Explored, Limits, Refused};
 use super::campaign::{Tally, campaign};
 use super::model::Model;
 use super::{Facts, TRANSITIONS_CUT, by_definition, library, random, reductions, relays, set, within};
+use crate::seeds;
 use dedalus::program::{Order, Program};
 use engine::reduce::{Mutation, Reductions};
 use verify::Knowledge;
@@ -115,7 +116,7 @@ fn compare_exactly(program: &Program, found: &Knowledge, under: &Explored, tally
 
 #[test]
 fn on_ordered_channels_the_explorer_agrees_with_the_definition() {
-    let tally = campaign(400, random, compare_with_the_definition);
+    let tally = campaign(seeds::size(80, 400), random, compare_with_the_definition);
     assert!(tally.of("definition: exact") * 4 >= tally.programs(), "too few programs are compared exactly");
     assert!(tally.of("diffluent") * 5 >= tally.programs(), "too few programs are diffluent");
     let lost = tally.of("definition: exact, library not");
@@ -162,7 +163,7 @@ fn order_only_takes_runs_of_the_unordered_network_away() {
 
 #[test]
 fn reductions_keep_every_answer_on_ordered_channels() {
-    for (programs, random) in [(1000, random as fn(u64) -> Model), (125, relays::program)] {
+    for (programs, random) in [(seeds::size(300, 1000), random as fn(u64) -> Model), (125, relays::program)] {
         let tally = campaign(programs, random, |model, tally| match ordered(model) {
             Some(program) => reductions::reductions_change_nothing_in(&program, tally),
             None => Ok(()),

@@ -212,7 +212,7 @@ fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
 
 #[test]
 fn reclaimed_programs_have_the_same_outputs() {
-    let count = seeds::count(400) / 2;
+    let count = seeds::count(seeds::size(48, 400)) / 2;
     let found: Vec<(Tally, Result<(), String>)> = seeds::range(count)
         .into_par_iter()
         .map(|seed| {

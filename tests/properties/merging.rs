@@ -216,9 +216,12 @@ fn checked(count: u64, check: fn(&str, &mut Tally) -> Result<(), String>) -> Tal
 
 #[test]
 fn merged_values_end_as_the_definition_says() {
-    let tally = checked(300, compare_with_the_definition);
+    let tally = checked(seeds::size(80, 300), compare_with_the_definition);
     assert!(tally.of("not compared") * 2 <= tally.programs(), "too few programs are compared");
-    assert!(tally.of("compared, diffluent") * 10 >= tally.programs(), "too few programs are diffluent");
+    assert!(
+        tally.of("compared, diffluent") * seeds::size(15, 10) >= tally.programs(),
+        "too few programs are diffluent"
+    );
 }
 
 /// Gives a program a fault or a restriction that depends on its text.
@@ -238,7 +241,8 @@ fn restricted(text: &str) -> Program {
 
 #[test]
 fn reductions_keep_every_answer_of_merging_programs() {
-    let tally = checked(150, |text, tally| reductions::reductions_change_nothing_in(&restricted(text), tally));
+    let tally =
+        checked(seeds::size(30, 150), |text, tally| reductions::reductions_change_nothing_in(&restricted(text), tally));
     assert!(tally.of("eager leaves out transitions") * 10 >= tally.programs(), "too few programs are reduced");
     let is_caught = |seed: &u64| reductions::is_caught_in(&restricted(&program(*seed)), Mutation::Absorbed);
     assert!((0..1000).into_par_iter().find_any(is_caught).is_some(), "forgotten facts are not noticed");
@@ -246,7 +250,7 @@ fn reductions_keep_every_answer_of_merging_programs() {
 
 #[test]
 fn what_is_accepted_of_merging_programs_is_confluent() {
-    let tally = checked(600, polarity::compare);
+    let tally = checked(seeds::size(120, 600), polarity::compare);
     assert_eq!(tally.of("refused as invalid"), 0);
     assert!(tally.of("accepted") * 5 >= tally.programs(), "too few programs are accepted");
     assert!(tally.of("refused, and diffluent") * 10 >= tally.programs(), "too few programs are diffluent");

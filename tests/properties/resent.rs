@@ -57,7 +57,7 @@ fn restrict(program: &mut Program, seed: u64) {
 /// Most messages of these programs are repeatable, and many are answered (`engine::reduce::once`).
 #[test]
 fn reductions_keep_every_answer_of_retry_loops() {
-    let count = seeds::count(200);
+    let count = seeds::count(seeds::size(30, 200));
     let compare = |seed: u64| -> [u64; 4] {
         let (text, mut tally) = (retries::program(seed), Tally::default());
         let Ok(mut program) = library::program(&text) else { return [0; 4] };

@@ -144,7 +144,7 @@ fn any_kind(seed: u64) -> Model {
 
 #[test]
 fn random_programs_have_the_same_findings_in_all_searches() {
-    let tally = campaign(2000, any_kind, |model, tally| {
+    let tally = campaign(seeds::size(350, 2000), any_kind, |model, tally| {
         let mut rng = ChaCha8Rng::seed_from_u64(rustc_hash::FxBuildHasher.hash_one(model.text()));
         let program = match rng.random_range(0..6) {
             0 => with(model, Extra::Several),
@@ -154,7 +154,7 @@ fn random_programs_have_the_same_findings_in_all_searches() {
         program.map_or(Ok(()), |program| compare_somehow(&program, &mut rng, tally))
     });
     for case in ["cut", "diffluent", "violated", "pumped", "symmetric", "more models than are listed"] {
-        assert!(tally.of(case) * 50 >= tally.programs(), "too few programs: {case}");
+        assert!(tally.of(case) * seeds::size(70, 50) >= tally.programs(), "too few programs: {case}");
     }
 }
 
@@ -162,16 +162,16 @@ fn random_programs_have_the_same_findings_in_all_searches() {
 fn the_corpus_has_the_same_findings_in_all_searches() {
     let (mut files, mut tally) = (Vec::new(), Tally::default());
     walk(&Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs"), &mut files).expect("a readable corpus");
-    for (file, seed) in files.iter().zip(seeds::first()..) {
+    for (file, seed) in seeds::sample(files.iter().zip(seeds::first()..), 7) {
         let Some((program, _)) = read(&[Input::Path(file.clone())], &resolve::Options::default()).program else {
             continue;
         };
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        for _ in 0..if program.nodes.is_empty() { 0 } else { 2 } {
+        for _ in 0..if program.nodes.is_empty() { 0 } else { seeds::size(1, 2) } {
             compare_somehow(&program, &mut rng, &mut tally).unwrap_or_else(|error| panic!("{file:?}: {error}"));
         }
     }
-    assert!(tally.of("states") > 10_000, "{tally}");
+    assert!(tally.of("states") > seeds::size(700, 10_000), "{tally}");
 }
 
 /// Returns a program in which a node records the order of some messages. None of its local steps occurs twice.
@@ -193,8 +193,9 @@ fn prepared_steps_lead_to_the_same_states() {
 
 #[test]
 fn a_limit_cuts_all_searches_at_the_same_transition() {
-    let (program, mut tally) = (order_recording(6), Tally::default());
-    for most in (1..9_500).step_by(797).chain([9_365, 9_366, 9_367]) {
+    let (messages, states, stride) = seeds::size((5, 1_083_usize, 199), (6, 9_367, 797));
+    let (program, mut tally) = (order_recording(messages), Tally::default());
+    for most in (1..states).step_by(stride).chain(states - 2..=states) {
         let by_states = Budget { max_states: most, ..Budget::default() };
         for budget in [by_states, Budget { max_transitions: 3 * most, ..Budget::default() }] {
             compare(&program, &budget, library::WHOLE, most as u64, &mut tally)

@@ -91,7 +91,7 @@ fn without_outputs(text: &str) -> Option<Program> {
 #[test]
 fn violations_do_not_depend_on_dead_messages() {
     let (mut violated, mut holds) = (0, 0);
-    for seed in seeds::range(150) {
+    for seed in seeds::range(seeds::size(50, 150)) {
         let Some(program) = without_outputs(&program(seed)) else { continue };
         let Some(whole) = is_violated(&program, Reductions::NONE) else { continue };
         *if whole { &mut violated } else { &mut holds } += 1;
@@ -105,5 +105,6 @@ fn violations_do_not_depend_on_dead_messages() {
         let is_found = answer.verdict == verify::Verdict::Violated;
         assert_eq!(is_found, whole, "seed {seed}: {:?}\n{}", answer.verdict, self::program(seed));
     }
-    assert!(violated > 20 && holds > 20, "{violated} violated, {holds} hold");
+    let least = seeds::size(5, 20);
+    assert!(violated > least && holds > least, "{violated} violated, {holds} hold");
 }

@@ -1,6 +1,7 @@
 //! Runs the rows of `benchmarks/protocols/README.md`: each must get its answer within its number of states, and
-//! without a warning.
+//! without a warning. The sample leaves out the large rows.
 
+use crate::seeds;
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::load::Input;
 use engine::reduce::Reductions;
@@ -39,8 +40,10 @@ fn each_protocol_gets_its_answer_within_its_states() {
         }
         _ => None,
     };
-    let rows: Vec<(String, String, u64)> = page.lines().filter_map(row).collect();
-    assert!(rows.len() > 40);
+    let mut rows: Vec<(String, String, u64)> = page.lines().filter_map(row).collect();
+    // Only one row is diffluent, so it stays although it is large.
+    rows.retain(|(_, verdict, states)| seeds::is_full() || *states <= 20_000 || verdict == "diffluent");
+    assert!(rows.len() > seeds::size(30, 40));
     rows.par_iter().for_each(|(arguments, right, max_states)| {
         let (verdict, states, _) = check(&format!("{arguments} --threads 1 --deny warnings"));
         assert!(verdict == *right && states <= *max_states, "{arguments}: {verdict} after {states} states");
@@ -58,10 +61,15 @@ fn threads_do_not_change_the_search_on_tables() {
 fn the_command_saves_the_search_on_tables_at_a_limit() {
     let directory = tempfile::tempdir().expect("a directory");
     let file = directory.path().join("search");
-    let saved = format!("termination.ded --const surplus=2 --checkpoint {}", file.display());
-    assert_eq!(check(&format!("{saved} --max-memory 16MiB")).0, "inconclusive");
+    // Only a large search reaches a limit on memory.
+    let (program, limit) = seeds::size(
+        ("termination.ded", "--max-states 2000"),
+        ("termination.ded --const surplus=2", "--max-memory 16MiB"),
+    );
+    let saved = format!("{program} --checkpoint {}", file.display());
+    assert_eq!(check(&format!("{saved} {limit}")).0, "inconclusive");
     assert!(file.exists());
-    assert_eq!(check(&saved), check("termination.ded --const surplus=2"));
+    assert_eq!(check(&saved), check(program));
     assert!(!file.exists());
 }
 
