@@ -12,6 +12,7 @@ mod campaign;
 mod coordination;
 mod datalog;
 mod datalog_models;
+mod equivalence;
 mod fifo;
 mod flow;
 pub mod generator;

@@ -130,7 +130,8 @@ pub fn answer(program: &Program, findings: &Knowledge) -> Option<Answer> {
     })
 }
 
-fn name(program: &Program, fact: &LocatedFact) -> Named {
+/// Converts a fact to names.
+pub fn name(program: &Program, fact: &LocatedFact) -> Named {
     let constant = |value: &Value| match *value {
         Value::Int(i) => Constant::Int(i),
         other => Constant::symbol(&program.symbols.text(other)),

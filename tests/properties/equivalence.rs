@@ -1,0 +1,84 @@
+//! Compares random programs with variants that lack a rule or a literal. `equiv` must call them the same exactly if brute
+//! force finds the same ultimate models for both.
+
+use super::brute::{self, Excess, Limits};
+use super::campaign::{Tally, campaign};
+use super::library::{self, Named};
+use super::model::Model;
+use super::{Facts, random};
+use dedalus::program::Program;
+use questions::equiv::question::{Comparison, Side, align, compare};
+use rand::rngs::ChaCha8Rng;
+use rand::{RngExt, SeedableRng};
+use std::collections::BTreeSet;
+use std::hash::BuildHasher;
+use verify::instance::Options;
+
+/// Returns a model without one of its rules, or without one literal of a rule. The same model gives the same variant.
+fn variant(model: &Model) -> Option<Model> {
+    if model.rules.is_empty() {
+        return None;
+    }
+    let mut rng = ChaCha8Rng::seed_from_u64(rustc_hash::FxBuildHasher.hash_one(model.text()));
+    let mut variant = model.clone();
+    let rule = rng.random_range(0..variant.rules.len());
+    let literals = variant.rules[rule].body.len();
+    if literals > 1 && rng.random_bool(0.6) {
+        variant.rules[rule].body.remove(rng.random_range(0..literals));
+    } else {
+        variant.rules.remove(rule);
+    }
+    Some(variant)
+}
+
+fn side(model: &Model) -> Option<Side> {
+    let program = library::program(&model.text()).ok()?;
+    Some(Side { analysis: analysis::analyse(&program), program })
+}
+
+/// Converts facts to names, because two programs number their relations and values differently.
+fn named(program: &Program, facts: &Facts) -> BTreeSet<Named> {
+    facts.iter().map(|fact| library::name(program, fact)).collect()
+}
+
+/// Returns the ultimate models that brute force finds, or `None` if the program is too large or a rule fails.
+fn models(program: &Program) -> Option<BTreeSet<BTreeSet<Named>>> {
+    let limits = Limits { copies: 3, excess: Excess::StopReason, transitions: 1_500 };
+    let explored = brute::explore(program, limits).ok().filter(|explored| !explored.exceeded)?;
+    Some(explored.models(300)?.iter().map(|model| named(program, model)).collect())
+}
+
+fn check(model: &Model, tally: &mut Tally) -> Result<(), String> {
+    let Some(other) = variant(model) else { return Ok(()) };
+    let (Some(first), Some(second)) = (side(model), side(&other)) else { return Ok(()) };
+    let mut sides = [first, second];
+    if align(&mut sides).is_err() {
+        return Ok(());
+    }
+    let Some(first) = models(&sides[0].program) else { return Ok(()) };
+    let Some(second) = models(&sides[1].program) else { return Ok(()) };
+    let expected = [first, second];
+    let compared = compare(&sides, &library::budget(), Options::default(), &mut |_| ());
+    let comparison = compared.map_err(|(_, failure)| format!("a rule fails: {:?}", failure.error))?.comparison;
+    tally.count(comparison.name());
+    let is_right = match &comparison {
+        Comparison::Same => expected[0] == expected[1],
+        Comparison::Different(difference) => {
+            let shown = named(&sides[difference.side].program, &difference.model);
+            expected[difference.side].contains(&shown) && !expected[1 - difference.side].contains(&shown)
+        }
+        Comparison::Open(_) => true,
+    };
+    if is_right {
+        return Ok(());
+    }
+    Err(format!("wrong answer `{}` for the models {expected:?} and the variant\n{}", comparison.name(), other.text()))
+}
+
+#[test]
+fn equiv_agrees_with_the_definition() {
+    let tally = campaign(500, random, check);
+    let [same, different, open] = ["same", "different", "inconclusive"].map(|verdict| tally.of(verdict));
+    assert!(same.min(different) * 40 >= tally.programs(), "too few programs of either kind");
+    assert!(open * 10 <= same + different, "too many comparisons are inconclusive");
+}
