@@ -12,6 +12,7 @@ mod campaign;
 mod coordination;
 mod datalog;
 mod datalog_models;
+mod equivalence;
 mod fifo;
 mod flow;
 pub mod generator;
@@ -342,13 +343,13 @@ fn every_witness_replays() {
 
 #[test]
 fn printing_order_and_names_do_not_matter() {
-    let tally = campaign(1000, random, spelling::does_not_matter);
+    let tally = campaign(seeds::size(300, 1000), random, spelling::does_not_matter);
     assert!(tally.of("diffluent") * 4 >= tally.programs(), "too few programs are diffluent");
 }
 
 #[test]
 fn reductions_keep_every_answer() {
-    let tally = campaign(1000, random, reductions::reductions_change_nothing);
+    let tally = campaign(seeds::size(400, 1000), random, reductions::reductions_change_nothing);
     let all = tally.programs();
     assert!(tally.of("all leave out transitions") * 4 >= all, "too few programs are reduced");
     assert!(tally.of("undecided only with a reduction") * 100 <= all, "reductions leave too much undecided");
@@ -356,7 +357,7 @@ fn reductions_keep_every_answer() {
 
 #[test]
 fn reductions_keep_every_answer_of_programs_in_parts() {
-    let tally = campaign(320, apart::program, reductions::reductions_change_nothing);
+    let tally = campaign(seeds::size(120, 320), apart::program, reductions::reductions_change_nothing);
     let all = tally.programs();
     assert!(tally.of("cut without reductions") * 2 <= all, "too few programs can be compared");
 }
@@ -368,7 +369,7 @@ fn what_is_proved_holds_in_small_instances() {
         1 => overwriting::program(seed),
         _ => random(seed),
     };
-    let tally = campaign(250, programs, instances::what_is_proved_holds_in_small_instances);
+    let tally = campaign(seeds::size(50, 250), programs, instances::what_is_proved_holds_in_small_instances);
     let all = tally.programs();
     assert!(tally.of("proved, and confluent in all small instances") * 10 >= all, "too few programs are proved");
     assert!(
@@ -379,7 +380,7 @@ fn what_is_proved_holds_in_small_instances() {
 
 #[test]
 fn small_instances_are_not_missed() {
-    let tally = campaign(300, random, instances::no_instance_is_missed);
+    let tally = campaign(seeds::size(90, 300), random, instances::no_instance_is_missed);
     assert!(tally.of("searched") * 10 >= tally.programs(), "too few programs are searched");
     assert!(tally.of("diffluent or violated instances") * 20 >= tally.programs(), "too few instances are diffluent");
 }
@@ -387,7 +388,7 @@ fn small_instances_are_not_missed() {
 #[cfg(feature = "z3")]
 #[test]
 fn no_values_of_unknowns_are_missed() {
-    let tally = campaign(300, random, unknowns::no_values_are_missed);
+    let tally = campaign(seeds::size(60, 300), random, unknowns::no_values_are_missed);
     let all = tally.programs();
     assert!(tally.of("searched") * 2 >= all, "too few programs are searched");
     assert!(tally.of("several verdicts") * 20 >= all, "too few programs have several verdicts");
@@ -439,13 +440,13 @@ fn a_planted_mistake_in_a_reduction_is_caught() {
     use reduce::Mutation;
     // Each mutation has the seed of a program that reveals it. The other programs are tried only if this one no longer
     // does.
-    let plain = [(Mutation::Latches, 124), (Mutation::Shown, 67), (Mutation::Senders, 149), (Mutation::Seen, 1192)];
+    let plain = [(Mutation::Latches, 124), (Mutation::Shown, 67), (Mutation::Senders, 54), (Mutation::Seen, 1192)];
     let renaming = [(Mutation::Aggregated, 44), (Mutation::Unrenamed, 14)];
     type Made<'f> = (fn(u64) -> Model, &'f [(Mutation, u64)]);
     let made: [Made; 4] = [
         (random, &plain),
         (relays::program, &[(Mutation::Coinciding, 153)]),
-        (random, &[(Mutation::Alike, 8)]),
+        (random, &[(Mutation::Alike, 26)]),
         (alike::program, &renaming),
     ];
     for (program, flaws) in made {
@@ -460,7 +461,7 @@ fn a_planted_mistake_in_a_reduction_is_caught() {
 
 #[test]
 fn what_temporal_polarity_accepts_is_confluent() {
-    let tally = campaign(2500, guarded::program, polarity::what_is_accepted_is_confluent);
+    let tally = campaign(seeds::size(1000, 2500), guarded::program, polarity::what_is_accepted_is_confluent);
     let all = tally.programs();
     assert!(tally.of("accepted") * 4 >= all, "too few programs are accepted");
     assert!(tally.of("accepted, outside Dedalus+") * 2 >= tally.of("accepted"), "too few are outside Dedalus+");
@@ -471,7 +472,7 @@ fn what_temporal_polarity_accepts_is_confluent() {
 #[cfg(feature = "z3")]
 #[test]
 fn what_is_proved_by_meaning_is_confluent() {
-    let tally = campaign(200, overwriting::program, meaning::what_is_proved_is_confluent);
+    let tally = campaign(seeds::size(100, 200), overwriting::program, meaning::what_is_proved_is_confluent);
     let all = tally.programs();
     assert!(tally.of("joining-deliveries") * 20 >= all, "too few programs are proved by joining deliveries");
     assert!(tally.of("not proved, and diffluent") * 7 >= all, "too few programs are diffluent");
@@ -505,8 +506,11 @@ fn what_temporal_polarity_accepts_of_other_programs_is_confluent() {
 fn a_planted_mistake_in_the_type_system_is_caught() {
     let elsewhere = [Mutation::Counters, Mutation::Late, Mutation::Exactness, Mutation::Distribution];
     let finite = Mutation::ALL.into_iter().filter(|mutation| !elsewhere.contains(mutation));
+    // These programs reveal all mutations. The others are tried only if they no longer do.
+    let known = [10, 21, 44, 56, 93, 395, 695, 797, 1321];
     for mutation in finite {
-        let caught = (0..5000).find(|&seed| polarity::is_caught(&guarded::program(seed).text(), mutation));
+        let mut seeds = known.into_iter().chain(0..5000);
+        let caught = seeds.find(|&seed| polarity::is_caught(&guarded::program(seed).text(), mutation));
         println!("{mutation:?}: caught by the program of seed {caught:?}");
         assert!(caught.is_some(), "{mutation:?} is not caught");
     }
@@ -514,7 +518,7 @@ fn a_planted_mistake_in_the_type_system_is_caught() {
 
 #[test]
 fn what_is_accepted_of_retry_loops_is_confluent() {
-    let count = seeds::count(600);
+    let count = seeds::count(seeds::size(200, 600));
     let compare = |seed: u64| {
         let (text, mut tally) = (retries::program(seed), Tally::default());
         polarity::compare(&text, &mut tally).unwrap_or_else(|error| panic!("seed {seed}: {error}\n{text}"));
