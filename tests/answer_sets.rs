@@ -124,7 +124,7 @@ fn answer_sets_are_the_runs_of_programs_feature_by_feature() {
 fn answer_sets_are_the_runs_of_the_corpus() {
     let Some(mut solver) = Solver::find() else { return };
     let mut tally = Tally::default();
-    for path in corpus() {
+    for path in seeds::sample(corpus(), 7) {
         let program = load_program(Input::Path(path.clone()));
         // The translation does not support restrictions on deliveries and steps, and only has integers and symbols.
         // It knows no timers, inputs or history either.
@@ -132,27 +132,27 @@ fn answer_sets_are_the_runs_of_the_corpus() {
             compare(&mut solver, &path.display().to_string(), &program, &mut tally);
         }
     }
-    assert!(tally.programs > 100 && tally.delivering * 3 > tally.programs * 2, "{tally:?}");
+    assert!(tally.programs > seeds::size(12, 100) && tally.delivering * 3 > tally.programs * 2, "{tally:?}");
 }
 
 #[test]
 fn answer_sets_are_the_runs_of_random_selections() {
     let Some(mut solver) = Solver::find() else { return };
     let mut tally = Tally::default();
-    for seed in seeds::range(40) {
+    for seed in seeds::range(seeds::size(16, 40)) {
         let text = pool::program(seed);
         compare(&mut solver, &text, &program(&text), &mut tally);
     }
-    assert!(tally.delivering > 25 && tally.runs > 2000, "{tally:?}");
+    assert!(tally.delivering > seeds::size(8, 25) && tally.runs > seeds::size(600, 2000), "{tally:?}");
 }
 
 #[test]
 fn answer_sets_are_the_runs_of_random_programs() {
     let Some(mut solver) = Solver::find() else { return };
     let mut tally = Tally::default();
-    for seed in seeds::range(100) {
+    for seed in seeds::range(seeds::size(25, 100)) {
         let text = generator::program(seed, Fragment::Dedalus).text();
         compare(&mut solver, &text, &program(&text), &mut tally);
     }
-    assert!(tally.delivering > 60 && tally.runs > 5000, "{tally:?}");
+    assert!(tally.delivering > seeds::size(12, 60) && tally.runs > seeds::size(1000, 5000), "{tally:?}");
 }

@@ -92,9 +92,9 @@ fn limited() -> Budget {
 
 #[test]
 fn logs_of_random_runs_are_accepted_without_half_of_their_lines() {
-    let programs = corpus();
+    let (programs, logs) = (corpus(), seeds::size(30, 200));
     let (mut accepted, mut refused, mut wrong) = (0, 0, Vec::new());
-    for seed in seeds::range(200) {
+    for seed in seeds::range(logs) {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let (name, program) = programs.choose(&mut random).expect("a program");
         let records = run(program, Policy::Seeded(seed), &limited()).records;
@@ -125,9 +125,9 @@ fn logs_of_random_runs_are_accepted_without_half_of_their_lines() {
             }
         }
     }
-    assert!(wrong.is_empty(), "{} of 200 logs: {}", wrong.len(), wrong.join("\n"));
+    assert!(wrong.is_empty(), "{} of {logs} logs: {}", wrong.len(), wrong.join("\n"));
     println!("{accepted} accepted, {refused} altered logs refused");
-    assert!(accepted == 200 && refused >= 20, "{accepted} accepted, {refused} altered logs refused");
+    assert!(accepted == logs && refused >= seeds::size(2, 20), "{accepted} accepted, {refused} altered logs refused");
 }
 
 /// Runs the store of `benchmarks/conform`, and returns its log.
@@ -165,9 +165,9 @@ fn the_bug_of_a_real_store_is_found() {
 
 #[test]
 fn a_long_log_is_followed_without_detours() {
-    let log = store(&["--requests", "1800"]);
+    let log = store(&["--requests", seeds::size("300", "1800")]);
     let lines = log.lines().count() as u64;
-    assert!(lines >= 10_000, "{lines} lines");
+    assert!(lines >= seeds::size(1_600, 10_000), "{lines} lines");
     for options in [&["--complete"][..], &[]] {
         let output = check(&log, options);
         assert_eq!(output.code, Some(0), "{:?}", output.stderr);

@@ -235,6 +235,10 @@ fn a_program_is_diffluent_just_because_a_formula_is_true() {
             let formula = Formula::random(variables, &mut rng);
             let holds = formula.holds(&mut Vec::new());
             truths[usize::from(holds)] += 1;
+            // The sample has four true and four false formulas of each size.
+            if !seeds::is_full() && truths[usize::from(holds)] > 4 {
+                continue;
+            }
             let text = formula.facts() + &rules;
             let answer = answer(&text, &Budget::default());
             let expected = if holds { Verdict::Diffluent } else { Verdict::Confluent };

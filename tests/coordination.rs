@@ -3,6 +3,7 @@
 //!
 //! `WATERSHED_BLESS=1 cargo test coordination::` writes this table.
 
+use crate::seeds;
 use analysis::{Analysis, Class};
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::ast::Ast;
@@ -64,6 +65,27 @@ fn programs() -> Vec<Subject> {
         !program.nodes.is_empty() && program.first_compound().is_none() && program.environment.words.is_empty()
     };
     names.iter().filter_map(|name| load(name)).filter(is_supported).collect()
+}
+
+/// Splits the programs into those that the test coordinates and those that it leaves to the full campaign.
+fn sampled(programs: Vec<Subject>) -> (Vec<Subject>, Vec<Subject>) {
+    /// The sample has all programs in DedalusS, which are quick, and these. They cover each kind of plan, and having none.
+    const OTHERS: [&str; 8] = [
+        "channels/end-of-stream-resend.ded",
+        "commit/2pc-mutant-impatient.ded",
+        "election/heartbeat.ded",
+        "gc/racing.ded",
+        "papers/async-order.ded",
+        "papers/flip-flop-sampled.ded",
+        "papers/join-once.ded",
+        "papers/overwrite.ded",
+    ];
+    for name in OTHERS {
+        assert!(programs.iter().any(|subject| subject.name == name), "{name} is not in the corpus");
+    }
+    programs.into_iter().partition(|Subject { name, analysis, .. }| {
+        seeds::is_full() || analysis.classification.class <= Class::DedalusS || OTHERS.contains(&name.as_str())
+    })
 }
 
 fn budget() -> Budget {
@@ -172,7 +194,7 @@ fn the_corpus_is_coordinated() {
     );
     let (mut wrong, mut open) = (Vec::new(), Vec::new());
     let mut found = 0;
-    let subjects = programs();
+    let (subjects, left_out) = sampled(programs());
     let rows: Vec<Row> = subjects.par_iter().map(row).collect();
     for (subject, row) in subjects.iter().zip(rows) {
         match row.full {
@@ -198,6 +220,8 @@ fn the_corpus_is_coordinated() {
         std::fs::write(&path, &table).expect("the table is written");
     }
     let kept = std::fs::read_to_string(&path).unwrap_or_default();
+    let is_left_out = |line: &str| left_out.iter().any(|subject| line.starts_with(&format!("| {} |", subject.name)));
+    let kept: String = kept.split_inclusive('\n').filter(|line| !is_left_out(line)).collect();
     assert!(
         kept == table,
         "docs/coordination-table.md is out of date: run `WATERSHED_BLESS=1 cargo test coordination::`"

@@ -147,7 +147,7 @@ fn no_axiom_contradicts_a_run() {
         let result = audit::check_run(task(&sample, RUNS), seed, RUN_WORK)?;
         Some(result.map_err(|script| println!("seed {seed}\n{}\n{script}", sample.text)))
     };
-    let results: Vec<Result<(), ()>> = parallel_seeds(180).filter_map(check).collect();
+    let results: Vec<Result<(), ()>> = parallel_seeds(seeds::size(36, 180)).filter_map(check).collect();
     println!("{} runs", results.len());
     assert!(results.iter().all(Result::is_ok) && !results.is_empty());
 }
@@ -156,7 +156,8 @@ fn no_axiom_contradicts_a_run() {
 fn no_search_refutes_what_is_proved() {
     let check =
         |seed| Some(compare(&sample(seed)?, RUNS, PROOF_WORK).map_err(|wrong| println!("seed {seed}: {wrong}")));
-    let (results, mut counts): (Vec<_>, _) = (parallel_seeds(300).filter_map(check).collect(), BTreeMap::new());
+    let (results, mut counts): (Vec<_>, _) =
+        (parallel_seeds(seeds::size(60, 300)).filter_map(check).collect(), BTreeMap::new());
     results.iter().flatten().flatten().for_each(|&kind| *counts.entry(kind).or_insert(0) += 1);
     println!("{} programs: {counts:?}", results.len());
     assert!(results.iter().all(Result::is_ok));
@@ -168,7 +169,7 @@ fn no_search_refutes_what_is_proved() {
         "with an endless counter",
         "with a wide relation",
     ];
-    assert!(results.len() < 100 || wanted.iter().all(|kind| counts.contains_key(kind)));
+    assert!(results.len() < seeds::size(50, 100) || wanted.iter().all(|kind| counts.contains_key(kind)));
 }
 
 #[test]
@@ -177,10 +178,14 @@ fn both_tests_detect_mistakes_in_the_axioms() {
         assert_eq!(RUNS.matches(right).count(), 1, "{right}");
         let (sample, theory) =
             (Sample::read(text.to_string(), Default::default()).expect("a program"), RUNS.replace(right, wrong));
-        let contradicts = |theory: &str| {
-            (0..24).any(|seed| matches!(audit::check_run(task(&sample, theory), seed, 4 * RUN_WORK), Some(Err(_))))
+        let contradicts = |theory: &str, seed: u64| {
+            matches!(audit::check_run(task(&sample, theory), seed, 4 * RUN_WORK), Some(Err(_)))
         };
-        assert!(contradicts(&theory) && !contradicts(RUNS), "runs do not show {wrong}");
+        let shown = (0..24).find(|&seed| contradicts(&theory, seed));
+        let shown = shown.unwrap_or_else(|| panic!("runs do not show {wrong}"));
+        // The true axioms must at least allow the run that shows the mistake.
+        let mut allowed = seeds::size(shown..shown + 1, 0..24);
+        assert!(!allowed.any(|seed| contradicts(RUNS, seed)), "a run contradicts {right}");
         let is_wrong = |theory: &str| compare(&sample, theory, 10 * PROOF_WORK).is_err();
         assert!(is_wrong(&theory) && !is_wrong(RUNS), "searches do not show {wrong}");
     });

@@ -75,6 +75,20 @@ fn lines(file: &str) -> usize {
     text.lines().filter(|line| !line.starts_with("//")).filter(counts).count()
 }
 
+/// Returns what `prove` answers for a file. Those in [`TYPES`] are not proved again, because the first table checks them.
+#[cfg(feature = "z3")]
+fn answer_for(file: &str) -> &'static str {
+    if let Some(&(_, _, proved)) = TYPES.iter().find(|one| one.1 == file) {
+        return if proved { "proved" } else { "refused" };
+    }
+    let (program, analysis) = load(file);
+    match outcome(&program, &analysis) {
+        found if found.theorem().is_some() => "proved",
+        found if found.own.witness.is_some() => "refused",
+        _ => "this instance",
+    }
+}
+
 /// Returns a table of the versions without and with columns that merge.
 #[cfg(feature = "z3")]
 fn with_lattices() -> String {
@@ -82,19 +96,12 @@ fn with_lattices() -> String {
         "\n## With columns that merge\n\nSome types are shorter with a [lattice](lattices.md). The lines are those with rules, types and \
          `keep`.\n\n| type | plain | lines | answer | with a lattice | lines | answer |\n|---|---|---:|---|---|---:|---|\n",
     );
-    let mut proved = [0; 2];
+    let mut proved = [0usize; 2];
     for (name, plain, merging) in WITH_LATTICES {
         let _ = write!(page, "| {name} ");
         for (proved, file) in proved.iter_mut().zip([plain, merging]) {
-            let (program, analysis) = load(file);
-            let answer = match outcome(&program, &analysis) {
-                found if found.theorem().is_some() => {
-                    *proved += 1;
-                    "proved"
-                }
-                found if found.own.witness.is_some() => "refused",
-                _ => "this instance",
-            };
+            let answer = answer_for(file);
+            *proved += usize::from(answer == "proved");
             let _ = write!(page, "| `{file}` | {} | {answer} ", lines(file));
         }
         page.push_str("|\n");
@@ -216,13 +223,13 @@ fn random_instance(program: &Program, rng: &mut ChaCha8Rng) -> Program {
 
 #[test]
 fn no_random_instance_of_what_is_proved_is_diffluent() {
-    const INSTANCES: usize = 200;
+    let instances: usize = seeds::size(60, 200);
     let budget = Budget { max_states: 4_000, max_transitions: 60_000, ..Budget::default() };
     TYPES.par_iter().filter(|(_, _, proved)| *proved).for_each(|(name, file, _)| {
         let (program, _) = load(file);
         let mut rng = ChaCha8Rng::seed_from_u64(seeds::first() + name.len() as u64);
         let mut ended = 0;
-        for number in 0..INSTANCES {
+        for number in 0..instances {
             let instance = random_instance(&program, &mut rng);
             let by_form = analyse(&program).theorem.is_none() || analyse(&instance).theorem.is_some();
             assert!(by_form, "{name}: instance {number} is not proved");
@@ -231,7 +238,7 @@ fn no_random_instance_of_what_is_proved_is_diffluent() {
             ended += usize::from(found.cut.is_none());
             assert!(!matches!(found.cut, Some(StopReason::RuntimeError { .. })), "{name}: instance {number}");
         }
-        println!("{name}: {ended} of {INSTANCES} instances explored to the end");
-        assert!(ended * 10 >= INSTANCES * 9, "{name}: {ended} explored to the end");
+        println!("{name}: {ended} of {instances} instances explored to the end");
+        assert!(ended * 10 >= instances * 9, "{name}: {ended} explored to the end");
     });
 }

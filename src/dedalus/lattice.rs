@@ -467,10 +467,10 @@ mod tests {
                     assert!(lattice.is_below(a, join(a, b)));
                     assert_eq!(lattice.is_below(a, b), parts.iter().all(|&part| lattice.is_below(part, b)));
                     assert_eq!(lattice.is_below(a, b), join(a, b) == b, "{lattice:?} {a:?} {b:?}");
+                    let (joined, meet) = (join(a, b), lattice.meet(a, b));
                     for &c in &values {
-                        assert_eq!(join(join(a, b), c), join(a, join(b, c)));
+                        assert_eq!(join(joined, c), join(a, join(b, c)));
                         let both = lattice.is_below(c, a) && lattice.is_below(c, b);
-                        let meet = lattice.meet(a, b);
                         assert!(!lattice.has_meets() || both == meet.is_some_and(|meet| lattice.is_below(c, meet)));
                     }
                 }

@@ -78,7 +78,7 @@ fn judged(choices: &[u16], wide: bool, fragment: Fragment) -> Program {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 400, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: seeds::size(120, 400), ..ProptestConfig::default() })]
     #[test]
     fn random_programs(choices in prop::collection::vec(any::<u16>(), 60..500), wide: bool, full: bool, eff in 2u64..4, crashes in 0usize..3, stops: bool, baseline: bool) {
         let fragment = if full { Fragment::Full } else { Fragment::Aggregates };
@@ -231,11 +231,13 @@ fn small_program(seed: u64) -> String {
 #[test]
 fn small_random_programs() {
     let mut met: BTreeMap<&'static str, usize> = BTreeMap::new();
-    let judged = |met: &BTreeMap<&'static str, usize>| {
-        ["certified", "one fault", "several faults"].iter().filter_map(|name| met.get(name)).sum::<usize>()
+    let outcomes = ["certified", "one fault", "several faults"];
+    let is_enough = |met: &BTreeMap<&'static str, usize>| {
+        let judged: usize = outcomes.iter().filter_map(|name| met.get(name)).sum();
+        judged >= seeds::size(40, 300) && outcomes.iter().all(|name| met.contains_key(name))
     };
     let mut seed = seeds::first();
-    while judged(&met) < 300 {
+    while !is_enough(&met) {
         seed += 1;
         assert!(seed < seeds::first() + 4000, "few programs can be judged: {met:?}");
         let text = small_program(seed);
@@ -250,7 +252,7 @@ fn small_random_programs() {
         *met.entry(outcome).or_default() += 1;
     }
     println!("{met:?}");
-    for outcome in ["certified", "one fault", "several faults"] {
-        assert!(met.get(outcome).is_some_and(|&times| times >= 10), "{outcome} is rare: {met:?}");
+    for outcome in outcomes {
+        assert!(met.get(outcome).is_some_and(|&times| times >= seeds::size(1, 10)), "{outcome} is rare: {met:?}");
     }
 }

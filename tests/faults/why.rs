@@ -3,6 +3,7 @@
 
 use crate::faults::random::{self, Choices, Fragment};
 use crate::faults::text::{node, program, run_of, specification};
+use crate::seeds;
 use dedalus::program::{Fact, Program, RelationId};
 use dedalus::source::SourceMap;
 use proptest::prelude::*;
@@ -177,7 +178,7 @@ fn explained(
 static MET: Mutex<BTreeMap<&'static str, usize>> = Mutex::new(BTreeMap::new());
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 1500, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: seeds::size(500, 1500), ..ProptestConfig::default() })]
     fn explanations(choices in prop::collection::vec(any::<u16>(), 60..400), full: bool, chosen: u64, stops: bool, picked: u64) {
         let fragment = if full { Fragment::Full } else { Fragment::Finite };
         let mut program = random::program(&mut Choices::new(&choices), fragment);
@@ -218,6 +219,6 @@ fn explanations_are_true_and_enough() {
     explanations();
     let met = MET.lock().expect("no other test failed");
     for (what, least) in [("with deliveries", 40), ("several reasons", 40), ("run again", 25)] {
-        assert!(met.get(what).is_some_and(|&times| times >= least), "{what} is rare: {met:?}");
+        assert!(met.get(what).is_some_and(|&times| times >= seeds::size(least / 4, least)), "{what} is rare: {met:?}");
     }
 }

@@ -2,12 +2,17 @@
 
 use super::programs::folder;
 use crate::cli::invocation::{binary, directory, file};
+use crate::seeds;
 use rayon::prelude::*;
 use serde_json::Value;
 use std::path::Path;
+use std::sync::OnceLock;
 
 /// If this variable is set, a missing cvc5 is a failure.
 const REQUIRE: &str = "WATERSHED_REQUIRE_CVC5";
+
+/// Outside the full campaign, a row is left out if the page gives it more seconds than this.
+const MAX_SECONDS: f64 = 0.5;
 
 /// Returns the answer of `prove --recheck`. It finds cvc5 in the Python of `.venv`.
 fn recheck(arguments: &str, certificate: &str) -> Value {
@@ -22,8 +27,11 @@ fn recheck(arguments: &str, certificate: &str) -> Value {
     answer
 }
 
+/// Returns the certificate of `prove`. Several tests forge that of two-phase commit, so it is computed only once.
 fn certificate(arguments: &str) -> String {
-    answer(arguments, &directory().path().join("proof.smt2")).1
+    static COMMIT: OnceLock<String> = OnceLock::new();
+    let prove = || answer(arguments, &directory().path().join("proof.smt2")).1;
+    if arguments == "two-phase-commit.ded" { COMMIT.get_or_init(prove).clone() } else { prove() }
 }
 
 #[track_caller]
@@ -47,13 +55,16 @@ fn each_protocol_gets_its_answer_and_only_a_proof_has_a_valid_certificate() {
     let page = std::fs::read_to_string(folder().join("README.md")).expect("a page");
     let row = |line: &str| match line.split('|').map(str::trim).collect::<Vec<_>>()[..] {
         ["", arguments, verdict @ ("proved" | "refuted"), ..] if arguments.starts_with('`') => {
-            Some((arguments.replace('`', ""), verdict == "proved"))
+            let seconds = line.split('|').nth(4).and_then(|cell| cell.trim().parse::<f64>().ok());
+            Some((arguments.replace('`', ""), verdict == "proved", seconds))
         }
         _ => None,
     };
-    let rows: Vec<(String, bool)> = page.lines().filter_map(row).collect();
-    assert!(rows.len() > 30);
-    rows.par_iter().for_each(|(arguments, is_proved)| {
+    let (mut rows, untimed): (Vec<_>, Vec<_>) = page.lines().filter_map(row).partition(|row| row.2.is_some());
+    rows.retain(|row| seeds::is_full() || row.2 <= Some(MAX_SECONDS));
+    rows.extend(seeds::sample(untimed, 5));
+    assert!(rows.len() > seeds::size(15, 30));
+    rows.par_iter().for_each(|(arguments, is_proved, _)| {
         let folder = directory();
         let file = folder.path().join("proof.smt2");
         let (answer, certificate) = answer(arguments, &file);
@@ -71,7 +82,7 @@ fn answers_and_certificates_are_the_same_each_time() {
     let run = |threads: usize| {
         answer(&format!("shard-hand-over.ded --threads {threads}"), &directory().path().join("proof.smt2"))
     };
-    let all: Vec<_> = (1..4).into_par_iter().map(run).collect();
+    let all: Vec<_> = seeds::sample(1..4, 2).into_par_iter().map(run).collect();
     assert!(all.iter().all(|one| *one == all[0]) && all[0].1.contains("(check-sat)"));
 }
 

@@ -3,6 +3,7 @@
 
 use super::programs::Sample;
 use super::task;
+use crate::seeds;
 use logic::runs::{Limits, audit, prove};
 use logic::theory::RUNS;
 use rayon::prelude::*;
@@ -82,11 +83,16 @@ fn is_proved(sample: &Sample) -> bool {
 
 #[test]
 fn the_solver_allows_each_result_of_the_evaluator() {
-    let compare = |body: &&str| {
+    let compare = |(at, body): (usize, &&str)| {
         let mut compared = 0;
-        for x in 0..VALUES.len() {
-            let results: Vec<(usize, String)> =
-                (0..VALUES.len()).filter_map(|y| Some((y, observed(body, x, y)?))).collect();
+        // The sample takes two values of X on which the body can be evaluated. Each body goes through the values in an
+        // order of its own, in strides of five, so that it gets different kinds.
+        let xs = (0..VALUES.len()).map(|step| (at + 5 * step) % VALUES.len());
+        let results_of = |x: usize| -> Vec<(usize, String)> {
+            (0..VALUES.len()).filter_map(|y| Some((y, observed(body, x, y)?))).collect()
+        };
+        let evaluated = xs.map(|x| (x, results_of(x))).filter(|(_, results)| !results.is_empty());
+        for (x, results) in evaluated.take(seeds::size(2, VALUES.len())) {
             let mut text: String = results.iter().map(|(y, _)| rules(body, x, *y)).collect();
             text.extend(results.iter().map(|(y, seen)| format!("seen{y}() :- {seen};\n")));
             let all: String = results.iter().map(|(y, _)| format!(", seen{y}()")).collect();
@@ -97,10 +103,10 @@ fn the_solver_allows_each_result_of_the_evaluator() {
             assert!(examined.is_ok(), "{examined:?}\n{}", sample.text);
             compared += results.len();
         }
-        assert!(compared >= VALUES.len(), "`{body}` has only {compared} results");
+        assert!(compared >= seeds::size(2, VALUES.len()), "`{body}` has only {compared} results");
         compared
     };
-    println!("{} results", BODIES.par_iter().map(compare).sum::<usize>());
+    println!("{} results", BODIES.par_iter().enumerate().map(compare).sum::<usize>());
 }
 
 #[test]

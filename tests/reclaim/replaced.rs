@@ -83,7 +83,7 @@ fn stored_after(text: &str, writes: u64) -> usize {
 
 #[test]
 fn random_stores_keep_their_outcomes_and_lose_their_old_entries() {
-    let stores = seeds::count(60);
+    let stores = seeds::count(seeds::size(24, 60));
     let check = |seed| {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let ((rules, is_plain), events) = (rules(&mut random), events(&mut random));

@@ -256,14 +256,11 @@ fn comments_know_their_place() {
     assert_eq!(ast.items.iter().map(|item| item.trailing.len()).collect::<Vec<_>>(), [1, 0, 1]);
 }
 
-/// Returns the minimum processor time of three runs of the parser, in seconds.
+/// Returns the processor time of one run of the parser, in seconds.
 fn seconds(text: &str) -> f64 {
-    let time = |_| {
-        let start = ThreadTime::now();
-        parse(text);
-        start.elapsed().as_secs_f64()
-    };
-    (0..3).map(time).fold(f64::INFINITY, f64::min)
+    let start = ThreadTime::now();
+    parse(text);
+    start.elapsed().as_secs_f64()
 }
 
 #[test]
@@ -291,8 +288,9 @@ fn time_is_linear_in_the_text() {
         "(",
         "sum<X;",
     ] {
-        let (short, long) = (seconds(&piece.repeat(4_000)), seconds(&piece.repeat(40_000)));
+        let short = (0..3).map(|_| seconds(&piece.repeat(4_000))).fold(f64::INFINITY, f64::min);
         // The text is ten times as long. With a quadratic parser, the time would grow by a factor of a hundred.
-        assert!(long < 40.0 * short.max(0.002), "{piece:?}: {short} s, then {long} s");
+        let (long, limit) = (piece.repeat(40_000), 40.0 * short.max(0.002));
+        assert!((0..3).any(|_| seconds(&long) < limit), "{piece:?}: {short} s, then more than {limit} s");
     }
 }

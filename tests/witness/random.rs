@@ -68,7 +68,7 @@ fn random_program(generator: &mut ChaCha8Rng) -> Program {
 fn runs_replay_from_their_text_and_their_json() {
     let mut generator = ChaCha8Rng::seed_from_u64(seeds::first() + 1);
     let mut compared = 0;
-    for _ in 0..150 {
+    for _ in 0..seeds::size(50, 150) {
         let p = random_program(&mut generator);
         let runs: Vec<_> = (0..4).map(|seed| run(&p, Policy::Seeded(seed), &budget())).collect();
         let mut closed = Vec::new();
@@ -92,7 +92,7 @@ fn runs_replay_from_their_text_and_their_json() {
             compared += 1;
         }
     }
-    assert!(compared > 50, "only {compared} pairs of runs differed");
+    assert!(compared > seeds::size(12, 50), "only {compared} pairs of runs differed");
 }
 
 #[test]
@@ -131,7 +131,7 @@ const ROUNDS: usize = 40;
 fn accepted_lassos_are_fair_when_unrolled_and_starving_ones_are_not() {
     let mut generator = ChaCha8Rng::seed_from_u64(seeds::first() + 3);
     let (mut accepted, mut starving, mut growing) = (0, 0, 0);
-    for seed in 0..150 {
+    for seed in 0..seeds::size(40, 150) {
         let p = random_program(&mut generator);
         let choices: Vec<_> = run(&p, Policy::Seeded(seed), &budget()).schedule.steps().take(26).cloned().collect();
         for start in 0..choices.len() {
@@ -159,7 +159,8 @@ fn accepted_lassos_are_fair_when_unrolled_and_starving_ones_are_not() {
             }
         }
     }
-    assert!(accepted > 200 && starving > 50 && growing > 20, "{accepted} {starving} {growing}");
+    let least: [usize; 3] = seeds::size([40, 10, 4], [200, 50, 20]);
+    assert!(accepted > least[0] && starving > least[1] && growing > least[2], "{accepted} {starving} {growing}");
 }
 
 fn unroll(p: &Program, lasso: &Schedule) -> Option<Vec<StepRecord>> {

@@ -4,16 +4,15 @@
 //! more fault sets than it could simulate. It does not use the search. For a sample of the fault sets, it compares the
 //! circuit with simulated runs. If a row has too many fault sets, messages can be lost in fewer of its rounds.
 
-use super::table::{ROWS, Row, checked};
+use super::table::{Row, checked, enumerated};
 use crate::faults::brute::{fault_sets, number_of_fault_sets};
+use crate::seeds;
 use dedalus::program::{Program, Value};
 use rounds::circuit::{Aggregated, Circuit, Gate, GateId, Literal, Switch};
 use rounds::global::Global;
 use rounds::specification::Fault;
 use rounds::unroll::unroll;
-use rounds::{
-    CrashMode, FaultSet, Judgement, Omission, PATIENCE, Question, Specification, VerdictRule, investigate, run,
-};
+use rounds::{FaultSet, Judgement, Omission, PATIENCE, Question, Specification, VerdictRule, investigate, run};
 use semantics::budget::Budget;
 use semantics::eval::scalar;
 use std::collections::BTreeSet;
@@ -243,13 +242,13 @@ fn exhaust(program: &Program, specification: Specification, row: &Row) -> [Tried
 fn every_fault_set_of_the_rows_is_judged() {
     let most = if std::env::var_os("WATERSHED_RANDOM").is_some() { MAX_AT_LEISURE } else { MOST };
     let (mut whole, mut lossy, mut all) = (0, 0, 0);
-    for row in ROWS {
+    for (row, crash_modes) in enumerated() {
         let program = checked(row.program);
         let nodes = program.nodes.len();
         let fits = |less: &Specification| number_of_fault_sets(less, nodes).is_some_and(|sets| sets <= most);
         let all_less = (0..=row.eff).rev().map(|eff| Specification { eff, ..row.specification() });
         let specification = all_less.into_iter().find(fits).expect("without losses it is small");
-        for crash_mode in [CrashMode::LosesSends, CrashMode::Stops] {
+        for crash_mode in crash_modes {
             let [one, other] = exhaust(&program, Specification { crash_mode, ..specification }, row);
             println!(
                 "{:24} {}/{}/{} of EFF {}, crash {}: {} fault sets, {} and {} bad",
@@ -269,5 +268,5 @@ fn every_fault_set_of_the_rows_is_judged() {
         lossy += usize::from(specification.eff > 1 || row.eff <= 1);
     }
     println!("{whole} rows in full, {lossy} with a lossy round, {all} fault sets");
-    assert!(whole >= 7 && lossy >= 14, "{whole} rows in full, {lossy} with a lossy round");
+    assert!(whole >= 7 && lossy >= seeds::size(11, 14), "{whole} rows in full, {lossy} with a lossy round");
 }

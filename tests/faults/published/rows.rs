@@ -4,14 +4,14 @@
 //! The test covers both verdict rules and both crash modes. If a row has too many fault sets, messages can be lost in
 //! fewer of its rounds.
 
-use super::table::{ROWS, Row, checked};
+use super::table::{Row, checked, enumerated};
 use crate::faults::brute::{minimal_counterexamples, number_of_fault_sets};
+use crate::seeds;
 use rounds::global::Global;
-use rounds::{CrashMode, FaultSet, Judgement, PATIENCE, Question, Specification, VerdictRule, investigate, run};
+use rounds::{FaultSet, Judgement, PATIENCE, Question, Specification, VerdictRule, investigate, run};
 use semantics::budget::Budget;
 
-/// The maximum number of fault sets for each row. All rows together take a minute. With `WATERSHED_RANDOM`, the second
-/// number applies.
+/// The maximum number of fault sets for each row. With `WATERSHED_RANDOM`, the second number applies.
 const MOST: u64 = 1_300;
 const MAX_AT_LEISURE: u64 = 70_000;
 
@@ -28,11 +28,11 @@ fn within(row: &Row, nodes: usize, most: u64) -> Option<Specification> {
 fn rows_have_the_counterexamples_that_all_fault_sets_have() {
     let most = if std::env::var_os("WATERSHED_RANDOM").is_some() { MAX_AT_LEISURE } else { MOST };
     let (mut whole, mut bad) = (0, 0);
-    for row in ROWS {
+    for (row, crash_modes) in enumerated() {
         let program = checked(row.program);
         let Some(specification) = within(row, program.nodes.len(), most) else { continue };
         whole += usize::from(specification.eff == row.eff);
-        for crash_mode in [CrashMode::LosesSends, CrashMode::Stops] {
+        for crash_mode in crash_modes {
             let specification = Specification { crash_mode, ..specification };
             for rule in [VerdictRule::Invariant, VerdictRule::Baseline] {
                 let budget = Budget::default();
@@ -53,5 +53,5 @@ fn rows_have_the_counterexamples_that_all_fault_sets_have() {
             }
         }
     }
-    assert!(whole >= 6 && bad >= 12, "{whole} rows in full, {bad} with counterexamples");
+    assert!(whole >= 6 && bad >= seeds::size(6, 12), "{whole} rows in full, {bad} with counterexamples");
 }

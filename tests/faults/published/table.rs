@@ -1,10 +1,12 @@
 //! Compares the published table of lineage-driven fault injection with the results of [`rounds`].
 //!
 //! The comparison is in `paper-artifacts/lineage-2015/table.md`, and `WATERSHED_BLESS=1` updates it. To print it with
-//! the times on your machine, run `cargo test faults::published::table -- --nocapture`.
+//! the times on your machine, run `WATERSHED_FULL=1 cargo test faults::published::table -- --nocapture`. Without that
+//! variable, the test leaves out the slowest row and the column of random runs.
 //!
 //! The programs are written from the descriptions in the paper. So only verdicts can be compared, not runs and sizes.
 
+use crate::seeds;
 use dedalus::program::resolve::{Options, resolve};
 use dedalus::program::{Program, RelationId, Value};
 use dedalus::syntax::load::{Input, load};
@@ -57,7 +59,7 @@ const fn row(
     Row { name, program, eot, eff, crashes, crash_mode: CrashMode::LosesSends, expected, most }
 }
 
-pub const ROWS: &[Row] = &[
+const ROWS: &[Row] = &[
     row("simple-deliv", "best-effort", (4, 2, 0), [BAD, BAD], (20, 500)),
     row("retry-deliv", "retry", (4, 2, 1), [BAD, BAD], (20, 500)),
     row("classic-deliv", "classic", (5, 3, 0), [BAD, BAD], (20, 500)),
@@ -75,6 +77,21 @@ pub const ROWS: &[Row] = &[
     Row { crash_mode: CrashMode::Stops, ..row("3pc (fail-stop)", "3pc", (8, 0, 2), [GOOD, GOOD], (600, 1_000)) },
     row("3pc (crashed nodes continue)", "3pc", (8, 0, 2), [BAD, BAD], (100, 1_000)),
 ];
+
+/// The row whose search takes longer than those of all others together.
+const SLOW: &str = "flux";
+
+/// The rows whose fault sets take longest to enumerate.
+const SLOW_TO_ENUMERATE: [&str; 3] = [SLOW, "bully-le", "paxos-synod (repaired)"];
+
+/// Returns the rows whose fault sets the tests enumerate, each with its crash modes. The full campaign has all rows in both
+/// modes. The sample lacks the slow rows, and alternates between the modes.
+pub fn enumerated() -> Vec<(&'static Row, Vec<CrashMode>)> {
+    assert!(SLOW_TO_ENUMERATE.iter().all(|&name| ROWS.iter().any(|row| row.name == name)), "a slow row is gone");
+    let modes = [CrashMode::Stops, CrashMode::LosesSends];
+    let rows = ROWS.iter().enumerate().filter(|(_, row)| seeds::is_full() || !SLOW_TO_ENUMERATE.contains(&row.name));
+    rows.map(|(at, row)| (row, seeds::size(vec![modes[at % 2]], modes.to_vec()))).collect()
+}
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -161,7 +178,7 @@ fn the_published_table() {
     let mut wrong = Vec::new();
     let started = Instant::now();
     let mut searching = 0.0;
-    for row in ROWS {
+    for row in ROWS.iter().filter(|row| seeds::is_full() || row.name != SLOW) {
         let program = checked(row.program);
         let cells = published.iter().find(|cells| cells[0] == row.name);
         let cell = |column: usize| cells.and_then(|cells| cells.get(column)).map_or("", |cell| cell.as_str());
@@ -172,7 +189,7 @@ fn the_published_table() {
                 investigate(&program, &question, &Budget::default()).expect("no rule errs");
             let seconds = start.elapsed().as_secs_f64();
             searching += seconds;
-            let random = match counterexamples.first() {
+            let random = match counterexamples.first().filter(|_| seeds::is_full()) {
                 None => String::new(),
                 Some(_) => match at_random(&program, &row.specification(), &judgement) {
                     (mean, 0) => format!("{mean:.1}"),
@@ -211,9 +228,11 @@ fn the_published_table() {
     compare_with(&root().join("paper-artifacts/lineage-2015/table.md"), &table);
 }
 
-/// Returns the lines of the table without the last column, which contains times.
+/// Returns the lines of the table without the last column, which contains times, and without what the sample leaves out.
 fn lasting(table: &str) -> Vec<&str> {
-    table.lines().map(|line| line.trim_end_matches(" |").rsplit_once('|').map_or(line, |(rest, _)| rest)).collect()
+    let lines = table.lines().filter(|line| seeds::is_full() || !line.starts_with(&format!("| {SLOW} |")));
+    let columns = seeds::size(2, 1);
+    lines.map(|line| line.rmatch_indices('|').nth(columns).map_or(line, |(end, _)| &line[..end])).collect()
 }
 
 /// Compares the table with the file. With `WATERSHED_BLESS=1`, writes the file instead.
