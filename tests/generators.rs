@@ -156,7 +156,8 @@ fn large_instances_take_few_transitions() {
 fn forty_scattered_messages_that_race_are_diffluent() {
     let family = Family::Scatter { nodes: 40, receiver: Receiver::Wait };
     let program = resolved(&family.program());
-    let budget = Budget { max_transitions: 100_000, ..Budget::default() };
+    // The search takes about 4,100 transitions.
+    let budget = Budget { max_transitions: 5_000, ..Budget::default() };
     let answer = decide(&Problem::new(&program, &analyse(&program)), Plan::CHECK, &budget, &mut |_| {});
     assert_eq!(answer.expect("no rule errs").verdict.name(), "diffluent");
 }

@@ -26,11 +26,17 @@ fn read(text: &str) -> (Read, Vec<dedalus::syntax::ast::Ast>) {
     read_trees(&[input], &resolve::Options::default())
 }
 
+const MAX_STATES: usize = 10_000;
+
 fn reclaimed(text: &str, faults: [u32; 2], mutation: Option<Mutation>) -> Answer {
+    reclaimed_within(MAX_STATES, text, faults, mutation)
+}
+
+fn reclaimed_within(max_states: usize, text: &str, faults: [u32; 2], mutation: Option<Mutation>) -> Answer {
     let (read, trees) = read(text);
     let (program, analysis) = read.program.unwrap_or_else(|| panic!("{text}\n{:?}", read.diagnostics));
     let options = Options { faults, instance: Default::default(), mutation };
-    let budget = Budget { max_states: 100_000, ..Budget::default() };
+    let budget = Budget { max_states, ..Budget::default() };
     attempt(&program, &analysis, &trees, options, &budget, &mut |_| ()).expect("no rule fails")
 }
 
@@ -53,7 +59,9 @@ fn the_expected_logs_lose_entries() {
     for file in files {
         let text = std::fs::read_to_string(&file).expect("a program");
         let name = file.display();
-        let answer = reclaimed(&text, [1, 1], None);
+        // Comparing the outputs of this program takes more states than the others need.
+        let max_states = if file.ends_with("broadcast.ded") { 10 * MAX_STATES } else { MAX_STATES };
+        let answer = reclaimed_within(max_states, &text, [1, 1], None);
         let expected = line(&text, "reclaim").unwrap_or_else(|| panic!("{name} has no line `// reclaim:`"));
         let mut parts = expected.split("; ");
         let verdict = parts.next().expect("a verdict");

@@ -1,6 +1,6 @@
 //! Tests faults together with message orders: `check` on programs whose `pre` and `post` are made a property.
 
-use crate::cli::invocation::{Output, corpus, watershed, with_input};
+use crate::cli::invocation::{Output, corpus, strings, watershed, with_input};
 
 /// Checks that each `pre` fact eventually has its `post` fact. `columns` are the arguments of both relations.
 fn check(text: &str, columns: &str, options: &str) -> Output {
@@ -10,11 +10,20 @@ fn check(text: &str, columns: &str, options: &str) -> Output {
     with_input(&arguments, &program)
 }
 
-/// Like [`check`], but returns only the first word of the answer.
+/// Like [`check`], but returns only the verdict and the kinds of the faults in the counterexample, in alphabetical order:
+/// `violated by crash, omission`.
 fn verdict(text: &str, columns: &str, options: &str) -> String {
-    let output = check(text, columns, options);
-    let (verdict, _) = output.stdout.split_once(':').unwrap_or_else(|| panic!("{output:#?}"));
-    verdict.to_string()
+    let answer = check(text, columns, &format!("{options} --format json")).json();
+    let verdict = answer["verdict"].as_str().unwrap_or_else(|| panic!("{answer:#}"));
+    let mut kinds: Vec<&str> = Vec::new();
+    for part in ["schedule", "loop"] {
+        let steps = answer["invariants"][0][part].as_array().into_iter().flatten();
+        for fault in steps.filter_map(|step| step.get("faults")).flat_map(strings) {
+            kinds.extend(fault.split([' ', '{']).next());
+        }
+    }
+    kinds.sort_unstable();
+    if kinds.is_empty() { verdict.to_string() } else { format!("{verdict} by {}", kinds.join(", ")) }
 }
 
 /// Returns a program of the corpus, without the atoms that only synchronous rounds know. Every broadcast starts at `a`.
@@ -29,20 +38,22 @@ fn protocol(name: &str) -> String {
 fn protocols_of_the_corpus() {
     for (name, columns, options, expected) in [
         ("best-effort", "N, P", "", "holds"),
-        ("best-effort", "N, P", "--omissions 1", "violated"),
+        ("best-effort", "N, P", "--omissions 1", "violated by omission"),
         ("retry", "N, P", "--omissions 1", "holds"),
         ("redundant", "N, P", "--omissions 2", "holds"),
         ("redundant", "N, P", "--omissions 1 --duplications 1", "holds"),
         ("classic", "N, P", "--omissions 1", "holds"),
         ("racing-flag", "V", "", "holds"),
-        ("racing-flag", "V", "--omissions 1", "violated"),
+        ("racing-flag", "V", "--omissions 1", "violated by omission"),
         ("racing-flag-repaired", "V", "--omissions 1", "holds"),
         ("hinted-handoff", "R, V", "--omissions 1", "holds"),
         ("hinted-handoff", "R, V", "--crashes 1", "holds"),
-        ("hinted-handoff", "R, V", "--omissions 1 --crashes 1", "violated"),
+        ("hinted-handoff", "R, V", "--omissions 1 --crashes 1", "violated by crash, omission"),
         // These specifications want a log at every member, also at one that has stopped.
-        ("retry", "N, P", "--crashes 1", "violated"),
-        ("redundant", "N, P", "--omissions 2 --crashes 1", "violated"),
+        ("retry", "N, P", "--crashes 1", "violated by crash"),
+        ("redundant", "N, P", "--crashes 1", "violated by crash"),
+        // This counterexample does not need its omission, but `check` does not promise the fewest faults.
+        ("redundant", "N, P", "--omissions 2 --crashes 1", "violated by crash, omission"),
         // Synchronous rounds certify these. There, both writes arrive together, and a promise arrives together with the
         // values that its acceptor has accepted.
         ("register", "N, V", "", "violated"),
@@ -60,7 +71,7 @@ fn restarts_and_duplications() {
         sent(A, V) :- put(A, V); sent(A, V)@next :- sent(A, V);
         pre(V) :- sent(_, V); post(V) :- copy(_, V);";
     assert_eq!(verdict(keeps, "V", "--duplications 3"), "holds");
-    assert_eq!(verdict(keeps, "V", "--restarts 1"), "violated");
+    assert_eq!(verdict(keeps, "V", "--restarts 1"), "violated by restart");
 
     // If the second copy arrives alone, there is another step with a payment.
     let counts = "nodes a, b; put(a, v)@1; to(a, b);
@@ -71,7 +82,7 @@ fn restarts_and_duplications() {
         again(B, V)@next :- again(B, V);
         pre(V) :- paid(_, V); post(V) :- paid(B, V), notin again(B, V);";
     assert_eq!(verdict(counts, "V", ""), "holds");
-    assert_eq!(verdict(counts, "V", "--duplications 1"), "violated");
+    assert_eq!(verdict(counts, "V", "--duplications 1"), "violated by duplication");
 
     // A restart does not remove facts that are static by normalization.
     let given = "nodes a; put(a, v)@1; put(A, V)@next :- put(A, V); pre(V) :- put(_, V); post(V) :- put(a, V);";
@@ -85,8 +96,8 @@ fn restarted_nodes_keep_durable_facts() {
         sent(X) :- write(#a, X); sent(X)@next :- sent(X); up(#b)@1; up()@next :- up(), notin off(); off(#b)@next :- off(#b);
         pre(#a, X) :- sent(#a, X); post(#a, X) :- copy(#b, X), up(#b);";
     let with = |durable: &str| verdict(&format!("{text} {durable}"), "#a, X", "--restarts 1");
-    assert_eq!(with(""), "violated");
-    assert_eq!(with("durable sent;"), "violated");
+    assert_eq!(with(""), "violated by restart");
+    assert_eq!(with("durable sent;"), "violated by restart");
     assert_eq!(with("durable sent, copy;"), "holds");
     // If `sent` is lost, `pre` has no fact, so the specification holds. Only node `a` can fail here.
     assert_eq!(verdict(text, "#a, X", "--restarts 1 --faulty a"), "holds");
@@ -98,7 +109,7 @@ fn restrictions_count() {
         last(max<V>)@next :- copy(V); pre(#b) :- last(#b, _); post(#b) :- last(#b, 2);";
     assert_eq!(verdict(text, "#b", ""), "violated");
     assert_eq!(verdict(&format!("{text} fifo; serial; drift 2;"), "#b", ""), "holds");
-    assert_eq!(verdict(&format!("{text} fifo;"), "#b", "--omissions 1"), "violated");
+    assert_eq!(verdict(&format!("{text} fifo;"), "#b", "--omissions 1"), "violated by omission");
 }
 
 #[test]
@@ -113,7 +124,9 @@ fn both_spellings_have_the_same_verdict() {
         copy(N, V)@next :- copy(N, V);
         pre(a, V) :- put_once(a, V); post(a, V) :- copy(b, V), copy(c, V);
         put_once(N, V) :- put(N, V); put_once(N, V)@next :- put_once(N, V);";
-    for (options, expected) in [("", "holds"), ("--omissions 1", "violated"), ("--crashes 1", "violated")] {
+    for (options, expected) in
+        [("", "holds"), ("--omissions 1", "violated by omission"), ("--crashes 1", "violated by crash")]
+    {
         assert_eq!(verdict(hash, "#a, V", options), expected, "{options}");
         assert_eq!(verdict(first, "a, V", options), expected, "{options}");
     }
