@@ -145,7 +145,7 @@ fn small_protocols() {
         // more rounds.
         let (eot, eff, crashes) = [(4, 2, 1), (5, 0, 2), (4, 2, 0), (3, 2, 2)][at % 4];
         let crash_mode = if at % 3 == 0 { CrashMode::Stops } else { CrashMode::LosesSends };
-        let rule = if at % 5 == 0 { VerdictRule::Baseline } else { VerdictRule::Invariant };
+        let rule = if at % 7 == 0 { VerdictRule::Baseline } else { VerdictRule::Invariant };
         let specification = Specification { eot, eff, crashes, crash_mode };
         let outcome = compare(&program, specification, rule)
             .unwrap_or_else(|error| panic!("{error}\n{text}\n{specification:?} {rule:?}"));
