@@ -17,7 +17,7 @@ help:
 	@echo "make demo      build watershed and run an example (about three minutes)"
 	@echo "make install   install the watershed command"
 	@echo "make quick     run the fast tests, for example after a change in the engine (about 2 minutes)"
-	@echo "make test      run all tests, with fixed seeds"
+	@echo "make test      run all tests with fixed seeds, and a sample of each slow campaign"
 	@echo "make browser   test the web pages in a headless Chromium, which is installed if possible"
 	@echo "make book      render the book into target/book with mdBook, and check its links"
 	@echo "make fuzz      run each parser of user input on thousands of mutated inputs (2 minutes)"
