@@ -69,10 +69,11 @@ impl Campaign {
         all.filter(|index| self.accepted.contains(index)).collect()
     }
 
-    /// Returns whether no two ingredients give values to the same option.
+    /// Returns whether no two ingredients give values to the same option. `--no-reduction` is a value of `--reduce`.
     fn is_possible(&self, members: &Case) -> bool {
         let mut flags = BTreeSet::new();
-        ingredients(&self.case(members)).filter_map(|ingredient| ingredient.flag()).all(|flag| flags.insert(flag))
+        let is_first = |flag| flags.insert(if flag == "--no-reduction" { "--reduce" } else { flag });
+        ingredients(&self.case(members)).filter_map(|ingredient| ingredient.flag()).all(is_first)
     }
 
     /// Puts the wanted pairs into groups of at most `size` members. Each group grows by the ingredient that adds the most new pairs.

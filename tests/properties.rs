@@ -441,7 +441,7 @@ fn a_planted_mistake_in_a_reduction_is_caught() {
     // Each mutation has the seed of a program that reveals it. The other programs are tried only if this one no longer
     // does.
     let plain = [(Mutation::Latches, 124), (Mutation::Shown, 67), (Mutation::Senders, 54), (Mutation::Seen, 1192)];
-    let renaming = [(Mutation::Aggregated, 44), (Mutation::Unrenamed, 14)];
+    let renaming = [(Mutation::Aggregated, 91), (Mutation::Unrenamed, 14)];
     type Made<'f> = (fn(u64) -> Model, &'f [(Mutation, u64)]);
     let made: [Made; 4] = [
         (random, &plain),

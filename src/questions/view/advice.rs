@@ -139,7 +139,7 @@ pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, answer: &Ans
     }
     if !matches!(bound, Bound::Interrupt | Bound::Process | Bound::Integer | Bound::Value | Bound::Law | Bound::Timely)
     {
-        advice.push("a smaller network (`--nodes`), or fewer facts".to_string());
+        advice.push("a smaller instance, with fewer nodes (`--nodes`) or facts".to_string());
     }
     advice
 }
