@@ -20,6 +20,7 @@ mod relation;
 pub mod resolve;
 pub mod rule;
 pub mod scalar;
+mod visibility;
 
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
@@ -38,6 +39,7 @@ pub use rule::{
     RuleId, RuleKind, Term, VariableId,
 };
 use serde::{Deserialize, Serialize};
+pub use visibility::Visibility;
 
 /// The two ways to write locations in a program (semantics §1).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

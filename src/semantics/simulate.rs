@@ -20,6 +20,7 @@ use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Order, Program, When};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use environment::Sent;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// The messages in flight and the timers that are set, with the number of copies of each. No number is 0.
 pub type Buffer = BTreeMap<LocatedFact, u64>;
@@ -143,6 +144,12 @@ struct NodeState {
     steps: u64,
     carried: BTreeSet<Fact>,
     latest: Option<BTreeSet<Fact>>,
+    /// The input of the latest step without what arrived in it, or `None` if that step was idle.
+    without_arrivals: Option<BTreeSet<Fact>>,
+    /// Whether the node restarted in its latest step.
+    restarted: bool,
+    /// What snapshots show of the node, once one of them has needed it.
+    shown: Option<Arc<BTreeSet<Fact>>>,
     /// Whether the next step is the first one after a restart, and has facts because of that.
     boots: bool,
     crashed: bool,
@@ -293,8 +300,12 @@ impl<'p> Simulation<'p> {
                 (rest, delivered)
             }
         };
+        let mut without_arrivals = None;
         let evaluate = || {
             let mut input = self.idle_input(node);
+            if !delivered.is_empty() || step.input.is_some() {
+                without_arrivals = Some(input.clone());
+            }
             input.extend(delivered.iter().map(|delivered| &delivered.fact).chain(&step.input).cloned());
             self.outcome(node, input).map_err(Impossible::Eval)
         };
@@ -331,6 +342,7 @@ impl<'p> Simulation<'p> {
             self.past.history = history;
         }
         self.finish_step(&record, next);
+        self.nodes[node.0 as usize].without_arrivals = without_arrivals;
         Ok(record)
     }
 
@@ -371,8 +383,15 @@ impl<'p> Simulation<'p> {
             self.buffer.retain(|message, _| message.node != node);
             self.channels.forget(node);
         }
-        let (latest, boots) = (Some(record.derived.clone()), restarts && !program.boot_facts(node).is_empty());
-        self.nodes[node.0 as usize] = NodeState { steps: record.step, carried, latest, boots, crashed };
+        self.nodes[node.0 as usize] = NodeState {
+            steps: record.step,
+            carried,
+            latest: Some(record.derived.clone()),
+            restarted: restarts,
+            boots: restarts && !program.boot_facts(node).is_empty(),
+            crashed,
+            ..NodeState::default()
+        };
     }
 
     /// Checks whether a node can take a step, apart from the messages that the step delivers.

@@ -1,6 +1,6 @@
-//! What properties see: the latest step of each node, the nodes that have crashed, and the history (semantics §3).
+//! What properties see: each node after its latest step, the nodes that have crashed, and the history (semantics §3).
 //!
-//! In the facts of this module, the first value is the location.
+//! In the facts of a whole snapshot, the first value is the location.
 
 use crate::eval::EvalError;
 use crate::eval::naive::Naive;
@@ -10,12 +10,26 @@ use std::collections::BTreeSet;
 /// The state of a run after a step, as far as properties and history rules read it.
 #[derive(Debug, Clone)]
 pub struct Snapshot<'s> {
-    /// For each node, the facts of its latest step, without their location. `None` if it has not taken a step.
+    /// For each node, the facts that it [shows](shown), without their location. `None` if they are undefined, because an idle
+    /// step of the node fails.
     pub latest: Vec<Option<&'s BTreeSet<Fact>>>,
     /// For each node, whether it has crashed.
     pub crashed: Vec<bool>,
     /// The facts of the history relations.
     pub history: &'s BTreeSet<Fact>,
+}
+
+/// Returns the facts of a node that a snapshot shows.
+///
+/// `during` has the facts of the node's latest step, `before` those that this step would have had if it had been idle, and
+/// `after` those of the next step if it is idle. A snapshot shows `after`, except that `during` decides about events and about
+/// the facts that an arrival made true or false.
+pub fn shown(program: &Program, [before, during, after]: [&BTreeSet<Fact>; 3]) -> BTreeSet<Fact> {
+    let is_shown = |fact: &&Fact| {
+        let has_happened = program.is_event(fact.relation) || before.contains(fact) != during.contains(fact);
+        if has_happened { during.contains(fact) } else { after.contains(fact) }
+    };
+    program.joined(during.union(after).filter(is_shown)).into_iter().collect()
 }
 
 /// Returns a fact of a node with its location as first value.
@@ -33,29 +47,26 @@ impl Snapshot<'_> {
     /// Returns the facts of the snapshot, with those that observer rules derive. With `running_only`, the steps of
     /// crashed nodes are left out, as for `finally`.
     ///
-    /// Returns `None` if properties see nothing: some node has not taken a step and the program has no history, or no
-    /// node is left.
+    /// Returns `None` if properties see nothing, because the facts of a node are undefined or no node is left.
     ///
     /// # Errors
     /// Fails if an observer rule fails. The rule in the error is an index into [`Program::observers`].
     pub fn facts(&self, evaluator: &mut Naive<'_>, running_only: bool) -> Result<Option<BTreeSet<Fact>>, EvalError> {
         let program = evaluator.program();
-        let is_early = self.latest.contains(&None) && program.environment.history.is_empty();
-        if is_early || running_only && !self.crashed.contains(&false) {
+        if running_only && !self.crashed.contains(&false) {
             return Ok(None);
         }
         let mut facts = self.global_facts(program);
         for node in program.node_ids().filter(|node| !(running_only && self.crashed[node.0 as usize])) {
-            match self.latest[node.0 as usize] {
-                Some(latest) => facts.extend(latest.iter().map(|fact| located(program, node, fact))),
-                None => facts.extend(program.static_facts(node).iter().map(|fact| located(program, node, fact))),
-            }
+            let Some(shown) = self.latest[node.0 as usize] else { return Ok(None) };
+            facts.extend(shown.iter().map(|fact| located(program, node, fact)));
         }
         evaluator.add_observed(&mut facts)?;
         Ok(Some(facts))
     }
 
-    /// Returns the history after the latest step of `node`. `self.history` must be the history before this step.
+    /// Returns the history after a step of `node`. `self.latest` must have the facts *during* this step, and `self.history`
+    /// the history before it.
     ///
     /// # Errors
     /// Fails if a history rule fails. The rule in the error is an index into [`Program::observers`].

@@ -8,6 +8,7 @@
 use super::{Fact, Kind, NodeId, Program, PropertyKind, RelationId, Rule, RuleKind, Value, When};
 use crate::source::Span;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// Stands for the location in the facts of a relation that has none.
 pub const NOWHERE: Value = Value::Int(0);
@@ -25,6 +26,8 @@ pub struct Environment {
     pub inputs: Vec<InputRule>,
     /// The relations declared with `history`.
     pub history: Vec<RelationId>,
+    /// The event relations, of which a snapshot shows the facts in the latest step of each node (semantics §3).
+    pub events: BTreeSet<RelationId>,
     /// The observer relations without a location. The first value of their facts is [`NOWHERE`].
     pub unlocated: Vec<RelationId>,
     /// The atoms of observer rules that do not say at which node they are. Their relations are the same at all nodes.

@@ -203,6 +203,7 @@ fn checked(
         integers: integers.columns(),
     };
     premises::read(&mut program, &drafts, (generated, &definitions.roles), &constants, diagnostics);
+    program.environment.events = program.find_events();
     check_whole(&program, &drafts, options, diagnostics);
     program
 }

@@ -230,6 +230,11 @@ impl Expr {
 }
 
 impl Rule {
+    /// Iterates over the relations of the positive atoms, and then over those of the negated atoms.
+    pub fn reads(&self) -> impl Iterator<Item = RelationId> + '_ {
+        self.positive.iter().map(|atom| atom.relation).chain(self.negative.iter().map(|atom| atom.relation))
+    }
+
     /// If this is an inductive rule whose head repeats a positive atom of its body, returns the position of this atom.
     pub fn repeated_atom(&self) -> Option<usize> {
         let same = |(head, term): (&HeadTerm, &Term)| match (head, term) {

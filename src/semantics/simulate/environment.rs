@@ -2,10 +2,11 @@
 
 use super::{Impossible, Simulation};
 use crate::eval::{EvalError, RuntimeError, StepResult};
-use crate::snapshot::Snapshot;
+use crate::snapshot::{self, Snapshot};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::ScheduledStep;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 /// What the `@async` rules derive in a step, by its meaning.
 #[derive(Debug, Default)]
@@ -139,12 +140,47 @@ impl Simulation<'_> {
             .map(Some)
     }
 
+    /// Returns the facts that the next step of a node has if it is idle, without taking the step.
+    ///
+    /// # Errors
+    /// Fails if that step does.
+    pub fn idle_facts(&mut self, node: NodeId) -> Result<BTreeSet<Fact>, EvalError> {
+        Ok(self.outcome(node, self.idle_input(node))?.derived)
+    }
+
+    /// Returns the facts of a node that the current snapshot shows ([`snapshot::shown`]).
+    ///
+    /// # Errors
+    /// Fails if an idle step of the node fails, either in place of its latest step or after it.
+    pub fn shown(&mut self, node: NodeId) -> Result<Arc<BTreeSet<Fact>>, EvalError> {
+        let index = node.0 as usize;
+        if let Some(known) = &self.nodes[index].shown {
+            return Ok(known.clone());
+        }
+        let after = self.idle_facts(node)?;
+        let idle_input = self.nodes[index].without_arrivals.clone().filter(|_| !self.nodes[index].restarted);
+        let before = idle_input.map(|input| self.outcome(node, input)).transpose()?;
+        let state = &mut self.nodes[index];
+        let during = state.latest.as_ref().filter(|_| !state.restarted).unwrap_or(&after);
+        let before = before.as_ref().map_or(during, |step| &step.derived);
+        let shown = Arc::new(snapshot::shown(self.program, [before, during, &after]));
+        Ok(state.shown.insert(shown).clone())
+    }
+
     /// Returns all facts of the current global snapshot. See [`Snapshot::facts`].
     ///
     /// # Errors
     /// Fails if an observer rule fails. The rule in the error is an index into [`Program::observers`].
     pub fn whole_snapshot(&mut self, running_only: bool) -> Result<Option<BTreeSet<Fact>>, EvalError> {
-        let latest = self.nodes.iter().map(|state| state.latest.as_ref()).collect();
+        let mut shown = Vec::new();
+        for node in self.program.node_ids() {
+            match self.shown(node) {
+                Err(stop @ EvalError::Stopped(_)) => return Err(stop),
+                // Some run takes the idle step that fails, and the error belongs to that run.
+                facts => shown.push(facts.ok()),
+            }
+        }
+        let latest = shown.iter().map(Option::as_deref).collect();
         let crashed = self.nodes.iter().map(|state| state.crashed).collect();
         Snapshot { latest, crashed, history: &self.past.history }.facts(&mut self.evaluator, running_only)
     }
