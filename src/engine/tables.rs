@@ -29,7 +29,7 @@ use dedalus::schedule::Schedule;
 use places::{FAILURE, Places};
 use renaming::Renaming;
 use search::checkpoint::{Checkpoints, Reader, Writer};
-use search::cover::{Cover, Monotone as _, Shards, Store};
+use search::cover::{Cover, Shards, Store};
 use search::explore::{Progress, Saving, Supervisor};
 use search::sorting::InsertAll;
 use search::system::{Stop, System as _};
@@ -138,11 +138,6 @@ impl<'p> TableSearch<'p> {
         supervisor: &mut Supervisor<'_>,
         after_turn: &dyn Fn(&Self, &S),
     ) -> End {
-        // With history, the initial state has snapshots. The search tests them, although a run has none before its first step.
-        let (initial, [history, _]) = (self.tables.initial(), self.tables.places.shared);
-        if history.is_some() && self.tables.places.system.observed_violations(&initial) != Ok(Vec::new()) {
-            return End::Bound(Bound::Copies);
-        }
         let budget = self.tables.places.budget.clone();
         loop {
             let (violations, goals) = (&self.cover.violations, self.system().program().properties.len());

@@ -88,9 +88,9 @@ pub enum Kind {
     Delivered,
     /// The input that the step takes from a `may` rule.
     Input,
-    /// Facts that are true in the step.
+    /// Facts that are true in the step, or that it writes.
     Holds,
-    /// Facts that were true in the step before and are not any more.
+    /// Facts that the step deletes, or that were true in the step before and are not any more.
     Gone,
     /// Messages that the step sends.
     Sent,

@@ -36,6 +36,10 @@ pub struct StepRecord {
     pub delivered: Vec<Delivered>,
     /// All facts that hold in the step (D in semantics §2). This includes the delivered facts.
     pub derived: BTreeSet<Fact>,
+    /// The facts that the node carries to its next step. After a restart, these are the durable ones.
+    pub carried: BTreeSet<Fact>,
+    /// Whether this is the idle step that a snapshot anticipates, which the run does not take.
+    pub is_anticipated: bool,
     /// The offer of a `may` rule that the step took.
     pub input: Option<Fact>,
     /// The messages that were sent, one copy each. This includes messages that a fault loses or doubles, and the timers
@@ -144,10 +148,8 @@ struct NodeState {
     steps: u64,
     carried: BTreeSet<Fact>,
     latest: Option<BTreeSet<Fact>>,
-    /// The input of the latest step without what arrived in it, or `None` if that step was idle.
-    without_arrivals: Option<BTreeSet<Fact>>,
-    /// Whether the node restarted in its latest step.
-    restarted: bool,
+    /// The state before the latest step, or `None` if there is no such step or the node restarted in it.
+    previous: Option<Arc<NodeState>>,
     /// What snapshots show of the node, once one of them has needed it.
     shown: Option<Arc<BTreeSet<Fact>>>,
     /// Whether the next step is the first one after a restart, and has facts because of that.
@@ -300,12 +302,8 @@ impl<'p> Simulation<'p> {
                 (rest, delivered)
             }
         };
-        let mut without_arrivals = None;
         let evaluate = || {
             let mut input = self.idle_input(node);
-            if !delivered.is_empty() || step.input.is_some() {
-                without_arrivals = Some(input.clone());
-            }
             input.extend(delivered.iter().map(|delivered| &delivered.fact).chain(&step.input).cloned());
             self.outcome(node, input).map_err(Impossible::Eval)
         };
@@ -336,19 +334,24 @@ impl<'p> Simulation<'p> {
             waiting: waiting.iter().cloned().collect(),
             recorded: history.iter().flat_map(|history| history.difference(self.history())).cloned().collect(),
             faults: step.faults.clone(),
+            ..StepRecord::default()
         };
         record.sent.extend(timers.difference(&waiting).map(|timer| LocatedFact { node, fact: timer.clone() }));
         if let Some(history) = history {
             self.past.history = history;
         }
         self.finish_step(&record, next);
-        self.nodes[node.0 as usize].without_arrivals = without_arrivals;
+        record.carried = self.carried(node).clone();
         Ok(record)
     }
 
     /// Returns the input of the next step of a node if it receives nothing.
     fn idle_input(&self, node: NodeId) -> BTreeSet<Fact> {
-        let (given, state) = (&self.given[node.0 as usize], &self.nodes[node.0 as usize]);
+        self.idle_input_from(node, &self.nodes[node.0 as usize])
+    }
+
+    fn idle_input_from(&self, node: NodeId, state: &NodeState) -> BTreeSet<Fact> {
+        let given = &self.given[node.0 as usize];
         let mut input: BTreeSet<Fact> = given.always.union(&state.carried).cloned().collect();
         input.extend(given.events.get(&(state.steps + 1)).into_iter().flatten().cloned());
         if state.boots {
@@ -383,14 +386,16 @@ impl<'p> Simulation<'p> {
             self.buffer.retain(|message, _| message.node != node);
             self.channels.forget(node);
         }
+        let previous = std::mem::take(&mut self.nodes[node.0 as usize]);
+        let previous = NodeState { latest: None, previous: None, shown: None, ..previous };
         self.nodes[node.0 as usize] = NodeState {
             steps: record.step,
             carried,
             latest: Some(record.derived.clone()),
-            restarted: restarts,
+            previous: (!restarts).then(|| Arc::new(previous)),
             boots: restarts && !program.boot_facts(node).is_empty(),
             crashed,
-            ..NodeState::default()
+            shown: None,
         };
     }
 

@@ -14,7 +14,7 @@ pub struct Violation {
     /// The number of steps before the loop. If there is no loop, this is the number of all steps.
     pub stem: usize,
     /// The index of the step after which the property is contradicted. For `finally`, this happens again in each
-    /// iteration of the loop.
+    /// iteration of the loop. It is 0 if the initial state violates `never`, so that there are no steps.
     pub at: usize,
     /// The facts of the relation in that step or in the global snapshot after it, as the program spells them. Empty for
     /// `finally r`, because there `r` has no fact.
@@ -84,10 +84,10 @@ pub fn violating_part(
     }
     // The second iteration of a loop can have snapshots that the first one does not have.
     let steps = || schedule.steps().chain(&schedule.cycle);
-    for (index, step) in steps().enumerate() {
-        let record = take(simulation, std::iter::once(step), index)?.pop();
+    for (taken, step) in std::iter::once(None).chain(steps().map(Some)).enumerate() {
+        let record = take(simulation, step.into_iter(), taken.saturating_sub(1))?.pop();
         let is_violated = if program.is_global(property) {
-            match observed(simulation, property, record.as_ref(), index + 1) {
+            match observed(simulation, property, record.as_ref(), taken) {
                 Ok(facts) => facts.is_some_and(|facts| !facts.is_empty()),
                 Err(error) => return unless_impossible(error),
             }
@@ -95,7 +95,7 @@ pub fn violating_part(
             record.iter().flat_map(|record| &record.derived).any(|fact| fact.relation == property.relation)
         };
         if is_violated {
-            return Ok(Some(Schedule { stem: steps().take(index + 1).cloned().collect(), cycle: Vec::new() }));
+            return Ok(Some(Schedule { stem: steps().take(taken).cloned().collect(), cycle: Vec::new() }));
         }
     }
     Ok(None)
@@ -128,13 +128,13 @@ pub fn violation(
     if facts.is_empty() || property.kind == PropertyKind::Reachable {
         return Err(ClaimError::NotViolated(*property));
     }
-    let (stem, at) = (records.len(), records.len() - 1);
-    Ok(Violation { records, stem, at, facts })
+    let stem = records.len();
+    Ok(Violation { records, stem, at: stem.saturating_sub(1), facts })
 }
 
 /// Checks a fair run against a `finally` property.
 ///
-/// A snapshot contains the latest step of each node. From the second iteration of the loop on, these are all steps of
+/// A snapshot depends on the latest step of each node. From the second iteration of the loop on, these are all steps of
 /// the loop, so the snapshots of each iteration are the same. So the snapshots of the second iteration are checked. If
 /// the first iteration has no such snapshot at the same place, it counts as part of the steps before the loop.
 fn eventual_violation(
@@ -147,7 +147,7 @@ fn eventual_violation(
     let mut contradicted: Option<(usize, Vec<String>)> = None;
     for (index, step) in schedule.cycle.iter().enumerate() {
         records.extend(take(simulation, std::iter::once(step), first + index).map_err(ClaimError::Impossible)?);
-        let facts = observed(simulation, property, records.last(), first + index + 1)?.unwrap_or_default();
+        let Some(facts) = observed(simulation, property, records.last(), first + index + 1)? else { continue };
         if contradicted.is_none() && facts.is_empty() == (property.kind == PropertyKind::Finally) {
             contradicted = Some((index, facts));
         }
@@ -164,7 +164,7 @@ fn eventual_violation(
     Ok(Violation { records, stem: first, at: first + index, facts })
 }
 
-/// Returns the facts of a property in the current global snapshot, or `None` if there is no snapshot yet. `last`
+/// Returns the facts of a property in the current global snapshot, or `None` if it is undefined. `last`
 /// is the last step, and `steps` is the number of steps so far.
 fn observed(
     simulation: &mut Simulation<'_>,
@@ -173,10 +173,10 @@ fn observed(
     steps: usize,
 ) -> Result<Option<Vec<String>>, ClaimError> {
     let program = simulation.program();
-    let Some(last) = last else { return Ok(None) };
+    let (node, step) = last.map(|last| (last.node, last.step)).unwrap_or_default();
     let snapshot = simulation.snapshot(property.relation, property.kind.is_eventual()).map_err(|error| {
         let why = Impossible::Observe(error);
-        ClaimError::Impossible(ImpossibleStep { index: steps - 1, node: last.node, step: last.step, why })
+        ClaimError::Impossible(ImpossibleStep { index: steps.saturating_sub(1), node, step, why })
     })?;
     Ok(snapshot.map(|facts| facts.iter().map(|fact| program.show_global_fact(fact)).collect()))
 }

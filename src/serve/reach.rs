@@ -232,26 +232,27 @@ impl GoalSearch<'_, '_> {
 
     /// Applies the cap to the current state, remembers the state, and returns whether it is new.
     ///
-    /// The number of steps of a node matters only up to its last event, and for `drift`. Only observer rules read the
-    /// facts of the latest steps. The same nodes have crashed in all states.
+    /// The number of steps of a node matters only up to its last event, and for `drift`. Only observer rules read
+    /// snapshots. The same nodes have crashed in all states.
     fn is_new(&mut self, cap: u64) -> bool {
         self.simulation.saturate(cap);
-        let (simulation, seen) = (&*self.simulation, &mut self.seen);
+        let (simulation, seen) = (&mut *self.simulation, &mut self.seen);
         let program = simulation.program();
-        let live = || program.node_ids().filter(|&node| !simulation.has_crashed(node));
-        let least = live().map(|node| simulation.steps_taken(node)).min().unwrap_or(0);
+        let live: Vec<_> = program.node_ids().filter(|&node| !simulation.has_crashed(node)).collect();
+        let least = live.iter().map(|&node| simulation.steps_taken(node)).min().unwrap_or(0);
         let mut state = vec![number(&mut seen.networks, (simulation.buffer().clone(), simulation.channels()))];
         state.push(number(&mut seen.facts, simulation.history().iter().cloned().collect()));
         state.extend(simulation.inputs_taken().iter().copied().map(u64::from));
-        for node in live() {
+        for node in live {
             let steps = simulation.steps_taken(node);
-            let latest = simulation.latest(node).filter(|_| program.relation(self.goal.relation).observer);
+            let is_observed = program.relation(self.goal.relation).observer;
+            let shown = is_observed.then(|| simulation.shown(node).ok()).flatten();
             state.extend([
                 steps.min(simulation.last_event(node)),
                 program.delivery.drift.map_or(0, |_| steps - least),
                 u64::from(simulation.boots(node)),
                 number(&mut seen.facts, simulation.carried(node).iter().cloned().collect()),
-                latest.map_or(u64::MAX, |facts| number(&mut seen.facts, facts.iter().cloned().collect())),
+                shown.map_or(u64::MAX, |facts| number(&mut seen.facts, facts.iter().cloned().collect())),
             ]);
         }
         seen.states.insert(state)

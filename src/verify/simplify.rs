@@ -5,6 +5,7 @@
 
 pub(crate) mod bounded;
 pub(crate) mod choice;
+mod initial;
 mod invariants;
 mod needed_faults;
 pub(crate) mod relaxation;
@@ -25,6 +26,7 @@ use std::cell::{Cell, OnceCell};
 
 /// The simplifications that are tried before a search, in this order.
 pub const ALL: &[Simplification] = &[
+    initial::SIMPLIFICATION,
     invariants::SIMPLIFICATION,
     needed_faults::SIMPLIFICATION,
     relevant::SIMPLIFICATION,

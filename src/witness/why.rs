@@ -34,6 +34,7 @@ use dedalus::program::{
 };
 use dedalus::source::Span;
 use semantics::budget::Budget;
+use semantics::simulate::Simulation;
 use semantics::snapshot::located;
 use semantics::{LassoRun, StepRecord};
 use std::collections::{BTreeMap, BTreeSet};
@@ -80,22 +81,33 @@ pub fn why(program: &Program, records: &[StepRecord], fact: &LocatedFact, step: 
     Explainer::new(program, records).explain(claim, MAX_REASONS, budget)
 }
 
-/// Explains why the relation of a property has a fact after the last step. For an observer relation, the fact is from the
-/// global snapshot after that step. If there are several facts, the first one is explained. Returns `None` if there is none.
+/// Explains why the relation of a property has a fact in the last step, or in the snapshot after it if the property is about
+/// snapshots. `records` must then come from [`with_anticipated_steps`]. If there are several facts, the first one is explained.
+/// Returns `None` if there is none.
 pub fn why_last(program: &Program, records: &[StepRecord], property: &Property, budget: &Budget) -> Option<Why> {
-    let (last, relation) = (records.len().checked_sub(1)?, property.relation);
+    let relation = property.relation;
     let mut explainer = Explainer { running_only: property.kind.is_eventual(), ..Explainer::new(program, records) };
-    let claim = if program.relation(relation).observer {
+    let claim = if program.is_global(property) {
         let seen = &explainer.moment(Moments::Snapshot).facts;
         Claim::Holds(seen.iter().find(|fact| fact.relation == relation)?.clone(), Moments::Snapshot)
     } else {
+        let last = records.len().checked_sub(1)?;
         let fact = records[last].derived.iter().find(|fact| fact.relation == relation)?;
         Claim::Holds(located(program, records[last].node, fact), Moments::Step(last))
     };
     Some(explainer.explain(claim, MAX_REASONS, budget))
 }
 
-/// Explains why a relation has no fact at any running node after the last step.
+/// Returns the steps of a run, followed by the idle step of each node that the snapshot after them anticipates. Through these,
+/// an explanation leads from a row in the snapshot to the step that wrote it.
+pub fn with_anticipated_steps(program: &Program, records: &[StepRecord], budget: &Budget) -> Vec<StepRecord> {
+    let mut simulation = Simulation::new(program, budget);
+    let next = |node| simulation.anticipate(node, records.iter().rfind(|record| record.node == node)).ok();
+    records.iter().cloned().chain(program.node_ids().filter_map(next)).collect()
+}
+
+/// Explains why a relation has no fact at any running node after the last step. `records` must come from
+/// [`with_anticipated_steps`].
 pub fn why_none(program: &Program, records: &[StepRecord], relation: RelationId, budget: &Budget) -> Why {
     let columns = program.relation(relation).arity + 1;
     let pattern = Pattern { relation, values: vec![None; columns], equal: Vec::new() };
@@ -210,9 +222,9 @@ impl<'p> Explainer<'p> {
         (0..step).rev().find(|&earlier| self.records[earlier].node == self.records[step].node)
     }
 
-    /// Returns the last step of a node before the step `before`.
+    /// Returns the last step that a node takes before the step `before`.
     fn last_of(&self, node: NodeId, before: usize) -> Option<usize> {
-        (0..before).rev().find(|&step| self.records[step].node == node)
+        (0..before).rev().find(|&step| self.records[step].node == node && !self.records[step].is_anticipated)
     }
 
     fn location(&self, step: usize) -> Value {
@@ -396,8 +408,10 @@ impl<'p> Explainer<'p> {
         if Some(fact.relation) == self.program.environment.crashed {
             return (How::NoRule, node.and_then(|node| self.crash_of(node)).map(Claim::Crashes).into_iter().collect());
         }
-        match node.and_then(|node| self.last_of(node, self.records.len())) {
-            Some(last) => self.present(fact, last),
+        let local = without_location(fact);
+        let steps = node.map(|node| self.steps_in_snapshot(node, fact.relation)).unwrap_or_default();
+        match steps.iter().find(|&&step| self.records[step].derived.contains(&local)).or(steps.last()) {
+            Some(&step) => self.present(fact, step),
             None => (How::Given, Vec::new()),
         }
     }
@@ -408,12 +422,14 @@ impl<'p> Explainer<'p> {
         if !self.program.relation(pattern.relation).observer {
             for node in self.program.node_ids() {
                 let value = self.program.node_value(node);
-                let Some(last) = self.last_of(node, self.records.len()) else { continue };
                 if location.is_none_or(|location| location == value) {
                     let mut here = pattern.clone();
                     here.values[0] = Some(value);
-                    let is_hidden = self.running_only && self.records[last].crashes();
-                    parts.push(if is_hidden { Claim::Crashes(last) } else { Claim::Absent(here, Moments::Step(last)) });
+                    let matches = |fact: &Fact| here.matches(&located(self.program, node, fact));
+                    let lacks = |&step: &usize| !self.records[step].derived.iter().any(matches);
+                    let step = self.steps_in_snapshot(node, pattern.relation).into_iter().rfind(lacks);
+                    let crash = self.crash_of(node).filter(|_| self.running_only).map(Claim::Crashes);
+                    parts.extend(crash.or(step.map(|step| Claim::Absent(here, Moments::Step(step)))));
                 }
             }
         }

@@ -124,14 +124,16 @@ fn explained(log: &[LoggedStep], done: &[usize]) -> usize {
 }
 
 /// Returns what the later steps of a simulation depend on.
-fn state(simulation: &Simulation<'_>) -> String {
+fn state(simulation: &mut Simulation<'_>) -> String {
     let program = simulation.program();
+    let observed = program.node_ids().filter(|_| !program.observers.is_empty());
+    let shown: Vec<_> = observed.map(|node| simulation.shown(node)).collect();
     let least =
         program.node_ids().filter(|&node| !simulation.has_crashed(node)).map(|node| simulation.steps_taken(node)).min();
     let node = |node| {
         let steps = simulation.steps_taken(node);
         let lead = program.delivery.drift.and(least).map(|least| steps.saturating_sub(least));
-        let latest = simulation.latest(node).filter(|_| !program.observers.is_empty());
+        let latest = shown.get(node.0 as usize);
         (
             steps.min(simulation.last_event(node)),
             lead,
@@ -156,6 +158,9 @@ fn plain(program: &Program, log: &[LoggedStep], options: Options, keeps_properti
     }
     let program = &*program;
     let mut simulation = Simulation::remembering(program, &Budget::default());
+    if keeps_properties && violates(&mut simulation, &StepRecord::default()) {
+        return (0, true);
+    }
     let mut states = vec![(simulation.moment(), (vec![0; program.nodes.len()], BTreeMap::new()))];
     let (mut open, mut known, mut best, mut tried) =
         (BinaryHeap::from([(0, std::cmp::Reverse(0))]), BTreeSet::new(), 0, 0);
@@ -189,7 +194,7 @@ fn plain(program: &Program, log: &[LoggedStep], options: Options, keeps_properti
             }
             for next in positions(log, options, &position, &record, &simulation) {
                 best = best.max(explained(log, &next.0));
-                if known.insert((state(&simulation), next.clone())) {
+                if known.insert((state(&mut simulation), next.clone())) {
                     open.push((next.0.iter().sum(), std::cmp::Reverse(states.len())));
                     states.push((simulation.moment(), next));
                 }

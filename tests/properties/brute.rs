@@ -51,7 +51,7 @@ struct NodeState {
     /// Steps taken, counted up to the last event of the node.
     steps: u64,
     buffer: Held,
-    /// The facts of the latest step that observers read, if a property is about observer relations.
+    /// The facts that snapshots show and observers read, if a property is about observer relations.
     latest: Option<BTreeSet<Fact>>,
     /// Whether the next step is the first one after a restart.
     boots: bool,
@@ -70,19 +70,25 @@ impl NodeState {
         NodeState { carried: BTreeSet::new(), steps: 0, buffer, latest: None, boots: false, crashed: false, ahead: 0 }
     }
 
-    /// Returns the facts with which the next step of the node starts.
-    fn input(&self, program: &Program, node: NodeId, delivery: &Delivery) -> BTreeSet<Fact> {
+    /// Returns the facts with which the next step of the node starts if it is idle.
+    fn input(&self, program: &Program, node: NodeId) -> BTreeSet<Fact> {
         let mut input: BTreeSet<Fact> = due(program, node, self.steps + 1);
         input.extend(self.carried.iter().cloned());
-        input.extend(delivery.delivered.iter().cloned());
         if self.boots {
             input.extend(boot_facts(program, node));
         }
         input
     }
 
+    /// Returns what observers read in the next step of the node if it is idle, or `None` if that step fails.
+    fn idle_facts(&self, program: &Program, node: NodeId) -> Option<BTreeSet<Fact>> {
+        let step = Naive::new(program, 10_000).step(node, &self.input(program, node)).ok()?;
+        Some(seen_by_observers(program, &step.derived))
+    }
+
     /// Applies the result of a step to everything but the messages in flight.
     fn advance(&mut self, program: &Program, node: NodeId, step: &StepResult, restarts: bool, is_observed: bool) {
+        let before = is_observed.then(|| self.idle_facts(program, node)).flatten();
         self.steps = (self.steps + 1).min(program.last_event(node));
         self.carried = step.next.clone();
         self.ahead += 1;
@@ -91,7 +97,10 @@ impl NodeState {
             self.carried.retain(|fact| program.durable.contains(&fact.relation));
         }
         if is_observed {
-            self.latest = Some(seen_by_observers(program, &step.derived));
+            let during = seen_by_observers(program, &step.derived);
+            let after = self.idle_facts(program, node);
+            let show = |(before, after)| semantics::snapshot::shown(program, [&before, &during, &after]);
+            self.latest = if restarts { after } else { before.zip(after).map(show) };
         }
     }
 }
@@ -248,19 +257,25 @@ pub enum Refused {
     Fault,
 }
 
+fn initial_state(program: &Program, observing: bool) -> State {
+    let idle = NodeState::idle(program);
+    let node = |node| NodeState { latest: idle.idle_facts(program, node).filter(|_| observing), ..idle.clone() };
+    let limits = &program.faults;
+    let left = [limits.omissions, limits.crashes, limits.restarts, limits.duplications];
+    State { nodes: program.node_ids().map(node).collect(), left }
+}
+
 /// Explores the system of a program.
 pub fn explore(program: &Program, limits: Limits) -> Result<Explored, Refused> {
     let observing = program.properties.iter().any(|property| program.is_global(property));
     let idle = NodeState::idle(program);
-    let limits_of = &program.faults;
-    let left = [limits_of.omissions, limits_of.crashes, limits_of.restarts, limits_of.duplications];
-    let initial = State { nodes: vec![idle.clone(); program.nodes.len()], left };
+    let initial = initial_state(program, observing);
     let mut explored = Explored {
         states: vec![initial.clone()],
         transitions: Vec::new(),
         nodes: program.nodes.len(),
         exceeded: false,
-        violated: BTreeSet::new(),
+        violated: violated(program, &BTreeSet::new(), &initial),
     };
     let mut numbers = BTreeMap::from([(initial, 0)]);
     let mut open = VecDeque::from([0]);
@@ -275,7 +290,8 @@ pub fn explore(program: &Program, limits: Limits) -> Result<Explored, Refused> {
                 if delivery.copies > 1 && program.is_serial(node) {
                     continue;
                 }
-                let input = before.input(program, node, &delivery);
+                let mut input = before.input(program, node);
+                input.extend(delivery.delivered.iter().cloned());
                 let step = Naive::new(program, 10_000).step(node, &input).map_err(|_| Refused::Fault)?;
                 let is_live = |message: &&LocatedFact| !state.nodes[message.node.0 as usize].crashed;
                 let sent: Vec<&LocatedFact> = step.sent.iter().filter(is_live).collect();
@@ -500,7 +516,7 @@ fn violated(program: &Program, derived: &BTreeSet<Fact>, after: &State) -> BTree
 }
 
 /// Returns the observer relations with a fact in the global snapshot of the nodes that are seen. Returns `None` if some
-/// node has not taken a step.
+/// node shows nothing.
 fn observed(program: &Program, state: &State, is_seen: fn(&NodeState) -> bool) -> Option<BTreeSet<RelationId>> {
     let snapshot: Vec<_> = state.nodes.iter().map(|node| node.latest.as_ref().filter(|_| is_seen(node))).collect();
     state.nodes.iter().all(|node| node.latest.is_some()).then(|| {

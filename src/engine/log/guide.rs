@@ -344,7 +344,7 @@ impl<'a> LogGuide<'a> {
         let system = &mut self.system;
         let taken = system.take(&visit.state, step).and_then(|taken| {
             let Some((mut state, local)) = taken else { return Ok(None) };
-            let violates = system.observes && system.observe(&mut state, step.node, &local)?;
+            let violates = system.observes && system.observe(&visit.state, step, &local, &mut state)?;
             Ok(Some((state, violates)))
         });
         let nearness = || (self.explained(&visit.state), u32::MAX - self.left(&visit.state), step.logged.is_some());

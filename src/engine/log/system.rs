@@ -5,7 +5,7 @@ use super::network::{Delivery, FaultsLeft, Inbox, Incident, Network, Packet};
 use super::{Run, Taken};
 use crate::eval::incremental::{Derived, Incremental, Rules, Store};
 use crate::eval::store::FactId;
-use crate::system::asynchronous::snapshots;
+use crate::system::local::Observation;
 use dedalus::program::{Affected, Fact, Fault, FaultLimits, LocatedFact, NodeId, Program, When};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use rustc_hash::FxHashMap;
@@ -14,7 +14,6 @@ use search::words::Map;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::{EvalError, RuntimeError};
 use semantics::log::{Ending, LoggedStep, Options};
-use semantics::snapshot::located;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -46,8 +45,8 @@ pub(super) struct Node {
     pub inbox: Inbox,
     /// The number of its logged steps that are explained.
     pub done: u32,
-    /// What observer rules read of its latest step, if the system observes.
-    latest: Option<Map>,
+    /// What snapshots show of it, if the system observes. `None` if an idle step fails.
+    shown: Option<Map>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -78,8 +77,8 @@ struct Given {
     always: Map,
     events: BTreeMap<u64, Vec<FactId>>,
     boot: Vec<FactId>,
-    /// What observer rules read of the node before its first step.
-    observed: Map,
+    /// What snapshots show of the node before its first step.
+    shown: Option<Map>,
 }
 
 /// A node, its facts, what arrives, and the logged step whose facts are looked up.
@@ -112,16 +111,15 @@ impl<'a> System<'a> {
         let lines = Lines::new(program, log, &mut store.facts);
         let has_observers = program.nevers().any(|relation| program.relation(relation).observer);
         let none = vec![false; program.relations.len()];
-        let read = if has_observers { snapshots::relations(program, true) } else { none.clone() };
+        let observation = Observation::of(program).filter(|_| has_observers);
+        let read = observation.map_or(none.clone(), |observation| observation.relations());
         let mut given: Vec<Given> = Vec::new();
         for node in program.node_ids() {
-            let always = program.static_facts(node);
-            let observed = always.iter().filter(|fact| read[fact.relation.0 as usize]);
             given.push(Given {
-                always: store.set_of(&always),
+                always: store.set_of(&program.static_facts(node)),
                 events: BTreeMap::new(),
                 boot: program.boot_facts(node).iter().map(|fact| store.facts.intern(fact)).collect(),
-                observed: store.set_of(&Vec::from_iter(observed.map(|fact| located(program, node, fact)))),
+                shown: None,
             });
         }
         for fact in &program.facts {
@@ -131,7 +129,7 @@ impl<'a> System<'a> {
         }
         let evaluator = |rules, watched: &Vec<bool>| Incremental::new(program, rules, watched.clone(), budget.clone());
         let of_node = |node| [evaluator(Rules::Operational(node), &read), evaluator(Rules::History(node), &none)];
-        System {
+        let mut system = System {
             program,
             options,
             lines,
@@ -145,13 +143,17 @@ impl<'a> System<'a> {
             known: FxHashMap::default(),
             index: 0,
             incidents: Vec::new(),
+        };
+        for node in program.node_ids().filter(|_| has_observers) {
+            system.given[node.0 as usize].shown = system.idle_facts(node, &Node::default()).ok();
         }
+        system
     }
 
     pub fn initial(&self) -> State {
         let FaultLimits { omissions, crashes, restarts, duplications, .. } = self.program.faults;
         State {
-            nodes: vec![Node::default(); self.given.len()].into(),
+            nodes: self.given.iter().map(|given| Node { shown: given.shown, ..Node::default() }).collect(),
             left: FaultsLeft { omissions, duplications, restarts, crashes },
             inputs: vec![0; self.program.environment.inputs.len()].into(),
             history: Map::default(),
@@ -172,7 +174,12 @@ impl<'a> System<'a> {
 
     /// Evaluates a step, whether or not its messages are in flight.
     pub fn local(&mut self, state: &State, step: &Step) -> Result<Rc<Local>, EvalError> {
-        let (node, at, given) = (step.node, state.at(step.node), &self.given[step.node.0 as usize]);
+        self.local_from(state.at(step.node), step)
+    }
+
+    fn local_from(&mut self, at: &Node, step: &Step) -> Result<Rc<Local>, EvalError> {
+        let node = step.node;
+        let given = &self.given[node.0 as usize];
         let line = step.logged.map(|logged| &self.lines.all[logged as usize]);
         let events = given.events.get(&(at.clock + 1)).into_iter().chain(line.map(|line| &line.events));
         let events = events.chain(at.boots.then_some(&given.boot)).flatten().copied();
@@ -317,13 +324,44 @@ impl<'a> System<'a> {
         }
     }
 
-    /// Records a step of `node` in the state after it. Returns whether the step violates a `never` property.
-    pub fn observe(&mut self, state: &mut State, node: NodeId, local: &Local) -> Result<bool, EvalError> {
+    /// Returns what observers read in a step that is idle and not in the log.
+    fn idle_facts(&mut self, node: NodeId, at: &Node) -> Result<Map, EvalError> {
+        Ok(self.local_from(at, &Step { node, ..Step::default() })?.derived.watched)
+    }
+
+    /// Returns what snapshots show of a node after a step from `at`, as [`semantics::snapshot::shown`] defines it. The inputs
+    /// of a logged step count as arrivals, so no snapshot anticipates them.
+    fn shown(&mut self, at: &Node, step: &Step, local: &Local) -> Result<Map, EvalError> {
+        let mut next = Node { kept: local.derived.kept, clock: at.clock + 1, ..Node::default() };
+        if step.ending == Some(Ending::Restart) {
+            next.kept[0] = Map::default();
+            next.boots = true;
+            return self.idle_facts(step.node, &next);
+        }
+        let before = self.idle_facts(step.node, at)?;
+        let mut shown = self.idle_facts(step.node, &next)?;
+        let Store { facts, maps } = &mut self.store;
+        let mut differences = Vec::new();
+        maps.differences(shown, local.derived.watched, &mut differences);
+        for [fact, _, during] in differences {
+            if self.program.is_event(facts.get(FactId(fact)).relation) || maps.get(before, fact) != during {
+                shown = maps.with(shown, fact, during);
+            }
+        }
+        Ok(shown)
+    }
+
+    /// Records a step from `from` in the state after it. Returns whether the step violates a `never` property.
+    pub fn observe(&mut self, from: &State, step: &Step, local: &Local, state: &mut State) -> Result<bool, EvalError> {
         if !self.has_observers {
             return Ok(local.violates);
         }
+        let node = step.node;
+        state.nodes[node.0 as usize].shown = match self.shown(from.at(node), step, local) {
+            Err(stop @ EvalError::Stopped(_)) => return Err(stop),
+            shown => shown.ok(),
+        };
         let (program, store) = (self.program, &mut self.store);
-        state.nodes[node.0 as usize].latest = Some(local.derived.watched);
         let crashed = program.nodes.iter().zip(&state.nodes).filter(|(_, node)| node.has_crashed);
         let fact = |(&name, _)| Some(Fact { relation: program.environment.crashed?, values: [name].into() });
         let crashed = store.set_of(&Vec::from_iter(crashed.filter_map(fact)));
@@ -333,11 +371,10 @@ impl<'a> System<'a> {
             for [fact, _] in store.maps.entries(recorded) {
                 state.history = store.maps.with(state.history, fact, 1);
             }
-        } else if state.nodes.iter().any(|node| node.latest.is_none()) {
-            return Ok(local.violates);
         }
-        let latest = state.nodes.iter().zip(&self.given).map(|(node, given)| node.latest.unwrap_or(given.observed));
-        self.observers.evaluate(store, &Vec::from_iter(latest.chain([crashed, state.history])))?;
+        let parts = state.nodes.iter().map(|node| node.shown).chain([Some(crashed), Some(state.history)]);
+        let Some(snapshot) = parts.collect::<Option<Vec<Map>>>() else { return Ok(local.violates) };
+        self.observers.evaluate(store, &snapshot)?;
         let is_violated = |relation| program.relation(relation).observer && self.observers.has_facts(relation);
         Ok(local.violates || program.nevers().any(is_violated))
     }
@@ -352,7 +389,7 @@ impl<'a> System<'a> {
             let (mut next, local) = taken.expect("internal error: a step of the search cannot be taken again");
             incidents.append(&mut self.incidents);
             if observes && !run.violates {
-                let observed = self.observe(&mut next, step.node, &local);
+                let observed = self.observe(&state, step, &local, &mut next);
                 run.violates = observed.or_else(|error| error.bound().map_or(Ok(true), Err))?;
             }
             let message = |&(node, fact): &(_, _)| LocatedFact { node, fact: self.store.facts.get(fact).clone() };

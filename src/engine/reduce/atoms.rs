@@ -6,6 +6,10 @@
 //! - **Shrink-only** (*down*): once the atom is false, it stays false.
 //! - **Once**: the atom is true in at most one step of every run.
 //!
+//! A snapshot also shows facts of an idle step that the node may never take. So what it shows of a grow-only atom grows only
+//! if no arrival can make the atom false within a step: then the next step, whatever it receives, has all that the idle step
+//! would have had. The same goes for a shrink-only atom that no arrival can make true.
+//!
 //! These properties are greatest fixpoints. They are computed by starting with all properties and removing those that
 //! the rules do not support.
 //!
@@ -58,6 +62,11 @@ impl Rule {
 const UP: u8 = 1;
 const DOWN: u8 = 2;
 const ONCE: u8 = 4;
+/// No arrival makes the atom false in a step that would have it if it were idle.
+const NOT_LOWERED: u8 = 8;
+/// No arrival makes the atom true in a step that would lack it if it were idle.
+const NOT_RAISED: u8 = 16;
+const ALL: u8 = UP | DOWN | ONCE | NOT_LOWERED | NOT_RAISED;
 
 /// All atoms and rules of a program, with the properties that hold in every run.
 #[derive(Debug)]
@@ -123,7 +132,7 @@ impl Atoms {
         }
         see_through(&mut rules, |atom| others[atom as usize]);
         rules.into_iter().for_each(|rule| atoms.add(rule));
-        atoms.flags = atoms.greatest(vec![UP | DOWN | ONCE; count], |flags, atom| atoms.promises(flags, atom));
+        atoms.flags = atoms.greatest(vec![ALL; count], |flags, atom| atoms.promises(flags, atom));
         atoms
     }
 
@@ -131,7 +140,7 @@ impl Atoms {
     /// ([`super::once`]).
     #[must_use]
     pub fn delivered_once(mut self, messages: &[bool]) -> Self {
-        let all = vec![UP | DOWN | ONCE; self.len()];
+        let all = vec![ALL; self.len()];
         self.flags = self.greatest(all, |flags, atom| {
             let at = atom as usize;
             let only_arrives = self.sources[at].is_empty() && self.events[at] == 0 && !self.guarded[at];
@@ -212,6 +221,16 @@ impl Atoms {
         self.flags[atom as usize] & DOWN > 0
     }
 
+    /// Whether all later snapshots show the atom once one does.
+    pub fn is_shown_up(&self, atom: Atom) -> bool {
+        self.is_up(atom) && self.flags[atom as usize] & NOT_LOWERED > 0
+    }
+
+    /// Whether no later snapshot shows the atom once one does not.
+    pub fn is_shown_down(&self, atom: Atom) -> bool {
+        self.is_down(atom) && self.flags[atom as usize] & NOT_RAISED > 0
+    }
+
     /// Whether the atom is true in at most one step of every run.
     pub fn is_once(&self, atom: Atom) -> bool {
         self.flags[atom as usize] & ONCE > 0
@@ -270,7 +289,14 @@ impl Atoms {
                 [only] => fires_once(&self.rules[only as usize]),
                 _ => false,
             };
-        (if up { UP } else { 0 }) | (if down { DOWN } else { 0 }) | (if once { ONCE } else { 0 })
+        let deduces_from = |positive: u8, negative: u8| {
+            let mut deductive = self.sources(atom).filter(|rule| rule.kind == RuleKind::Deductive);
+            deductive.all(|rule| all(&rule.positive, positive) && all(&rule.negative, negative))
+        };
+        let not_lowered = deduces_from(NOT_LOWERED, NOT_RAISED);
+        let not_raised = !self.is_message(atom) && deduces_from(NOT_RAISED, NOT_LOWERED);
+        let promises = [(up, UP), (down, DOWN), (once, ONCE), (not_lowered, NOT_LOWERED), (not_raised, NOT_RAISED)];
+        promises.into_iter().filter_map(|(holds, flag)| holds.then_some(flag)).sum()
     }
 
     /// Whether the rule contains a negated atom that is permanently true from the step after the rule fires.

@@ -49,7 +49,8 @@
 //! - An output atom must be grow-only, shrink-only or settled, or else early and true at most once. In the last case,
 //!   it never becomes permanently true. The same holds for atoms that decide `finally` properties: from some step on,
 //!   the snapshots of both runs agree on them. An atom of a `never` relation must be grow-only or early. An atom that
-//!   observers need must be grow-only, and one that they forbid must be shrink-only.
+//!   observers need must be grow-only, and one that they forbid must be shrink-only, both as snapshots show them
+//!   ([`Atoms::is_shown_up`]). The idle step that a snapshot anticipates is one more step of both runs.
 //!
 //! The algorithm starts with all messages, and removes those on which a violated condition depends. G is the greatest
 //! set that remains.
@@ -352,8 +353,8 @@ impl Draft<'_> {
             let Reading { needed, forbidden } = self.observed.get(relation).copied().unwrap_or_default();
             (output || !is_marked(&self.outputs, relation) || is_planted(self.mutation, Mutation::Shown))
                 && (up || self.is_early(*atom) || !is_marked(&self.nevers, relation))
-                && (up || !needed)
-                && (down || !forbidden)
+                && (self.atoms.is_shown_up(*atom) || !needed)
+                && (self.atoms.is_shown_down(*atom) || !forbidden)
         };
         let touched = (0..self.atoms.len() as Atom).filter(|&atom| self.touched[atom as usize]);
         broken.extend(touched.filter(|atom| !shown_in_order(atom)));

@@ -1,11 +1,10 @@
 //! Decides whether observer rules can notice the order in which different nodes take steps.
 //!
-//! Observer rules read a snapshot: the latest D of each node, that is the facts that held in its latest step. Some
-//! reductions move a step of one node before steps of other nodes. Then the snapshots after those steps contain newer
-//! facts of the first node.
+//! Observer rules read a snapshot, in which each node's part depends only on its own latest step. Some reductions move a step
+//! of one node before steps of other nodes, and then the snapshots after those steps contain newer facts of the first node.
 //!
-//! The order cannot be noticed if two conditions hold ([`is_seen_early`]). The newer D has all facts of the older D
-//! that observers need. It has no new facts that observers forbid. Then observers find at least as much as before.
+//! The order cannot be noticed if the newer part has all facts of the older one that observers need, and no new facts that
+//! they forbid ([`is_seen_early`]), because observers then find at least as much as before.
 //! There is also a simpler case: all facts that observers read are grow-only and needed. Then they may find something
 //! later, but never miss it ([`is_order_unobserved`]).
 
@@ -39,16 +38,12 @@ fn deciding(program: &Program, eventual: bool) -> Vec<&Rule> {
     while let Some(relation) = open.pop() {
         if !std::mem::replace(&mut known[relation.0 as usize], true) {
             for rule in program.observers.iter().filter(|rule| rule.head.relation == relation) {
-                open.extend(read_by(rule));
+                open.extend(rule.reads());
                 rules.push(rule);
             }
         }
     }
     rules
-}
-
-fn read_by(rule: &Rule) -> impl Iterator<Item = RelationId> + '_ {
-    rule.positive.iter().map(|atom| atom.relation).chain(rule.negative.iter().map(|atom| atom.relation))
 }
 
 /// Returns which relations of nodes decide `finally` properties, by relation number.
@@ -57,7 +52,7 @@ fn read_by(rule: &Rule) -> impl Iterator<Item = RelationId> + '_ {
 /// of a run, it preserves the property. So it must treat these relations like outputs.
 pub fn lasting(program: &Program) -> Vec<bool> {
     let mut lasting = vec![false; program.relations.len()];
-    let of_rules = deciding(program, true).into_iter().flat_map(read_by);
+    let of_rules = deciding(program, true).into_iter().flat_map(Rule::reads);
     for relation in looked_up(program, true).chain(of_rules) {
         lasting[relation.0 as usize] = true;
     }
@@ -101,7 +96,7 @@ pub fn is_order_unobserved(program: &Program, ground: &Ground, atoms: &Atoms) ->
     let readings = readings(program);
     (0..).zip(relations(program, ground)).all(|(atom, relation): (Atom, RelationId)| {
         let Reading { needed, forbidden } = readings.get(relation.0 as usize).copied().unwrap_or_default();
-        !forbidden && (!needed || atoms.is_up(atom))
+        !forbidden && (!needed || atoms.is_shown_up(atom))
     })
 }
 

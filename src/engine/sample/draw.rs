@@ -141,7 +141,7 @@ pub struct Walk<'w, 'p> {
     /// The weights of the idle step and of the inputs of each node. They are 0 while these have no effect.
     own: Vec<[u64; 2]>,
     /// What observers and history rules have read of the latest step of each node.
-    shown: Vec<Option<u32>>,
+    shown: Vec<Option<[u32; 2]>>,
     /// The number of the latest steps that repeat earlier local steps of the run.
     repeats: u32,
     /// The running sums of the weights of all actions.
@@ -241,7 +241,8 @@ impl<'w, 'p> Walk<'w, 'p> {
         match action {
             Action::Idle(node) => {
                 let idle = self.run.preview(node, None)?;
-                let is_shown = self.shown[node as usize] == Some(idle.1.snapshot) && !self.is_new_alarm(idle);
+                let is_shown =
+                    self.shown[node as usize] == Some([idle.1.snapshot, idle.1.recorded]) && !self.is_new_alarm(idle);
                 if is_shown && program.delivery.drift.is_none() && self.run.rests(node)? {
                     self.own[node as usize][0] = 0;
                     return Ok(None);
@@ -301,8 +302,8 @@ impl<'w, 'p> Walk<'w, 'p> {
             return Ok(false);
         }
         let others = |sent| self.run.sent(sent).iter().filter(|&&message| message != [to, fact]);
-        let is_idle =
-            (moved.next, moved.snapshot) == (idle.next, idle.snapshot) && others(moved.sent).eq(others(idle.sent));
+        let is_idle = (moved.next, moved.snapshot, moved.recorded) == (idle.next, idle.snapshot, idle.recorded)
+            && others(moved.sent).eq(others(idle.sent));
         let void = self.run.voids.put(key, [is_idle, self.run.sent(moved.sent).contains(&[to, fact])]);
         Ok(self.sleeps(at, void))
     }
@@ -329,7 +330,7 @@ impl<'w, 'p> Walk<'w, 'p> {
         let is_repeated = self.run.taken.get(key) == Some(first_step);
         self.run.taken.put(key, first_step);
         self.repeats = if is_repeated { self.repeats + 1 } else { 0 };
-        self.shown[node as usize] = Some(moved.snapshot);
+        self.shown[node as usize] = Some([moved.snapshot, moved.recorded]);
         self.wake(node);
         self.run.complete(step, &faults)
     }

@@ -1,7 +1,7 @@
 //! The transition system of one program on its network (semantics §2), as an implementation of [`System`].
 //!
 //! A state contains, for each node, the number of its local state and the number of its buffer. If a property is about
-//! global snapshots ([`snapshots`]), the state usually also contains what observers last saw of each node, and the
+//! global snapshots ([`snapshots`]), the state usually also contains what each node shows, and the
 //! [`history`] if there is one. With faults, `may` or `drift`, it ends with an entry of the [`ledger`]. Two global states are equal
 //! exactly if these numbers are equal, because the future of a node depends on nothing else.
 
@@ -16,7 +16,7 @@ mod persistent;
 mod portable;
 mod pumping;
 mod reduced;
-pub(crate) mod snapshots;
+mod snapshots;
 pub mod symmetric;
 mod timers;
 mod transitions;
@@ -95,10 +95,9 @@ impl<'p> Asynchronous<'p> {
         reductions: Reductions,
     ) -> Self {
         let observers = program.properties.iter().any(|property| program.is_global(property));
-        let read = |with_history| if observers { snapshots::relations(program, with_history) } else { Vec::new() };
-        let (observed, histories) = (read(true), Histories::new(program, &read(false), budget));
+        let histories = Histories::new(program, budget).filter(|_| observers);
         let observers = observers && (!counting.forgets_steps || snapshots::are_always_needed(program));
-        let mut steps = LocalSteps::new(program, ground, budget, observed);
+        let mut steps = LocalSteps::new(program, ground, budget);
         let reduced = Reduced::new(program, steps.ground(), reductions);
         let lanes = Lanes::new(program);
         let mut numbered = Vec::new();
@@ -332,8 +331,9 @@ impl System for Asynchronous<'_> {
         for node in self.program.node_ids() {
             state.extend([self.steps.initial(node.0), EMPTY]);
         }
-        if self.histories.is_some() {
-            state.extend(self.program.node_ids().map(|node| self.static_snapshot(node)));
+        for node in (0..self.nodes() as u32).filter(|_| self.observers) {
+            // This fails only if the budget is exhausted, and then the search ends at its first step.
+            state.push(self.steps.idle_snapshot(node, local(state, node)).unwrap_or(0));
         }
         state.resize(self.width(), 0);
     }

@@ -16,7 +16,9 @@
 mod ground;
 mod memo;
 mod relational;
+mod shown;
 
+use super::cache::Cache;
 use crate::eval::ground::Ground;
 use crate::eval::store::FactId;
 use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId};
@@ -28,6 +30,7 @@ use search::system::{OutputBounds, OutputSet, Stop};
 use search::words::{SharedSlices, Slices};
 use semantics::budget::Budget;
 use semantics::eval::RuntimeError;
+pub(crate) use shown::Observation;
 use std::io;
 
 /// The effects of a local step on the rest of the system.
@@ -37,8 +40,10 @@ pub struct Moved {
     pub next: u32,
     /// The number of the set of sent facts. 0 is the empty set. See [`LocalSteps::sent`].
     pub sent: u32,
-    /// The number of the set of facts that observer rules read. 0 if there are no observers.
+    /// What snapshots show of the node after the step, as a snapshot word ([`shown`]). 0 if there are no observers.
     pub snapshot: u32,
+    /// The number of the set of facts that history rules read in the step.
+    pub recorded: u32,
     /// Whether a `never` relation holds in the step.
     pub violates_invariant: bool,
 }
@@ -146,6 +151,9 @@ pub struct LocalSteps {
     sends: Slices,
     snapshots: SharedSlices,
     observes: bool,
+    observation: Observation,
+    /// The results of [`Self::idle_snapshot`].
+    idle_snapshots: Cache<2, u32>,
     memo: Memo,
     nodes: usize,
     /// The timers that a rule may set at another node, each with this rule.
@@ -156,9 +164,9 @@ pub struct LocalSteps {
 }
 
 impl LocalSteps {
-    /// Creates the local steps of `program`. `ground` contains its ground rules, if it could be grounded. `observed`
-    /// says for each relation whether observer rules read it. It is empty if there are no observers.
-    pub fn new(program: &Program, ground: Option<Ground>, budget: &Budget, observed: Vec<bool>) -> Self {
+    /// Creates the local steps of `program`. `ground` contains its ground rules, if it could be grounded.
+    pub fn new(program: &Program, ground: Option<Ground>, budget: &Budget) -> Self {
+        let observation = Observation::of(program).unwrap_or_default();
         let mark = |relations: &mut dyn Iterator<Item = RelationId>| {
             let mut marks = vec![false; program.relations.len()];
             relations.for_each(|relation| marks[relation.0 as usize] = true);
@@ -168,7 +176,7 @@ impl LocalSteps {
         let watched = Watched {
             outputs: mark(&mut program.outputs.iter().copied()),
             nevers: mark(&mut program.nevers().filter(local)),
-            observed,
+            observed: observation.relations(),
             durable: mark(&mut program.durable.iter().copied()),
         };
         let observes = !watched.observed.is_empty();
@@ -184,6 +192,8 @@ impl LocalSteps {
             sends,
             snapshots,
             observes,
+            observation,
+            idle_snapshots: Cache::default(),
             memo: Memo::new(program.nodes.len()),
             nodes: program.nodes.len(),
             misplaced: (program.environment.timers.iter())
@@ -203,6 +213,8 @@ impl LocalSteps {
             steps: Box::new(self.ground()?.clone()),
             sends: self.sends.clone(),
             snapshots: self.snapshots.clone(),
+            observation: self.observation.clone(),
+            idle_snapshots: Cache::default(),
             memo: Memo::new(self.nodes),
             misplaced: self.misplaced.clone(),
             taken: Taken::default(),
@@ -331,7 +343,12 @@ impl LocalSteps {
         if !self.misplaced.is_empty() {
             self.check_timers(node)?;
         }
-        Ok(self.number_taken())
+        let mut moved = self.number_taken();
+        if self.observes {
+            moved.recorded = self.recorded_facts();
+            moved.snapshot = self.snapshot_after(node, local)?;
+        }
+        Ok(moved)
     }
 
     /// Fails if the step in `self.taken` sets a timer at another node.
@@ -350,19 +367,18 @@ impl LocalSteps {
     #[inline(always)]
     fn number_taken(&mut self) -> Moved {
         let sent = if self.taken.sent.is_empty() { 0 } else { self.sends.intern(&self.taken.sent) };
-        let snapshot = if self.observes { self.snapshots.intern(&self.taken.observed) } else { 0 };
-        Moved { next: self.taken.next, sent, snapshot, violates_invariant: self.taken.violates_invariant }
+        Moved { next: self.taken.next, sent, violates_invariant: self.taken.violates_invariant, ..Moved::default() }
     }
 
     /// Whether [`Self::prepare`] probably saves time for a node.
     pub(super) fn wants_preparation(&self, node: u32) -> bool {
-        self.memo.wants_prepared(node) && self.ground().is_some() && self.misplaced.is_empty()
+        self.memo.wants_prepared(node) && self.ground().is_some() && self.misplaced.is_empty() && !self.observes
     }
 
     /// Evaluates steps of a node that [`Self::moved`] is asked for next, in this order.
     ///
     /// If steps hardly ever repeat, most lead to a new local state, and numbering it waits for main memory. Here all are
-    /// numbered together, so the waits overlap. The program must be grounded.
+    /// numbered together, so the waits overlap. The program must be grounded, and have no observers.
     pub(super) fn prepare<'d>(&mut self, node: u32, keys: &[[u32; 3]], delivered: impl Fn(u32) -> &'d [u32]) {
         let (mut steps, mut rows, mut changed) =
             (Vec::with_capacity(keys.len()), Vec::new(), Vec::with_capacity(keys.len()));
@@ -438,5 +454,6 @@ impl LocalSteps {
     /// Forgets all remembered steps. They are evaluated again if they are needed.
     pub fn forget(&mut self) {
         self.memo = Memo::new(self.nodes);
+        self.idle_snapshots = Cache::default();
     }
 }

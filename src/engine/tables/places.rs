@@ -429,7 +429,7 @@ impl<'p> Places<'p> {
     }
 
     /// Whether observers find with one snapshot of a node all that they find with another. With 0, they find nothing.
-    fn stands_for(&self, snapshot: u32, other: u32) -> bool {
+    pub fn stands_for(&self, snapshot: u32, other: u32) -> bool {
         let (steps, mutation) = (self.system.local_steps(), self.mutation);
         let shows_more = |readings: &Vec<Reading>| {
             let (more, less) = (steps.snapshot(snapshot - 1), steps.snapshot(other - 1));

@@ -136,8 +136,12 @@ impl<'p> Tables<'p> {
     /// combinations.
     pub fn observe(&mut self, view: &[u32], mut found: impl FnMut(&[u32], Vec<u32>)) -> Result<usize, Stop> {
         let (places, nodes) = (&mut self.places, self.nodes as usize);
-        let own = |node: usize| Some(view[nodes + node]).filter(|&snapshot| snapshot != 0);
-        let shown = |node| own(node).into_iter().chain(places.lists.get(view[node]).iter().copied()).collect();
+        let shown = |node: usize| {
+            let silent = places.lists.get(view[node]);
+            let is_needed = |&own: &u32| !silent.iter().any(|&other| places.stands_for(other, own));
+            let own = Some(view[nodes + node]).filter(is_needed);
+            own.into_iter().chain(silent.iter().copied()).filter(|&snapshot| snapshot != 0).collect()
+        };
         let options: Vec<Vec<u32>> = (0..nodes).map(shown).collect();
         if options.iter().any(Vec::is_empty) {
             return Ok(0);

@@ -53,7 +53,7 @@ impl RunWhyObject {
     /// Converts an explanation.
     pub fn new(program: &Program, sources: &SourceMap, explained: &Explained<'_>) -> Self {
         let step_of = |when: Moments| match when {
-            Moments::Step(step) => Some(step),
+            Moments::Step(step) => (!explained.records[step].is_anticipated).then_some(step),
             Moments::Snapshot => None,
         };
         let reasons = explained.why.reasons.iter().map(|reason| {
@@ -61,8 +61,8 @@ impl RunWhyObject {
                 Claim::Holds(_, when) => ("holds", step_of(*when), None),
                 Claim::Absent(_, when) => ("absent", step_of(*when), None),
                 Claim::Fails(_, _, when) => ("fails", step_of(*when), None),
-                Claim::Supplies { missed, .. } => ("supplies", Some(*missed), None),
-                Claim::Later(_, step, span) => ("later", Some(*step), Some(*span)),
+                Claim::Supplies { missed, .. } => ("supplies", step_of(Moments::Step(*missed)), None),
+                Claim::Later(_, step, span) => ("later", step_of(Moments::Step(*step)), Some(*span)),
                 Claim::Lost(_, step) => ("lost", Some(*step), None),
                 Claim::Crashes(step) => ("crashes", Some(*step), None),
                 Claim::Instead(_, when) => ("instead", step_of(*when), None),

@@ -7,7 +7,7 @@ use semantics::{LassoRun, StepRecord};
 use std::borrow::Cow;
 use verify::Answer;
 use witness::why::stuck::why_stuck;
-use witness::why::{Why, why_last, why_none, why_ultimate, with_second_round};
+use witness::why::{Why, why_last, why_none, why_ultimate, with_anticipated_steps, with_second_round};
 
 /// One explanation.
 #[derive(Debug, Clone)]
@@ -18,7 +18,7 @@ pub struct Explained<'a> {
     pub fact: String,
     /// The steps to which the explanation refers.
     pub records: Cow<'a, [StepRecord]>,
-    /// The number of steps of the run. If there are more in `records`, they are a second round of the loop.
+    /// The number of steps of the run. If there are more in `records`, they are a second round of the loop, or anticipated.
     pub steps: usize,
     /// The explanation.
     pub why: Why,
@@ -49,7 +49,7 @@ pub fn explained<'a>(program: &Program, answer: &'a Answer, in_full: bool, budge
     for violation in answer.property_runs() {
         let relation = violation.property.relation;
         let Violation { records, stem, at, .. } = &violation.violation;
-        let (mut records, steps) = (Cow::from(&records[..=*at]), records.len());
+        let (mut records, steps) = (Cow::from(records.get(..=*at).unwrap_or_default()), records.len());
         if violation.property.kind.is_eventual() {
             let mut longer = with_second_round(&violation.violation.records, *stem);
             longer.truncate(steps + at - stem + 1);
@@ -62,6 +62,9 @@ pub fn explained<'a>(program: &Program, answer: &'a Answer, in_full: bool, budge
                 records = longer.into();
             }
         }
+        if program.is_global(&violation.property) {
+            records = with_anticipated_steps(program, &records, budget).into();
+        }
         let Some(fact) = violation.violation.facts.first() else {
             let why = why_none(program, &records, relation, budget);
             all.push(Explained {
@@ -73,23 +76,6 @@ pub fn explained<'a>(program: &Program, answer: &'a Answer, in_full: bool, budge
             });
             continue;
         };
-        if !program.relation(relation).observer {
-            // The fact is in the latest step of some node, which need not be the last step.
-            let is_hidden = |node| {
-                violation.property.kind.is_eventual() && records.iter().any(|one| one.node == node && one.crashes())
-            };
-            let has_it = |record: &StepRecord| {
-                record.derived.iter().any(|fact| fact.relation == relation) && !is_hidden(record.node)
-            };
-            let Some(at) = records.iter().rposition(has_it) else { continue };
-            records = match records {
-                Cow::Borrowed(records) => Cow::Borrowed(&records[..=at]),
-                Cow::Owned(mut records) => {
-                    records.truncate(at + 1);
-                    Cow::Owned(records)
-                }
-            };
-        }
         if let Some(why) = why_last(program, &records, &violation.property, budget) {
             let fact = violation.property.promise.map_or(fact.clone(), |_| program.show_property(&violation.property));
             all.push(Explained { run: "violation", fact, records, steps, why });

@@ -252,6 +252,9 @@ pub fn violated(program: &Program, found: &ReplayedViolation) -> Vec<Text> {
 /// Returns a sentence about the facts of a property that are true at the end of a finite run.
 fn last_step(program: &Program, found: &ReplayedViolation) -> String {
     let facts = listed(&found.violation.facts, MAX_FACTS);
+    if found.violation.records.is_empty() {
+        return format!("The initial state already has {facts}, before any node takes a step.");
+    }
     let becomes = if found.violation.facts.len() == 1 { "becomes" } else { "become" };
     let last = found.schedule.steps().last().map(|step| gets(program, step));
     let last = last.map_or_else(String::new, |(node, messages)| match messages.as_str() {

@@ -153,7 +153,10 @@ pub fn conform(
     }
     let mut case = Case { program, log, options, budget, figures: SearchStatistics::default(), is_explained: false };
     let mut result = case.search_with_caps(update)?;
-    if case.is_explained {
+    let is_accepted = matches!(result, Conformance::Accepted(_));
+    if is_accepted && let Some(at_start) = case.violated(0, &Run::default()).transpose() {
+        result = case.confirmed(&Run::default(), at_start)?.unwrap_or(result);
+    } else if case.is_explained {
         result = case.search_with_caps(update)?;
     }
     Ok(Answer { result, figures: case.figures })
@@ -242,7 +245,10 @@ impl Case<'_> {
                     return self.confirmed(&run, explained.map(Conformance::Accepted));
                 }
                 Ok(None) if self.is_explained => match search.violation() {
-                    Ok(Some(run)) => return self.confirmed(&run, self.violated(search.first_unexplained(), &run)),
+                    Ok(Some(run)) => {
+                        let violated = self.violated(search.first_unexplained(), &run).transpose();
+                        return self.confirmed(&run, violated.expect("internal error: no violation replays"));
+                    }
                     Ok(None) => self.open(Bound::Copies),
                     Err(bound) => self.open(bound),
                 },
@@ -295,23 +301,29 @@ impl Case<'_> {
         Conformance::Refused { logged, attempts, suspects, limit }
     }
 
-    /// Replays all steps of a run whose last step violates a property.
-    fn violated(&self, logged: usize, run: &Run) -> Result<Conformance, Impossible> {
+    /// Replays all steps of a run, and returns the answer if a property is violated at its end.
+    fn violated(&self, logged: usize, run: &Run) -> Result<Option<Conformance>, Impossible> {
         let program = self.with_inputs(run);
-        let mut simulation = Simulation::new(&program, &self.budget.after_interrupt());
+        let budget = self.budget.after_interrupt();
+        let mut simulation = Simulation::new(&program, &budget);
         let mut last = StepRecord::default();
         for taken in run.all() {
             last = self.take(taken, &mut simulation)?;
         }
-        let mut facts = simulation.whole_snapshot(false).map_err(Impossible::Observe)?.unwrap_or_default();
+        // The inputs of the log count as arrivals, so the idle steps of the snapshot are those of the program without them.
+        let mut observer = Simulation::new(&self.program, &budget);
+        observer.rewind(simulation.moment());
+        let is_observed = program.nevers().any(|relation| program.relation(relation).observer);
+        let snapshot = if is_observed { observer.whole_snapshot(false).map_err(Impossible::Observe)? } else { None };
+        let mut facts = snapshot.unwrap_or_default();
         facts.retain(|fact| program.relation(fact.relation).observer);
         facts.extend(last.derived.iter().map(|fact| semantics::snapshot::located(&program, last.node, fact)));
         let of = |property: &Property| Vec::from_iter(eval::naive::of_relation(&facts, property.relation));
         let mut nevers = program.properties.iter().filter(|property| property.kind == PropertyKind::Never);
-        let property = *nevers.find(|property| !of(property).is_empty()).expect("internal error: no violation replays");
+        let Some(&property) = nevers.find(|property| !of(property).is_empty()) else { return Ok(None) };
         let facts = of(&property).into_iter().map(|fact| program.show_global_fact(fact)).collect();
         let run = self.explanation(&program, run.all(), run.all().count());
-        Ok(Conformance::Violated { logged, violation: Violation { property, facts, run } })
+        Ok(Some(Conformance::Violated { logged, violation: Violation { property, facts, run } }))
     }
 
     /// Returns the runtime error of a run, if the reference evaluator confirms it.
@@ -321,7 +333,7 @@ impl Case<'_> {
         let failing = failing_step(&program, &schedule).filter(|step| step.why.bound().is_none())?;
         let (Impossible::Eval(error) | Impossible::Observe(error)) = failing.why else { return None };
         schedule.stem.truncate(failing.index + 1);
-        let logged = logged[schedule.stem.len() - 1];
+        let logged = logged.get(failing.index).copied().flatten();
         Some(Box::new(Failure { instance, logged, report: RuntimeFailure { error: error.into(), schedule }, program }))
     }
 

@@ -37,6 +37,11 @@ pub fn sentence(
         if is_shown { Text(vec![Piece::Link(name, Target::Step(picture.run, at))]) } else { name.into() }
     };
     let when = |when: Moments| match when {
+        Moments::Step(at) if records[at].is_anticipated => {
+            let latest = records[..at].iter().rposition(|record| record.node == records[at].node);
+            latest.map_or(" in the initial state".into(), |latest| Text::from(" after ").and(step(latest)))
+        }
+        Moments::Snapshot if records.iter().all(|record| record.is_anticipated) => " in the initial state".into(),
         Moments::Step(at) => Text::from(" in ").and(step(at)),
         Moments::Snapshot => " after the last step".into(),
     };
@@ -88,7 +93,8 @@ pub fn sentence(
         Claim::Later(fact, at, span) => {
             let node = program.show_node(records[*at].node);
             let shown = program.show_global_fact(fact);
-            Text::from(format!("{shown} becomes true only in the next step of {node}, by ")).and(rule(*span))
+            let when = if records[*at].is_anticipated { "after" } else { "in" };
+            Text::from(format!("{shown} becomes true only {when} the next step of {node}, by ")).and(rule(*span))
         }
         Claim::Lost(fact, at) => Text::from(lost(program, fact, &records[*at])).and(step(*at)),
         Claim::Crashes(at) => {

@@ -2,10 +2,13 @@
 //!
 //! Pictures leave out facts that explain nothing: facts that are always true, the built-in relation `node`, and the end
 //! of facts that were true for one step only because they were delivered, or given for that step.
+//!
+//! A write appears in the step that makes it, as in a snapshot. Only runs about an outcome show it in the node's next step,
+//! because outcomes are defined by the facts that hold within steps.
 
 use crate::reasons::brief;
 use crate::run::{Changes, Dot, Item, Kind, MAX_STEPS, Message, Run, Step, index, max_facts, names};
-use dedalus::program::{Fact, Kind as FactKind, LocatedFact, NodeId, Program, When};
+use dedalus::program::{Fact, Kind as FactKind, LocatedFact, NodeId, Program, RelationId, RuleKind, When};
 use dedalus::schedule::{Delivered, show_input};
 use dedalus::source::SourceMap;
 use semantics::StepRecord;
@@ -64,6 +67,8 @@ impl Recorded<'_> {
 
     fn steps(&self, program: &Program, full: Option<(&SourceMap, Option<&Recorded<'_>>)>) -> Vec<Step> {
         let always = always(program);
+        let writes = program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive && self.fact.is_none());
+        let written: BTreeSet<RelationId> = writes.map(|rule| rule.head.relation).collect();
         let max = full.map_or(usize::MAX, |_| max_facts(self.records.len()));
         let mut reasons = full.map(|(sources, _)| (sources, Firsthand::new(program, self.records)));
         let mut latest: Vec<[Option<&StepRecord>; 2]> = vec![[None; 2]; program.nodes.len()];
@@ -80,6 +85,7 @@ impl Recorded<'_> {
                 earlier,
                 same,
                 always: &always[node],
+                written: &written,
                 reasons: reasons.as_mut(),
             };
             let plain = |texts: &mut dyn Iterator<Item = String>| -> Vec<Item> {
@@ -133,6 +139,8 @@ struct View<'v, 'p> {
     /// The same local step in the run that it is compared with.
     same: Option<&'v StepRecord>,
     always: &'v BTreeSet<&'p Fact>,
+    /// The relations whose changes appear in the step that writes them.
+    written: &'v BTreeSet<RelationId>,
     /// Explains the facts, if all of them are listed.
     reasons: Option<&'v mut (&'p SourceMap, Firsthand<'p>)>,
 }
@@ -154,6 +162,12 @@ impl View<'_, '_> {
         delivers(record, fact) || record.input.as_ref().is_some_and(|offer| self.program.input_of(offer) == *fact)
     }
 
+    /// Whether the picture has a fact as true at the end of a step.
+    fn remains(&self, record: Option<&StepRecord>, fact: &Fact) -> bool {
+        let is_written = self.written.contains(&fact.relation);
+        record.is_some_and(|record| if is_written { &record.carried } else { &record.derived }.contains(fact))
+    }
+
     fn delivered(&self) -> Vec<Item> {
         let item = |Delivered { fact, copies, .. }: &Delivered| Item {
             text: counted(&self.item(fact).text, *copies),
@@ -168,7 +182,7 @@ impl View<'_, '_> {
         let (program, records, at) = (self.program, self.records, self.at);
         let mut holds = Vec::new();
         for fact in &records[at].derived {
-            let is_new = !is_true(self.earlier[0], fact);
+            let is_new = !self.remains(self.earlier[0], fact);
             let pictured = is_new && !self.arrives(&records[at], fact) && !program.helpers.contains(&fact.relation);
             if !self.explains(fact) || !pictured && self.reasons.is_none() {
                 continue;
@@ -180,21 +194,32 @@ impl View<'_, '_> {
             let only_here = self.same.is_some_and(|same| !same.derived.contains(fact));
             holds.push(Item { pictured, is_new, only_here, why: why.unwrap_or_default(), ..self.item(fact) });
         }
+        for fact in records[at].carried.difference(&records[at].derived) {
+            if self.written.contains(&fact.relation) && !program.helpers.contains(&fact.relation) {
+                let why = self.reasons.as_ref().map(|_| "written in this step".to_string()).unwrap_or_default();
+                holds.push(Item { pictured: true, is_new: true, why, ..self.item(fact) });
+            }
+        }
         holds
     }
 
     fn gone(&self) -> Vec<Item> {
-        let (program, now, [before, earlier]) = (self.program, &self.records[self.at].derived, self.earlier);
+        let program = self.program;
+        let record = &self.records[self.at];
+        let [before, earlier] = self.earlier;
+        let is_written = |fact: &&Fact| self.written.contains(&fact.relation);
         // A value that grows is not lost.
         let grows = |fact: &Fact| {
+            let now = if is_written(&fact) { &record.carried } else { &record.derived };
             program.relation(fact.relation).lattice.is_some() && now.iter().any(|other| program.is_below(fact, other))
         };
-        let gone = before
-            .iter()
-            .flat_map(|before| &before.derived)
-            .filter(|fact| self.explains(fact) && !now.contains(fact) && !grows(fact));
+        let deduced = before.iter().flat_map(|before| &before.derived).filter(|fact| !is_written(fact));
+        let candidates = deduced.chain(record.derived.iter().filter(is_written));
+        let gone = candidates.filter(|fact| self.explains(fact) && !self.remains(Some(record), fact) && !grows(fact));
         let items = gone.map(|fact| {
-            let had_arrived = before.is_some_and(|before| self.arrives(before, fact)) && !is_true(earlier, fact);
+            let had_arrived = !is_written(&fact)
+                && before.is_some_and(|before| self.arrives(before, fact))
+                && !is_true(earlier, fact);
             let is_event = program.relation(fact.relation).kind == FactKind::Event;
             Item { pictured: !is_event && !had_arrived && !program.helpers.contains(&fact.relation), ..self.item(fact) }
         });

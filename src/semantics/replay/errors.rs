@@ -22,8 +22,14 @@ pub struct ImpossibleStep {
 impl ImpossibleStep {
     /// Describes the problem in one sentence without a full stop.
     pub fn describe(&self, program: &Program) -> String {
-        let node = program.show_node(self.node);
-        let place = format!("step {} of the schedule (local step {} of {node})", self.index + 1, self.step);
+        let place = match self.step {
+            0 => "the snapshot of the initial state".to_string(),
+            step => format!(
+                "step {} of the schedule (local step {step} of {})",
+                self.index + 1,
+                program.show_node(self.node)
+            ),
+        };
         match &self.why {
             Impossible::NotInFlight { fact, wanted, in_flight } => {
                 let copies = |n: u64| if n == 1 { "1 copy".to_string() } else { format!("{n} copies") };

@@ -3,10 +3,11 @@
 use super::{Claim, Explained, Explainer, How, Moments, located};
 use crate::provenance::rules::firings;
 use crate::provenance::{Moment, Pattern};
-use dedalus::program::{Fact, NodeId};
+use dedalus::program::{Fact, Fault, NodeId, RelationId};
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
-use semantics::snapshot::Snapshot;
+use semantics::simulate::Simulation;
+use semantics::snapshot::{Snapshot, shown};
 use std::collections::BTreeSet;
 
 impl<'p> Explainer<'p> {
@@ -20,10 +21,33 @@ impl<'p> Explainer<'p> {
         self.records.iter().position(|record| record.node == node && record.crashes())
     }
 
+    /// Returns the latest step of a node, unless a restart hides it from snapshots.
+    fn latest_shown(&self, node: NodeId) -> Option<usize> {
+        self.last_of(node, self.records.len()).filter(|&last| !self.has_fault(last, Fault::Restart))
+    }
+
+    /// Returns the steps of a node from which the snapshot can have facts of a relation, in their order.
+    pub(super) fn steps_in_snapshot(&self, node: NodeId, relation: RelationId) -> Vec<usize> {
+        let latest = self.latest_shown(node);
+        let next = self.records.iter().rposition(|record| record.node == node && record.is_anticipated);
+        latest.into_iter().chain(next.filter(|_| latest.is_none() || !self.program.is_event(relation))).collect()
+    }
+
+    /// Returns the facts of a node that the snapshot shows.
+    fn shown(&self, simulation: &mut Simulation<'_>, node: NodeId) -> Option<BTreeSet<Fact>> {
+        let mut idle_after = |step: Option<usize>| simulation.anticipate(node, step.map(|at| &self.records[at])).ok();
+        let after = idle_after(self.last_of(node, self.records.len()))?.derived;
+        let Some(latest) = self.latest_shown(node) else { return Some(after) };
+        let before = idle_after(self.before(latest))?.derived;
+        Some(shown(self.program, [&before, &self.records[latest].derived, &after]))
+    }
+
     /// Returns the facts that properties see after the last step, each with its location as first value.
     pub(super) fn snapshot(&self) -> Moment<'p> {
         let (program, steps) = (self.program, self.records.len());
-        let latest = program.node_ids().map(|node| self.last_of(node, steps).map(|last| &self.records[last].derived));
+        let simulation = &mut Simulation::new(program, &Budget::default());
+        let nodes: Vec<_> = program.node_ids().map(|node| self.shown(simulation, node)).collect();
+        let latest = nodes.iter().map(Option::as_ref);
         let crashed = program.node_ids().map(|node| self.crash_of(node).is_some()).collect();
         let snapshot = Snapshot { latest: latest.collect(), crashed, history: &self.history(steps) };
         // If an observer rule fails, the caller that ran the program has reported it.

@@ -175,7 +175,7 @@ impl Asynchronous<'_> {
         if whole.violates_invariant || (end.next, end.snapshot) != (whole.next, whole.snapshot) {
             return false;
         }
-        if self.histories.is_some() && [whole, start, end].iter().any(|step| self.may_record(node, step.snapshot)) {
+        if self.histories.is_some() && [whole, start, end].iter().any(|step| self.may_record(node, step.recorded)) {
             return false;
         }
         if is_planted(self.reduced.mutation(), Mutation::Batches) {

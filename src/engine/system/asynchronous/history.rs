@@ -1,7 +1,4 @@
 //! History (semantics §3). If a program has history, a state has the number of its facts after the snapshots.
-//!
-//! A local step reports the facts that observer rules or history rules read. The history rules are applied to them, and
-//! only those that observer rules read stay in the state.
 
 use super::{Asynchronous, Stop};
 use crate::eval::store::FactId;
@@ -18,15 +15,12 @@ use std::collections::BTreeSet;
 pub struct Histories {
     /// Each fact is its relation, its number of values, and these values. Number 0 is the empty history.
     pub table: SharedSlices,
-    /// For each relation, whether snapshots contain it.
-    observed: Vec<bool>,
 }
 
 impl Histories {
     /// Creates the table for a program, if it has history.
-    pub fn new(program: &Program, observed: &[bool], budget: &Budget) -> Option<Histories> {
-        (!program.environment.history.is_empty() && !observed.is_empty())
-            .then(|| Histories { table: SharedSlices::new(&[], &budget.threads), observed: observed.to_vec() })
+    pub fn new(program: &Program, budget: &Budget) -> Option<Histories> {
+        (!program.environment.history.is_empty()).then(|| Histories { table: SharedSlices::new(&[], &budget.threads) })
     }
 
     pub fn number(&self, facts: &BTreeSet<Fact>) -> u32 {
@@ -56,20 +50,19 @@ impl Asynchronous<'_> {
     pub(super) fn record(&mut self, node: u32, shown: u32, next: &mut [u32]) -> Result<(), Stop> {
         let nodes = self.program.nodes.len();
         let key = [node, shown, next[3 * nodes], self.crash_word(next)];
-        let [history, snapshot] = match self.caches.recorded.get(key) {
+        next[3 * nodes] = match self.caches.recorded.get(key) {
             Some(known) => known,
             None => {
                 let found = self.record_anew(node, shown, next)?;
                 self.caches.recorded.put(key, found)
             }
         };
-        (next[3 * nodes], next[2 * nodes + node as usize]) = (history, snapshot);
         Ok(())
     }
 
-    /// Returns the history after a step, and the word for the part of its facts that snapshots contain.
+    /// Returns the history after a step.
     #[cold]
-    fn record_anew(&mut self, node: u32, shown: u32, next: &[u32]) -> Result<[u32; 2], Stop> {
+    fn record_anew(&mut self, node: u32, shown: u32, next: &[u32]) -> Result<u32, Stop> {
         let (program, mut history) = (self.program, next[3 * self.program.nodes.len()]);
         let ids = self.steps.snapshot(shown).to_vec();
         if let Some(histories) = self.histories.as_ref().filter(|_| self.may_record(node, shown)) {
@@ -80,24 +73,7 @@ impl Asynchronous<'_> {
             history = histories.number(&snapshot.history_after(evaluator, NodeId(node))?);
             self.observing += program.observers.len() + ids.len() + snapshot.history.len();
         }
-        Ok([history, self.observed_part(ids)])
-    }
-
-    /// Returns the word of a state for the snapshot of a step with these facts, which must be sorted.
-    fn observed_part(&mut self, mut facts: Vec<u32>) -> u32 {
-        if let Some(Histories { observed, .. }) = &self.histories {
-            facts.retain(|&fact| observed[self.steps.fact(FactId(fact)).relation.0 as usize]);
-        }
-        self.steps.snapshot_of(&facts) + 1
-    }
-
-    /// Returns the word for the snapshot of a node before its first step, in a program with history.
-    pub(super) fn static_snapshot(&mut self, node: NodeId) -> u32 {
-        let mut facts: Vec<u32> =
-            self.program.static_facts(node).iter().map(|fact| self.steps.fact_id(fact).0).collect();
-        facts.sort_unstable();
-        facts.dedup();
-        self.observed_part(facts)
+        Ok(history)
     }
 
     /// Whether a step of `node` with the facts `shown` adds to some history. If not, no history rule can notice when it is

@@ -118,12 +118,12 @@ impl Asynchronous<'_> {
         self.caches.consequences.put(key, Consequences { sent, restarts, crashes, is_silent })
     }
 
-    /// Finishes [`Self::write_successor`] for a system with a ledger.
-    pub(super) fn lead_with_incidents(&mut self, node: u32, moved: Moved, incidents: u32, next: &mut [u32]) {
+    /// Finishes [`Self::write_successor`] for a system with a ledger. Returns whether the node restarts.
+    pub(super) fn lead_with_incidents(&mut self, node: u32, moved: Moved, incidents: u32, next: &mut [u32]) -> bool {
         let entry = next[next.len() - 1];
         next[next.len() - 1] = self.ledger().after(entry, node, incidents);
         if (moved.sent, incidents) == (0, 0) {
-            return;
+            return false;
         }
         let Consequences { sent, restarts, crashes, .. } = self.consequences([entry, node, moved.sent, incidents]);
         sent.into_iter().for_each(|sent| self.send(node, sent, next));
@@ -136,6 +136,7 @@ impl Asynchronous<'_> {
             // What a crashed node carries no longer matters.
             (next[at], next[at + 1]) = (self.steps.initial(node), EMPTY);
         }
+        restarts
     }
 
     /// Returns the input and the faults of a choice in a state, for a schedule.

@@ -134,8 +134,8 @@ impl<'p> Asynchronous<'p> {
         if self.histories.is_none() || !program.history_rules().any(reads_shared) {
             return Ok(false);
         }
-        let shown = self.moved(state, choice)?.snapshot;
-        Ok(self.may_record(choice.node, shown))
+        let facts = self.moved(state, choice)?.recorded;
+        Ok(self.may_record(choice.node, facts))
     }
 
     /// Returns the messages that a step puts in flight, each with its addressee and once for each copy.
@@ -144,9 +144,10 @@ impl<'p> Asynchronous<'p> {
         (0..self.nodes()).for_each(|node| alone[2 * node + 1] = 0);
         let mut next = alone.clone();
         let moved = self.moved(state, choice)?;
-        match self.ledger {
-            Some(_) => self.lead_with_incidents(choice.node, moved, choice.incidents, &mut next),
-            None => self.send(choice.node, moved.sent, &mut next),
+        if self.ledger.is_some() {
+            self.lead_with_incidents(choice.node, moved, choice.incidents, &mut next);
+        } else {
+            self.send(choice.node, moved.sent, &mut next);
         }
         let mut posted = Vec::new();
         for node in self.program.node_ids() {

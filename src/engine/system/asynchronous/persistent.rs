@@ -59,8 +59,8 @@ impl Asynchronous<'_> {
         }
         if self.histories.is_some() {
             for &choice in choices {
-                let shown = self.moved(state, choice)?.snapshot;
-                steps.is_seen |= self.may_record(choice.node, shown);
+                let facts = self.moved(state, choice)?.recorded;
+                steps.is_seen |= self.may_record(choice.node, facts);
             }
         }
         Ok(steps)

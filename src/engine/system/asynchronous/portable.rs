@@ -17,7 +17,7 @@ impl Portable for Asynchronous<'_> {
         } else if let Some(ledger) = self.ledger.as_ref().filter(|_| column + 1 == self.width()) {
             packed.extend_from_slice(ledger.entries().get(word));
         } else if let Some(snapshot) = word.checked_sub(1) {
-            // The first word distinguishes a snapshot without facts from a node before its first step.
+            // The first word distinguishes a snapshot without facts from one that is undefined.
             packed.push(0);
             packed.extend_from_slice(self.steps.snapshot(snapshot));
         }

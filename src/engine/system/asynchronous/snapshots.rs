@@ -1,7 +1,4 @@
-//! Global snapshots: the latest step of each node, as observer rules see it, and the properties that it contradicts.
-//!
-//! There is a snapshot only once every node has taken its first step. Before that, no property is contradicted. With
-//! history, a node starts with the snapshot of its static facts.
+//! Global snapshots: what each node shows after its latest step, and the properties that this contradicts.
 //!
 //! `finally` properties need only the snapshots that recur. A search can find these without snapshots in its states
 //! ([`Observed`]).
@@ -9,7 +6,7 @@
 use super::{Asynchronous, local};
 use crate::eval::store::FactId;
 use crate::reduce::observed;
-use dedalus::program::{Fact, Feature, Program, PropertyKind, RuleKind};
+use dedalus::program::{Fact, Feature, Program, PropertyKind};
 use rustc_hash::FxHashMap;
 use search::sorting::InsertAll;
 use search::system::{Choice, Observed, Outcomes as _, Stop, System as _};
@@ -28,22 +25,6 @@ pub struct Contradictions {
     latest: (Vec<u32>, usize),
 }
 
-/// Returns which relations of nodes a snapshot contains: those that observer rules read, and those of properties. With
-/// `with_history`, also those that history rules read.
-pub fn relations(program: &Program, with_history: bool) -> Vec<bool> {
-    let mut read = vec![false; program.relations.len()];
-    let of_properties = program.properties.iter().filter(|property| program.is_global(property));
-    let rules = program.observers.iter().filter(|rule| with_history || rule.kind == RuleKind::Deductive);
-    let of_rules = rules.flat_map(|rule| {
-        let positive = rule.positive.iter().map(|atom| atom.relation);
-        positive.chain(rule.negative.iter().map(|atom| atom.relation))
-    });
-    for relation in of_properties.map(|property| property.relation).chain(of_rules) {
-        read[relation.0 as usize] = true;
-    }
-    read
-}
-
 /// Returns whether snapshots matter although they do not recur: for `never`, for history, or because a rule may fail in one.
 pub fn are_always_needed(program: &Program) -> bool {
     program.has(Feature::GlobalNever)
@@ -57,7 +38,7 @@ impl Observed for Asynchronous<'_> {
     }
 
     fn shows(&mut self, state: &[u32], choice: Choice) -> Result<u32, Stop> {
-        Ok(self.moved(state, choice)?.snapshot + 1)
+        Ok(self.moved(state, choice)?.snapshot)
     }
 
     fn contradicted_by(&mut self, state: &[u32], snapshot: &[u32]) -> Result<Vec<u32>, Stop> {
@@ -95,12 +76,12 @@ impl Asynchronous<'_> {
     /// nodes.
     pub(super) fn is_seen_early(&self, state: &[u32], next: &[u32], node: u32) -> bool {
         let Some(readings) = self.reduced.observed().filter(|_| self.observers) else { return false };
-        // Snapshot 0 has no facts, like a node before its first step.
+        // If a snapshot is undefined, the search ends with an error in any order.
         let shown = |state| self.steps.snapshot(self.snapshots(state)[node as usize].saturating_sub(1));
         observed::is_seen_early(readings, shown(state), shown(next), |fact| self.steps.fact(FactId(fact)).relation)
     }
 
-    /// For each node, the number of its part of the snapshot plus 1, or 0 if it has not taken a step.
+    /// For each node, the number of its part of the snapshot plus 1, or 0 if that is undefined.
     pub(super) fn snapshots<'s>(&self, state: &'s [u32]) -> &'s [u32] {
         let nodes = self.program.nodes.len();
         if self.observers { &state[2 * nodes..3 * nodes] } else { &[] }

@@ -26,7 +26,7 @@ pub struct Caches {
     /// What incidents make of a step, with the same key as `possible`.
     pub consequences: Cache<4, Consequences>,
     /// The results of [`Asynchronous::record`].
-    pub recorded: Cache<4, [u32; 2]>,
+    pub recorded: Cache<4, u32>,
     /// The output facts of a step, by node, local state and inbox.
     pub outputs: Cache<3, u32>,
 }
@@ -48,8 +48,9 @@ impl Asynchronous<'_> {
         next[2 * node as usize] = moved.next;
         next[2 * node as usize + 1] =
             if self.may_drop(rest) { self.without_absorbed(node, moved.next, rest) } else { rest };
+        let mut restarts = false;
         if self.ledger.is_some() {
-            self.lead_with_incidents(node, moved, incidents, next);
+            restarts = self.lead_with_incidents(node, moved, incidents, next);
         } else if moved.sent != 0 {
             self.send(node, moved.sent, next);
         }
@@ -57,9 +58,10 @@ impl Asynchronous<'_> {
             self.drop_dead_messages(state, node, next)?;
         }
         if self.observers {
-            next[2 * self.program.nodes.len() + node as usize] = moved.snapshot + 1;
+            next[2 * self.program.nodes.len() + node as usize] =
+                if restarts { self.steps.idle_snapshot(node, local(next, node))? } else { moved.snapshot };
             if self.histories.is_some() {
-                self.record(node, moved.snapshot, next)?;
+                self.record(node, moved.recorded, next)?;
             }
             if incidents != 0 {
                 self.forget_if_crashed(node, next);
@@ -75,8 +77,7 @@ impl Asynchronous<'_> {
             && self.ledger.is_none()
             && !self.may_drop(rest)
             && (!self.observers
-                || self.histories.is_none()
-                    && state[2 * self.program.nodes.len() + node as usize] == moved.snapshot + 1)
+                || self.histories.is_none() && state[2 * self.program.nodes.len() + node as usize] == moved.snapshot)
     }
 
     /// Whether a reduction may drop messages from this buffer.

@@ -1,0 +1,36 @@
+//! Tests the `never` properties in the initial state, whose snapshot no step leads to.
+//!
+//! The searches test a snapshot after each step, so they need not know about counterexamples without steps. If there is one,
+//! the other goals stay open, and the caller asks again if it still wants them decided.
+
+use super::{Simplification, Solver, Subject};
+use crate::knowledge::{Knowledge, Status, StopReason};
+use dedalus::program::PropertyKind;
+use dedalus::schedule::Schedule;
+use semantics::simulate::Simulation;
+use semantics::snapshot::contradicts;
+
+/// The simplification. It asks the reference evaluator, which knows every feature.
+pub const SIMPLIFICATION: Simplification = Simplification { name: "initial state", supports: |_| true, solve };
+
+fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
+    let program = subject.program;
+    program.properties.iter().find(|property| program.relation(property.relation).observer)?;
+    let mut known = Knowledge::open(program);
+    known.figures.states = 1;
+    let facts = match Simulation::new(program, solver.budget).whole_snapshot(false) {
+        Ok(facts) => facts?,
+        Err(error) => {
+            let failure = StopReason::RuntimeError { error: error.into(), schedule: Schedule::default() };
+            known.cut = Some(error.bound().map_or(failure, StopReason::Bound));
+            return Some(known);
+        }
+    };
+    for (status, property) in known.properties.iter_mut().zip(&program.properties) {
+        if property.kind == PropertyKind::Never && program.is_global(property) && contradicts(&facts, property) {
+            *status = Status::Fails(Schedule::default());
+        }
+    }
+    known.cut = Some(StopReason::Dismissed);
+    known.has_violation().then_some(known)
+}
