@@ -3,7 +3,8 @@
 //! A trace is a sequence of states. State 0 is before the first step, and state i is after step i. A state has the node
 //! that took the step, the messages that the step received and sent, the facts of each node's latest step, and the
 //! messages in flight. An integer is written as `{"#bigint": "…"}`, a relation as a set of tuples, and a symbol as a
-//! string.
+//! string. If the run is about a property that reads snapshots, the facts are those of the snapshot, so that the trace
+//! contains the state that violates it.
 //!
 //! `loop` names the state that follows the last one. For a run with a stem of s steps and a loop of c steps, the trace
 //! has the loop twice, and `loop` is s + c + 1. The first pass may still contain facts of the stem, because other nodes
@@ -17,6 +18,8 @@ use crate::run::{Recorded, RecordedRounds};
 use dedalus::escape;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, Value};
 use semantics::StepRecord;
+use semantics::budget::Budget;
+use semantics::simulate::Simulation;
 use serde_json::{Map, Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,8 +29,10 @@ const VARIABLES: [&str; 7] = ["node", "delivered", "sent", "facts", "in_flight",
 /// Returns the trace of an asynchronous run (semantics §2).
 pub fn trace(program: &Program, run: &Recorded<'_>) -> String {
     let (all, stem) = (run.records.len(), run.stem);
+    let shows_snapshots = run.fact.is_none() && program.properties.iter().any(|property| program.is_global(property));
     let mut after = After {
         program,
+        simulation: shows_snapshots.then(|| Simulation::new(program, &Budget::default())),
         latest: BTreeMap::new(),
         in_flight: BTreeMap::new(),
         crashed: BTreeSet::new(),
@@ -65,6 +70,8 @@ fn steps_of(node: NodeId, records: &[StepRecord]) -> u64 {
 /// The state after some steps.
 struct After<'a> {
     program: &'a Program,
+    /// The run so far, if the trace shows snapshots.
+    simulation: Option<Simulation<'a>>,
     latest: BTreeMap<NodeId, &'a BTreeSet<Fact>>,
     in_flight: BTreeMap<LocatedFact, u64>,
     crashed: BTreeSet<NodeId>,
@@ -88,11 +95,16 @@ impl<'a> After<'a> {
             .retain(|message, copies| *copies > 0 && !is_cancelled(message) && !self.crashed.contains(&message.node));
         self.history.extend(&record.recorded);
         self.latest.insert(record.node, &record.derived);
+        self.simulation.take_if(|simulation| simulation.deliver(&record.scheduled()).is_err());
     }
 
     /// Returns the values of [`VARIABLES`] after the step `last`.
-    fn variables(&self, last: Option<&StepRecord>) -> [Json; 7] {
+    fn variables(&mut self, last: Option<&StepRecord>) -> [Json; 7] {
         let program = self.program;
+        let shown = |node| Some((node, self.simulation.as_mut()?.shown(node).ok()?));
+        let snapshot: Vec<_> = program.node_ids().filter_map(shown).collect();
+        let mut latest = self.latest.clone();
+        latest.extend(snapshot.iter().map(|(node, facts)| (*node, &**facts)));
         let delivered = last.into_iter().flat_map(|record| &record.delivered).map(|delivered| {
             let mut object = message(program, &delivered.fact);
             object.insert("copies".to_string(), integer(delivered.copies));
@@ -112,7 +124,7 @@ impl<'a> After<'a> {
             json!(last.map(|record| program.show_node(record.node)).unwrap_or_default()),
             set(delivered.collect()),
             set(sent.collect()),
-            facts(program, &self.latest),
+            facts(program, &latest),
             set(self.in_flight.iter().map(|(sent, copies)| addressed(program, sent, *copies)).collect()),
             set(input.map(|offer| Json::Object(message(program, &program.input_of(offer)))).into_iter().collect()),
             set(self.history.iter().map(|fact| Json::Object(message(program, &remembered(fact)))).collect()),

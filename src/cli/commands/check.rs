@@ -304,5 +304,8 @@ pub fn runtime_error_finding(
         Some(span) => Diagnostic::at(code, span, message, error.to_string()),
         None => Diagnostic::new(code, message),
     };
+    if schedule.stem.is_empty() && schedule.cycle.is_empty() {
+        return finding.help("it fails in the initial state, before any node takes a step");
+    }
     finding.help(format!("it fails in the last step of this schedule: {}", schedule.show(program)))
 }

@@ -9,7 +9,7 @@ use crate::session::format::PageOptions;
 use crate::session::options::{ProgramOptions, StepLimitOptions};
 use crate::session::{Loaded, Session};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{LocatedFact, Program, PropertyKind};
+use dedalus::program::{LocatedFact, Program, Property, PropertyKind};
 use dedalus::schedule::{Schedule, parse};
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::{Input, read_text};
@@ -186,8 +186,11 @@ fn ignored(restrictions: &Restrictions, program: &Program) -> Option<Diagnostic>
 }
 
 fn schedule(program: &Program, name: &str, text: &str, session: &mut Session) -> Option<Given> {
+    let fails_at_start = |property: &Property| {
+        check_violation(program, &Schedule::default(), &property.as_searched(), &Budget::default()).is_ok()
+    };
     match parse::parse(program, name, text) {
-        Ok(schedule) if schedule.steps().next().is_none() => {
+        Ok(schedule) if schedule.steps().next().is_none() && !program.properties.iter().any(fails_at_start) => {
             let message = format!("expected a schedule in `{name}`, found no step");
             session.report_without_span(&[Diagnostic::new(codes::EMPTY_SCHEDULE, message)
                 .help("a step names a node and the messages that it receives: `n1 ; s{m(#s, a)}`")]);

@@ -133,7 +133,7 @@ impl ConformObject {
             },
             violation: match result {
                 Conformance::Violated { logged, violation } => Some(LoggedViolationObject {
-                    line: case.steps[*logged].line(),
+                    line: case.line(*logged),
                     property: case.program.show_property(&violation.property),
                     facts: violation.facts.clone(),
                     run: run(case, &violation.run),

@@ -54,7 +54,13 @@ impl ConformCase<'_> {
 
     /// Returns the lines of a logged step with their numbers, without surrounding space.
     pub fn lines(&self, logged: usize) -> impl Iterator<Item = (usize, &str)> {
-        self.steps[logged].lines.iter().map(|&(number, span)| (number, self.sources.text(span).trim()))
+        let lines = self.steps.get(logged).into_iter().flat_map(|step| &step.lines);
+        lines.map(|&(number, span)| (number, self.sources.text(span).trim()))
+    }
+
+    /// Returns the number of the line of a logged step, or 0 if the log is empty.
+    pub fn line(&self, logged: usize) -> usize {
+        self.steps.get(logged).map_or(0, |step| step.line())
     }
 
     fn rows(&self, logged: usize) -> impl Iterator<Item = Row> {
@@ -94,7 +100,8 @@ pub fn headline(case: &ConformCase<'_>) -> Headline {
             Headline::new("accepted", Tone::Good, format!("a run of the program explains {steps}"))
         }
         Conformance::Violated { logged, violation } => {
-            let (line, log) = (case.steps[*logged].line(), case.log);
+            let line = case.line(*logged);
+            let log = case.log;
             let what = match case.program.nevers().count() {
                 1 => format!("`{}`", case.program.show_property(&violation.property)),
                 _ => "an invariant".to_string(),

@@ -18,6 +18,7 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     program.properties.iter().find(|property| program.relation(property.relation).observer)?;
     let mut known = Knowledge::open(program);
     known.figures.states = 1;
+    known.figures.searches = 1;
     let facts = match Simulation::new(program, solver.budget).whole_snapshot(false) {
         Ok(facts) => facts?,
         Err(error) => {
