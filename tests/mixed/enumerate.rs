@@ -4,7 +4,7 @@
 //! lead to many copies of a message. Each run of such a graph is still a run of the program.
 
 use super::evaluate::{Facts, Instance, Local, of};
-use super::program::{CRASHED, Fact, Faults, Node, Program, Property, RelationId, RuleKind, Storage};
+use super::program::{CRASHED, Fact, Faults, Node, Program, Property, RelationId, RuleKind};
 use std::collections::{BTreeMap, HashMap};
 use std::hash::Hash;
 use std::rc::Rc;
@@ -208,17 +208,13 @@ impl Enumeration<'_> {
     /// Checks the snapshot of a state, and adds the state to the graph.
     fn summarize(&mut self, state: &State, depth: usize) {
         let program = self.program;
-        let mut seen = None;
-        let has_stepped = |node: Node| self.locals.values[state.locals[node]].latest.is_some();
-        if (0..program.nodes).all(has_stepped) || program.has_storage(Storage::History) && depth > 0 {
-            let whole = self.snapshot(state, (0..program.nodes).collect());
-            for (relation, property) in program.properties() {
-                if matches!(property, Property::Never | Property::Reachable) && of(&whole, relation).next().is_some() {
-                    self.witness(relation, depth);
-                }
+        let whole = self.snapshot(state, (0..program.nodes).collect());
+        for (relation, property) in program.properties().filter(|&(relation, _)| program.is_global(relation)) {
+            if matches!(property, Property::Never | Property::Reachable) && of(&whole, relation).next().is_some() {
+                self.witness(relation, depth);
             }
-            seen = Some(self.snapshot(state, running(program, state).collect()));
         }
+        let seen = Some(self.snapshot(state, running(program, state).collect()));
         let mut waiting = Vec::from_iter(running(program, state).flat_map(|node| self.timers(state, node)));
         for (&channel, sequence) in &state.in_flight {
             waiting.extend(sequence[0].iter().map(|&message| (channel, message)));
@@ -234,7 +230,7 @@ impl Enumeration<'_> {
             let mut facts = &self.histories.values[state.history] | &crashes(state);
             for node in nodes {
                 let latest = self.locals.values[state.locals[node]].latest.clone();
-                facts.extend(latest.unwrap_or_else(|| self.instance.given(node, None).collect()));
+                facts.extend(latest.unwrap_or_else(|| self.instance.shown_at_start(&Local::initial(node))));
             }
             Rc::new(self.instance.observe(facts))
         });

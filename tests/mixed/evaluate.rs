@@ -1,10 +1,13 @@
 //! Evaluates one local step by the definition (semantics §1 and §2, lattices §3), to check Watershed against it.
 //! Shorthands get their meaning directly. They are never expanded.
 
+mod snapshot;
+
 use super::program::{
     Atom, Comparison, Fact, HERE, LAST_EVENT, Literal, NODE, NOWHERE, Node, Program, Property, RESTARTED, RelationId,
     Rule, RuleKind, Storage, Term, VARIABLES, Valuation, Value,
 };
+use snapshot::Observers;
 use std::collections::BTreeSet;
 
 pub type Facts = BTreeSet<Fact>;
@@ -25,7 +28,7 @@ pub struct Local {
     past: Facts,
     /// The timers that are set.
     pub timers: Facts,
-    /// The facts of the latest step that properties read in snapshots.
+    /// What snapshots show of the node, if it has taken a step.
     pub latest: Option<Facts>,
 }
 
@@ -48,6 +51,7 @@ pub struct Instance<'p> {
     pub program: &'p Program,
     /// The facts of the text, each with its step if it is an event.
     facts: Vec<(Fact, Option<u8>)>,
+    observers: Observers,
 }
 
 impl Local {
@@ -74,13 +78,11 @@ impl<'p> Instance<'p> {
             let member = |other| (Fact { relation: NODE, node, values: vec![Value::Node(other)] }, None);
             facts.extend((0..program.nodes).map(member));
         }
-        Self { program, facts }
+        Self { program, facts, observers: Observers::new(program) }
     }
 
-    /// Takes a step of a node that gets these messages, timers or inputs.
-    pub fn step(&self, local: &Local, received: Facts) -> Step {
-        let program = self.program;
-        let mut timers = &local.timers - &received;
+    /// Returns the facts of a step in which a node gets these messages, timers or inputs.
+    fn derive(&self, local: &Local, received: Facts) -> Facts {
         let mut derived = received;
         derived.extend(self.given(local.node, None).chain(self.given(local.node, Some(local.steps + 1))));
         derived.extend(local.carried.iter().cloned());
@@ -89,6 +91,14 @@ impl<'p> Instance<'p> {
             derived.extend(apply(rule, &derived));
             derived = self.merge(derived);
         }
+        derived
+    }
+
+    /// Takes a step of a node that gets these messages, timers or inputs.
+    pub fn step(&self, local: &Local, received: Facts) -> Step {
+        let program = self.program;
+        let mut timers = &local.timers - &received;
+        let derived = self.derive(local, received);
 
         let due = self.heads_by_rule(|kind| kind == RuleKind::Once, &derived);
         let mut sent = self.consequences(RuleKind::Async, &derived);
@@ -102,15 +112,16 @@ impl<'p> Instance<'p> {
         carried.extend(self.next_rows(&derived));
 
         let sealing = derived.iter().filter(|fact| self.is_in_seal(fact.relation));
-        let next = Local {
+        let mut next = Local {
             node: local.node,
             steps: (local.steps + 1).min(LAST_EVENT),
             carried: self.merge(carried),
             due,
             past: local.past.iter().chain(sealing).cloned().collect(),
             timers,
-            latest: Some(derived.iter().filter(|fact| self.is_observed(fact.relation)).cloned().collect()),
+            latest: None,
         };
+        next.latest = Some(self.shown(local, &derived, &next));
         let witnessed = program.properties().filter(|&(id, property)| witnesses(id, property, &derived, &local.past));
         let witnessed = witnessed.map(|(id, _)| id).collect();
         let offers = self.heads_by_rule(|kind| matches!(kind, RuleKind::May(_)), &derived);
@@ -119,7 +130,7 @@ impl<'p> Instance<'p> {
 
     /// Returns a snapshot with what observer rules derive from it.
     pub fn observe(&self, mut snapshot: Facts) -> Facts {
-        for rule in self.rules(RuleKind::Observer) {
+        for rule in &self.observers.rules {
             snapshot.extend(apply(rule, &snapshot));
         }
         snapshot
@@ -225,17 +236,13 @@ impl<'p> Instance<'p> {
         let carried =
             local.carried.iter().filter(|fact| durable(fact)).cloned().chain(again).chain([restarted]).collect();
         let timers = local.timers.iter().filter(|timer| durable(timer)).cloned().collect();
-        Local { carried, timers, due: BTreeSet::new(), ..local.clone() }
+        let fresh = Local { carried, timers, due: BTreeSet::new(), ..local.clone() };
+        Local { latest: Some(self.shown_at_start(&fresh)), ..fresh }
     }
 
     fn is_in_seal(&self, relation: RelationId) -> bool {
         let mut properties = self.program.properties();
         properties.any(|(id, property)| matches!(*property, Property::Seal(by, _) if relation == id || relation == by))
-    }
-
-    fn is_observed(&self, relation: RelationId) -> bool {
-        matches!(self.program.relations[relation].property, Some(Property::Finally | Property::FinallyNever))
-            || self.program.reads(relation, |kind| kind == RuleKind::Observer)
     }
 }
 

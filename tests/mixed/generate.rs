@@ -5,6 +5,7 @@
 
 mod environment;
 mod questions;
+mod snapshots;
 
 use super::program::{
     Atom, CRASHED, Comparison, Faults, Given, HERE, LAST_EVENT, Literal, NODE, Node, Program, Property, RESTARTED,
@@ -36,17 +37,20 @@ pub enum Feature {
     Crashes,
     Restarts,
     Duplications,
+    Snapshots,
 }
 
 impl Feature {
-    pub const ALL: [Feature; 9] = {
+    pub const ALL: [Feature; 10] = {
         use Feature::*;
-        [Timers, Timely, History, May, Reachable, Omissions, Crashes, Restarts, Duplications]
+        [Timers, Timely, History, May, Reachable, Omissions, Crashes, Restarts, Duplications, Snapshots]
     };
 }
 
 /// Features with a fault that affects them in a special way. Programs often have both.
-const PARTNERS: [(Feature, Feature); 4] = [
+const PARTNERS: [(Feature, Feature); 6] = [
+    (Feature::Snapshots, Feature::Restarts),
+    (Feature::Snapshots, Feature::Crashes),
     (Feature::Timers, Feature::Restarts),
     (Feature::Timely, Feature::Omissions),
     (Feature::History, Feature::Crashes),
@@ -224,6 +228,11 @@ impl Generator {
         // A node that never rests leaves no timely run.
         if self.chance(if self.has(Feature::Timely) { 25 } else { 10 }) {
             self.add_blinker();
+        }
+        if self.has(Feature::Snapshots) {
+            for _ in 0..self.rng.random_range(1..=2) {
+                self.add_fleeting();
+            }
         }
         self.add_feedback();
     }

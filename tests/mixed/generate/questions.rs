@@ -6,13 +6,14 @@ use crate::mixed::program::{
 };
 use rand::RngExt;
 
-fn unlocated(relation: RelationId, terms: Vec<Term>) -> Atom {
+pub(super) fn unlocated(relation: RelationId, terms: Vec<Term>) -> Atom {
     Atom { relation, location: Term::Node(NOWHERE), terms }
 }
 
 impl Generator {
     pub(super) fn add_questions(&mut self) {
-        let needs_property = self.has(Feature::History) || self.has(Feature::Reachable);
+        let needs_property =
+            [Feature::History, Feature::Reachable, Feature::Snapshots].iter().any(|&one| self.has(one));
         let properties = self.pick(if needs_property { &[1, 1, 2] } else { &[0, 0, 1, 1, 1, 2] });
         let outputs = if properties == 0 { self.pick(&[0, 1, 1, 2]) } else { self.pick(&[0, 0, 1, 2]) };
         for _ in 0..outputs {
@@ -54,12 +55,12 @@ impl Generator {
     }
 
     /// Returns `X`, `_` or a constant.
-    fn pattern(&mut self) -> Term {
+    pub(super) fn pattern(&mut self) -> Term {
         let constant = self.constant();
         self.pick(&[X, X, Term::Anonymous, constant])
     }
 
-    fn maybe_negated(&mut self, atom: Atom) -> Literal {
+    pub(super) fn maybe_negated(&mut self, atom: Atom) -> Literal {
         if self.chance(50) { Literal::Negated(atom) } else { Literal::Positive(atom) }
     }
 
@@ -140,6 +141,9 @@ impl Generator {
 
     /// Adds the relation that a property is about.
     fn add_subject(&mut self, reads_history: bool) -> RelationId {
+        if !reads_history && self.has(Feature::Snapshots) && self.chance(75) {
+            return self.add_snapshot_subject();
+        }
         let history = self.global.last().copied().filter(|_| reads_history);
         if let Some(history) = history.filter(|&id| self.program.relations[id].property.is_none() && self.chance(25)) {
             return history;
