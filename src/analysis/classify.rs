@@ -117,6 +117,7 @@ pub fn classify(program: &Program, dependencies: &Dependencies) -> Classificatio
             remedy: "use a plain relation with a fact for each contribution".to_string(),
         });
     }
+    reasons.retain(|reason| !program.is_hidden(reason.relation));
     reasons.sort_by_key(|reason| (reason.span, reason.kind, reason.rule));
     let class = match reasons.iter().map(|reason| reason.keeps_out_of).max() {
         None => Class::DedalusPlus,
@@ -231,7 +232,7 @@ fn unguarded(program: &Program, reasons: &mut Vec<Reason>) {
 fn nonmonotone(program: &Program, dependencies: &Dependencies, reasons: &mut Vec<Reason>) {
     let mut cycles = CycleFinder::new(dependencies);
     for (relation, head, dependency) in dependencies.edges() {
-        if dependency.sign == Sign::Positive || program.relation(relation).is_edb() {
+        if dependency.sign == Sign::Positive || program.relation(relation).is_edb() || program.is_hidden(head) {
             continue;
         }
         let name = &program.relation(relation).name;

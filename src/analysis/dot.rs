@@ -54,7 +54,7 @@ fn edges(program: &Program, dependencies: &Dependencies) -> BTreeSet<DrawnEdge> 
         let point = edge.sign != Sign::Positive && asynchronous[read.0 as usize];
         DrawnEdge { read, head, kind: edge.kind, sign: edge.sign, point }
     };
-    dependencies.edges().map(drawn).collect()
+    dependencies.edges().map(drawn).filter(|edge| !program.is_hidden(edge.head)).collect()
 }
 
 /// Returns the drawing in the DOT language.
@@ -63,7 +63,7 @@ pub fn to_dot(program: &Program, dependencies: &Dependencies) -> String {
     let outputs: BTreeSet<RelationId> = program.outputs.iter().copied().collect();
     let mut text = String::from("digraph dependencies {\n  rankdir=LR;\n  node [fontname=\"monospace\"];\n");
     for (index, relation) in program.relations.iter().enumerate() {
-        if relation.observer {
+        if relation.observer || program.is_hidden(RelationId(index as u32)) {
             continue;
         }
         let shape = match relation.kind {

@@ -69,8 +69,8 @@ pub fn points_of_order(program: &Program, dependencies: &Dependencies) -> Vec<Po
     let asynchronous = asynchronous(program, dependencies);
     let channels = channels(program, dependencies, |_| true);
     let mut points = Vec::new();
-    for (relation, _, dependency) in dependencies.edges() {
-        if dependency.sign == Sign::Positive || !asynchronous[relation.0 as usize] {
+    for (relation, head, dependency) in dependencies.edges() {
+        if dependency.sign == Sign::Positive || !asynchronous[relation.0 as usize] || program.is_hidden(head) {
             continue;
         }
         let channels = channels[relation.0 as usize].clone();
@@ -106,7 +106,7 @@ pub fn meetings(program: &Program, dependencies: &Dependencies) -> Vec<Meeting> 
     let all = channels(program, dependencies, |_| true);
     let view = View { program, persisted: &persisted, asynchronous: &asynchronous, transient: &transient, all: &all };
     let mut meetings = Vec::new();
-    for (index, rule) in program.rules.iter().enumerate() {
+    for (index, rule) in program.visible_rules().enumerate() {
         view.meet(RuleId(index as u32), rule, &mut meetings);
     }
     meetings

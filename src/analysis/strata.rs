@@ -8,7 +8,7 @@ use dedalus::program::{Program, RelationId};
 /// omitted.
 pub fn by_stratum(program: &Program) -> Vec<Vec<RelationId>> {
     let ids = (0..program.relations.len() as u32).map(RelationId);
-    let operational = ids.filter(|id| !program.relation(*id).observer);
+    let operational = ids.filter(|id| !program.relation(*id).observer && !program.is_hidden(*id));
     let strata: Vec<(RelationId, usize)> =
         operational.map(|id| (id, program.strata.get(id.0 as usize).copied().unwrap_or(0))).collect();
     let mut rows = vec![Vec::new(); strata.iter().map(|s| s.1 + 1).max().unwrap_or(0)];

@@ -91,6 +91,7 @@ fn facts(checked: &program::Program, sources: &SourceMap, analysis: &Analysis, i
         _ if checked.is_history(id) => "history, which remembers what has happened",
         _ if checked.is_timer(id) => "a timer",
         _ if checked.environment.inputs.iter().any(|rule| rule.relation == id) => "an input that may come",
+        _ if checked.environment.unlocated.contains(&id) => "an observer relation about the whole network",
         _ if relation.observer => "an observer relation, which reads all nodes",
         Source::Static => "an input whose facts hold at every step",
         Source::Event => "an input whose facts hold at single steps (event)",
@@ -98,6 +99,9 @@ fn facts(checked: &program::Program, sources: &SourceMap, analysis: &Analysis, i
     };
     let location = if checked.environment.unlocated.contains(&id) { "no location" } else { "the location" };
     let mut text = format!("**Columns:** {columns} and {location}  \n**Kind:** {kind}");
+    if checked.is_event(id) {
+        text.push_str("  \n**In properties:** an event relation, whose facts stay visible until the node's next step");
+    }
     if let Some(object) = PolarityObject::new(checked, sources, analysis, id) {
         text.push_str(&format!("\n\n**Over time:** {}", changes(&object.flags, object.standing)));
     }

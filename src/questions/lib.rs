@@ -13,6 +13,6 @@ pub mod flow;
 pub mod prove;
 pub mod reclaim;
 pub mod reproduce;
-mod rewrite;
+pub mod rewrite;
 pub mod sarif;
 pub mod view;

@@ -6,7 +6,8 @@ pub(crate) mod names;
 
 use dedalus::program::{Delivery, Program, resolve};
 use dedalus::source::{FileId, SourceMap, Span};
-use dedalus::syntax::ast::{Ast, Comment, Declaration, Item, ItemKind, Name, Place, Term, TermKind};
+use dedalus::syntax::ast::{Ast, Comment, Declaration, Item, ItemKind, Name, Place, Term, TermKind, Time};
+use dedalus::syntax::expand::locate_head;
 use dedalus::syntax::parser;
 use dedalus::syntax::print::print;
 use names::names_network;
@@ -92,11 +93,26 @@ pub fn items(program: &Program, trees: &[Ast]) -> Vec<Item> {
         first.leading = std::mem::take(&mut next.leading);
     }
     items.extend(kept);
+    locate_heads(program, &mut items);
     for item in &mut items {
         // These comments describe the original program.
         item.leading.retain(|comment| !comment.text.trim_start_matches('/').trim_start().starts_with("expect:"));
     }
     items
+}
+
+/// Writes the location of a body into its head, wherever a relation of each node could otherwise turn into a helper about the
+/// whole network, because the new text lacks the output, the key or the `@next` that keeps it local.
+pub fn locate_heads(program: &Program, items: &mut [Item]) {
+    let persisted = analysis::persistence::guarded(program);
+    for item in items.iter_mut().filter(|_| !program.properties.is_empty()) {
+        let ItemKind::Rule(rule) = &mut item.kind else { continue };
+        let Some(id) = program.relation_named(&rule.head.name.text) else { continue };
+        let is_plain = rule.shorthand.is_none() && !matches!(rule.head.time, Some((Time::Async, _)));
+        if is_plain && !program.relation(id).observer && !persisted[id.0 as usize] && !program.helpers.contains(&id) {
+            locate_head(rule);
+        }
+    }
 }
 
 /// Returns what a declaration lists, in order of the names.

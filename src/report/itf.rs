@@ -189,7 +189,7 @@ fn facts(program: &Program, latest: &BTreeMap<NodeId, &BTreeSet<Fact>>) -> Json 
         let mut record = Map::new();
         for (number, relation) in program.relations.iter().enumerate().filter(|(_, r)| !r.builtin && !r.observer) {
             let id = RelationId(number as u32);
-            if program.input_rule(id).is_some() || program.cancellation(id).is_some() {
+            if program.input_rule(id).is_some() || program.cancellation(id).is_some() || program.is_hidden(id) {
                 continue;
             }
             let rows = latest.get(&node).into_iter().flat_map(|facts| facts.iter()).filter(|fact| fact.relation == id);

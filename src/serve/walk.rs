@@ -5,7 +5,7 @@ use crate::reach::{Goal, Reach, reach};
 use crate::state::{self, MAX_LISTED};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape::line as visible;
-use dedalus::program::{NodeId, Program};
+use dedalus::program::{NodeId, Program, RelationId};
 use dedalus::schedule::parse::{parse, parse_prefix};
 use dedalus::schedule::{Schedule, ScheduledStep, show_copy, show_input};
 use dedalus::source::SourceMap;
@@ -102,7 +102,8 @@ pub fn walk(program: &Program, sources: &SourceMap, request: &Walk, budget: &Bud
         }
         @for note in &walker.notes { (note) }
     };
-    let derived = program.relations.iter().filter(|relation| !relation.is_edb());
+    let derived = (0..program.relations.len() as u32).map(RelationId).filter(|&id| !program.is_hidden(id));
+    let derived = derived.map(|id| program.relation(id)).filter(|relation| !relation.is_edb());
     View {
         schedule: text,
         at: walker.records.len(),

@@ -60,7 +60,7 @@ fn model(program: &Program, strata: Vec<usize>, budget: &Budget) -> Result<BTree
     global.strata.push(0);
     let mut origins = Vec::new();
     // If a persistence rule is read as deductive, it derives only what it reads.
-    for (id, rule) in (0..).map(RuleId).zip(&program.rules).filter(|(_, rule)| !rule.is_exact_persistence()) {
+    for (id, rule) in (0..).map(RuleId).zip(program.visible_rules()).filter(|(_, rule)| !rule.is_exact_persistence()) {
         add_rule(&mut global, rule, network);
         origins.resize(global.rules.len(), id);
     }

@@ -150,7 +150,12 @@ impl StepObject {
                 .then(|| copies().map(|delivered| delivered.from.map(|from| program.show_node(from))).collect()),
             faults: record.faults.iter().map(|fault| fault.show(program)).collect(),
             input: record.input.as_ref().map(|offer| show_input(program, record.node, offer)),
-            derived: record.derived.iter().filter(|&fact| Some(fact) != record.input.as_ref()).map(show).collect(),
+            derived: record
+                .derived
+                .iter()
+                .filter(|&fact| Some(fact) != record.input.as_ref() && !program.is_hidden(fact.relation))
+                .map(show)
+                .collect(),
             cancelled: record.cancelled.iter().map(show).collect(),
             history: record.recorded.iter().map(|fact| program.show_global_fact(fact)).collect(),
             sent: record.sent.iter().map(|message| program.show_fact(message.node, &message.fact)).collect(),

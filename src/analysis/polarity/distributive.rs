@@ -48,7 +48,7 @@ pub fn warnings(program: &Program) -> Vec<Diagnostic> {
         }
     }
     let mut found = Vec::new();
-    for rule in &program.rules {
+    for rule in program.visible_rules() {
         for (index, atom) in rule.positive.iter().enumerate() {
             if atom.exact || !arrives[atom.relation.0 as usize] || reads_distributively(program, rule, index) {
                 continue;

@@ -3,7 +3,7 @@
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::options::{ProgramOptions, ReadingOptions, ResourceOptions};
-use dedalus::program::Program;
+use dedalus::program::{Program, RuleKind};
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind, Name};
 use dedalus::syntax::expand::promises;
 use dedalus::syntax::print::print;
@@ -50,6 +50,10 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     items.extend(
         promises::written_out(&trees, is_input).into_iter().filter(|item| !matches!(item.kind, ItemKind::Include(_))),
     );
+    let is_deduced = |id| program.rules.iter().any(|rule| rule.head.relation == id && rule.kind == RuleKind::Deductive);
+    if program.keys.iter().any(|key| is_deduced(key.relation)) {
+        questions::rewrite::locate_heads(&program, &mut items);
+    }
     let closing_comments = trees.into_iter().flat_map(|tree| tree.closing_comments).collect();
     Some(session.print_exactly(&print(&Ast { items, closing_comments, ..Ast::default() }), Exit::Yes))
 }

@@ -8,7 +8,7 @@
 use super::{Fact, Kind, NodeId, Program, PropertyKind, RelationId, Rule, RuleKind, Value, When};
 use crate::source::Span;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Stands for the location in the facts of a relation that has none.
 pub const NOWHERE: Value = Value::Int(0);
@@ -28,6 +28,8 @@ pub struct Environment {
     pub history: Vec<RelationId>,
     /// The event relations, of which a snapshot shows the facts in the latest step of each node (semantics §3).
     pub events: BTreeSet<RelationId>,
+    /// The [hidden relations](Program::is_hidden), each with its [original](Program::original).
+    pub hidden: BTreeMap<RelationId, RelationId>,
     /// The observer relations without a location. The first value of their facts is [`NOWHERE`].
     pub unlocated: Vec<RelationId>,
     /// The atoms of observer rules that do not say at which node they are. Their relations are the same at all nodes.
@@ -160,6 +162,22 @@ impl Program {
     /// Returns whether a relation is declared with `history`.
     pub fn is_history(&self, relation: RelationId) -> bool {
         self.environment.history.contains(&relation)
+    }
+
+    /// Returns whether nodes derive a relation only so that an observer rule reads them at one moment (semantics §3). Its
+    /// rule is a part of that observer rule, so it does not belong to the protocol, and users never see its facts.
+    pub fn is_hidden(&self, relation: RelationId) -> bool {
+        self.environment.hidden.contains_key(&relation)
+    }
+
+    /// Returns the relation of which this is a hidden copy, or else the relation itself.
+    pub fn original(&self, relation: RelationId) -> RelationId {
+        self.environment.hidden.get(&relation).copied().unwrap_or(relation)
+    }
+
+    /// Iterates over the operational rules, without those of hidden relations. These come last, so each rule keeps its number.
+    pub fn visible_rules(&self) -> impl Iterator<Item = &Rule> {
+        self.rules.iter().filter(|rule| !self.is_hidden(rule.head.relation))
     }
 
     /// Iterates over the rules that derive history.

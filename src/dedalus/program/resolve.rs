@@ -4,14 +4,15 @@
 //! which an earlier stage found errors, so that one mistake is reported once:
 //!
 //! 1. `constants` and `relations` number symbols and relations, and separate locations from columns.
-//! 2. `environment` reads timers, inputs and history. `location`, `observers` and `unlocated` find the location of each
-//!    body, and distinguish rules of nodes from observer rules.
+//! 2. `environment` reads timers, inputs and history. `location`, `helpers`, `observers` and `unlocated` find the
+//!    location of each body, and distinguish rules of nodes from observer rules.
 //! 3. `body`, `occurrences`, `safety` and `head` number the variables, and check that each is bound before its use.
 //! 4. `persistence` removes repeated rules, and finds relations that only keep their first facts and so are static.
 //! 5. `lattices`, `integers`, `projection` and `strata` find rules that can fail, sums that lose values, and the order
 //!    of evaluation.
 //! 6. `network`, `facts`, `declarations`, `deliveries`, `promises` and `premises` read the instance, the outputs, the
 //!    properties, how messages arrive, and the assumptions.
+//! 7. `moments` adds the hidden relations through which observer rules read one node at one moment.
 //!
 //! The time is linear in the size of the program, except for sorting.
 
@@ -24,11 +25,13 @@ mod derivable;
 mod environment;
 mod facts;
 mod head;
+mod helpers;
 mod integers;
 mod lattices;
 mod laws;
 mod lints;
 mod location;
+mod moments;
 mod names;
 mod network;
 mod observers;
@@ -116,10 +119,13 @@ pub fn resolve(sources: &SourceMap, trees: &[Ast], options: &Options) -> (Option
         promises.checks().into_iter().chain(generated.as_ref().map(|made| made.tree.clone())).collect();
     let with_checks = (!added.is_empty()).then(|| [trees, &added].concat());
     let (trees, implied) = (with_checks.as_deref().unwrap_or(trees), (&promises, generated.as_ref()));
-    let program = match with_helpers(trees) {
+    let mut program = match with_helpers(trees) {
         Some((trees, helpers)) => checked(sources, (&trees, &helpers), implied, options, &mut diagnostics),
         None => checked(sources, (trees, &[]), implied, options, &mut diagnostics),
     };
+    if !options.synchronous && !any_error(&diagnostics) {
+        moments::align(&mut program, &mut diagnostics);
+    }
     diagnostics.sort_by_key(|d| d.primary.as_ref().map(|label| (label.span.file, label.span.start)));
     let program = if any_error(&diagnostics) { None } else { Some(program) };
     (program, diagnostics)
@@ -204,6 +210,8 @@ fn checked(
     };
     premises::read(&mut program, &drafts, (generated, &definitions.roles), &constants, diagnostics);
     program.environment.events = program.find_events();
+    // Lemmas are about the steps that a run has taken, and a crashed node never takes its next one.
+    program.environment.events.extend(program.premises.seen.iter().map(|&(helper, _)| helper));
     check_whole(&program, &drafts, options, diagnostics);
     program
 }

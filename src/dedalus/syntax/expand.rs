@@ -305,3 +305,20 @@ fn term(argument: &Argument) -> Option<&TermKind> {
         Argument::Aggregate(_) => None,
     }
 }
+
+/// Gives a head without `#` the location that its body names, if any. The body must be at one node.
+pub fn locate_head(rule: &mut super::ast::Rule) {
+    use super::ast::LiteralKind::{Negative, Positive};
+    let mut variables = Variables::default();
+    super::visit::read::Visitor(|part| variables.see(&part)).rule(rule);
+    for literal in &mut rule.body {
+        if let Positive(atom) | Negative(atom) = &mut literal.kind
+            && let Some(location) = atom.location.as_mut().filter(|_| rule.head.location.is_none())
+        {
+            if location.kind == TermKind::Anonymous {
+                location.kind = TermKind::Variable(variables.fresh("Node"));
+            }
+            rule.head.location = Some(location.clone());
+        }
+    }
+}

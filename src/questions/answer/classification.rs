@@ -75,7 +75,7 @@ pub struct RulesObject {
 
 impl RulesObject {
     fn new(program: &Program) -> Self {
-        let of = |kind: RuleKind| program.rules.iter().filter(|rule| rule.kind == kind).count();
+        let of = |kind: RuleKind| program.visible_rules().filter(|rule| rule.kind == kind).count();
         let kept = program.relations.iter().filter(|relation| relation.normalised).count();
         let (deductive, inductive) = (of(RuleKind::Deductive), of(RuleKind::Inductive) + kept);
         let asynchronous = of(RuleKind::Async);
@@ -227,10 +227,11 @@ pub fn edb(program: &Program) -> Vec<EdbObject> {
 fn rows(program: &Program, strata: &[usize]) -> Vec<Vec<RelationId>> {
     let mut rows = vec![Vec::new(); strata.iter().max().map_or(0, |most| most + 1)];
     for (index, &stratum) in strata.iter().enumerate() {
-        if !program.relations[index].observer {
+        if !program.relations[index].observer && !program.is_hidden(RelationId(index as u32)) {
             rows[stratum].push(RelationId(index as u32));
         }
     }
+    rows.truncate(rows.iter().rposition(|row| !row.is_empty()).map_or(0, |last| last + 1));
     rows
 }
 

@@ -45,7 +45,7 @@ pub struct SpoilerObject {
 
 /// Returns an object for each relation that is part of a node's state, in the order of the program.
 pub fn polarity(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<PolarityObject> {
-    let ids = (0..program.relations.len() as u32).map(RelationId);
+    let ids = (0..program.relations.len() as u32).map(RelationId).filter(|&id| !program.is_hidden(id));
     ids.filter_map(|id| PolarityObject::new(program, sources, analysis, id)).collect()
 }
 

@@ -183,8 +183,8 @@ fn written<'p>(rules: impl Iterator<Item = &'p Rule>) -> Vec<&'p Rule> {
 /// ready-made properties only serve `never`, too.
 fn protocol(program: &Program) -> Vec<&Rule> {
     let forbidden = forbidden(program, &program.properties);
-    let serves_never = |rule: &Rule| forbidden.contains(&rule.head.relation) || reads(rule, &forbidden);
-    written(program.rules.iter().filter(|rule| is_own(program, rule) && !serves_never(rule)))
+    let serves_never = |rule: &Rule| forbidden.contains(&rule.head.relation) || reads(program, rule, &forbidden);
+    written(program.visible_rules().filter(|rule| is_own(program, rule) && !serves_never(rule)))
 }
 
 /// Returns the written rules with several positive atoms that can violate these properties, each with its property. A rule
@@ -196,7 +196,7 @@ fn joins<'p>(program: &'p Program, properties: &[&'p Property]) -> Vec<(&'p Prop
         let deductive = program.observers.iter().filter(|rule| rule.kind == RuleKind::Deductive);
         unexamined.extend(deductive.map(|rule| rule.head.relation));
     }
-    let is_join = |rule: &&Rule| rule.positive.len() > 1 && is_own(program, rule) && !reads(rule, &unexamined);
+    let is_join = |rule: &&Rule| rule.positive.len() > 1 && is_own(program, rule) && !reads(program, rule, &unexamined);
     let goals: Vec<_> = properties.iter().map(|&property| (property, forbidden(program, [property]))).collect();
     let with_property =
         |rule: &'p Rule| Some((goals.iter().find(|(_, heads)| heads.contains(&rule.head.relation))?.0, rule));
@@ -218,8 +218,8 @@ fn forbidden<'p>(program: &Program, properties: impl IntoIterator<Item = &'p Pro
     forbidden
 }
 
-fn reads(rule: &Rule, relations: &BTreeSet<RelationId>) -> bool {
-    rule.positive.iter().any(|atom| relations.contains(&atom.relation))
+fn reads(program: &Program, rule: &Rule, relations: &BTreeSet<RelationId>) -> bool {
+    rule.positive.iter().any(|atom| relations.contains(&program.original(atom.relation)))
 }
 
 fn is_own(program: &Program, rule: &Rule) -> bool {
@@ -248,7 +248,7 @@ fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
 fn dead_rules<'p>(prober: &Prober<'_>, rules: &[&'p Rule], counts: bool) -> (Probed, Vec<DeadRule<'p>>) {
     let mut probed = prober.sample(&bodies(rules.iter().copied()), counts);
     let unseen = rules.iter().zip(&mut probed.truths).filter(|(_, truth)| **truth == Truth::Unknown);
-    let unseen: Vec<_> = unseen.map(|(rule, truth)| (candidates(rule), truth)).collect();
+    let unseen: Vec<_> = unseen.map(|(rule, truth)| (candidates(prober.program, rule), truth)).collect();
     let parts = bodies(unseen.iter().flat_map(|(candidates, _)| candidates).map(|(_, body)| body));
     let mut truths = prober.probe(&parts).into_iter();
     let mut dead = Vec::new();
@@ -280,7 +280,9 @@ fn false_literal(
     if let Some(at) = prober.probe(&atoms).iter().position(|&truth| truth == Truth::Never) {
         let is_true = |other: &Prober<'_>| matches!(other.probe(&atoms[at..=at])[0], Truth::Sometimes(_));
         let atom = &rule.positive[at];
-        let is_effect = way_to(prober.program, atom.relation).iter().any(|rule| starved.contains(&rule.head.relation));
+        let is_effect = way_to(prober.program, prober.program.original(atom.relation))
+            .iter()
+            .any(|rule| starved.contains(&rule.head.relation));
         return (!is_effect && !others.iter().any(is_true)).then_some((atom.span, None));
     }
     rule.conditions.iter().find_map(|condition| {
@@ -304,7 +306,8 @@ fn false_literal(
 /// make a search larger. A merged column does: before the first step of a node, observers may see a value that no step has.
 fn alone(program: &Program, rule: &Rule, atom: &Atom) -> Rule {
     let relation = program.relation(atom.relation);
-    let mut atom = Atom { exact: relation.lattice.is_some(), ..atom.clone() };
+    let mut atom =
+        Atom { relation: program.original(atom.relation), exact: relation.lattice.is_some(), ..atom.clone() };
     let mut body = Rule { kind: RuleKind::Deductive, conditions: Vec::new(), negative: Vec::new(), ..rule.clone() };
     let is_observed = program.relation(rule.head.relation).observer;
     if is_observed && !relation.observer && relation.lattice.is_none() {
@@ -336,13 +339,18 @@ fn may_hold(comparison: &Condition, values: &Values) -> bool {
 
 /// Returns the explanations for a rule that never applies, the best one first. Each is right if its body is never true.
 /// These bodies are the single atoms, and then ever longer beginnings of the body, in the order of evaluation.
-fn candidates(rule: &Rule) -> Vec<(DeadRule<'_>, Rule)> {
+fn candidates<'p>(program: &Program, rule: &'p Rule) -> Vec<(DeadRule<'p>, Rule)> {
     let mut body = Rule { positive: Vec::new(), conditions: Vec::new(), negative: Vec::new(), ..rule.clone() };
     let dead = |literal| DeadRule { rule, literal, lacking: None };
     let mut all = Vec::new();
     for atom in &rule.positive {
-        let alone = Rule { positive: vec![atom.clone()], ..body.clone() };
-        all.push((DeadRule { lacking: Some(atom.relation), ..dead(atom.span) }, alone));
+        let relation = program.original(atom.relation);
+        let alone = if relation == atom.relation {
+            Rule { positive: vec![atom.clone()], ..body.clone() }
+        } else {
+            alone(program, rule, atom)
+        };
+        all.push((DeadRule { lacking: Some(relation), ..dead(atom.span) }, alone));
     }
     for atom in &rule.positive {
         body.positive.push(atom.clone());

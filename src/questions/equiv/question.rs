@@ -114,8 +114,9 @@ fn shared_outputs(programs: [&Program; 2]) -> Result<Vec<String>, NotComparable>
     };
     let mut outputs = Vec::new();
     for name in wanted {
-        let [one, other] =
-            programs.map(|program| program.relation_named(&name).filter(|id| !program.helpers.contains(id)));
+        let [one, other] = programs.map(|program| {
+            program.relation_named(&name).filter(|id| !program.helpers.contains(id) && !program.relation(*id).observer)
+        });
         let (Some(one), Some(other)) = (one, other) else {
             if lenient {
                 continue;

@@ -116,7 +116,7 @@ fn derived(description: SourceMap, named: &[(String, Span)], directory: &Path, i
     let file = sources.add(file.name.clone(), file.text.clone());
     let (description, found) = describe(&sources, file);
     diagnostics.extend(found);
-    let described = read.program.filter(|_| !any_error(&diagnostics)).and_then(|(program, analysis)| {
+    let described = read.program.filter(|_| !any_error(&diagnostics)).and_then(|(mut program, _)| {
         if program.nodes.is_empty() {
             diagnostics.push(no_nodes(description.span));
             return None;
@@ -125,6 +125,9 @@ fn derived(description: SourceMap, named: &[(String, Span)], directory: &Path, i
             diagnostics.push(finding);
             return None;
         }
+        // Hidden rules belong to properties, which no component owns and `flow` does not check.
+        program.rules = program.visible_rules().cloned().collect();
+        let analysis = analysis::analyse(&program);
         let analysis = Analysis { polarity: strict(&program, &analysis), ..analysis };
         let (derived, found) = derive(&program, &analysis, &description);
         diagnostics.extend(found);

@@ -146,6 +146,7 @@ impl View<'_, '_> {
         let program = self.program;
         !self.always.contains(fact)
             && !program.relation(fact.relation).builtin
+            && !program.is_hidden(fact.relation)
             && program.input_rule(fact.relation).is_none()
     }
 

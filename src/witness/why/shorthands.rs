@@ -31,8 +31,10 @@ impl Why {
                 let is_hidden = match (&reason.claim, reason.how) {
                     (_, How::Input(_)) => false,
                     (Claim::Holds(fact, _), How::Rule(_)) => {
-                        is_helper(fact.relation) && reason.how == self.reasons[at].how
+                        program.is_hidden(fact.relation)
+                            || is_helper(fact.relation) && reason.how == self.reasons[at].how
                     }
+                    (Claim::Fails(_, pattern, _), _) => program.is_hidden(pattern.relation),
                     (Claim::Absent(pattern, _), _) => is_helper(pattern.relation),
                     (Claim::Holds(fact, _) | Claim::Supplies { fact, .. } | Claim::Later(fact, ..), _)
                     | (Claim::Lost(fact, _) | Claim::Instead(fact, _), _) => is_helper(fact.relation),

@@ -33,7 +33,8 @@ table! {
     OBSERVER_LOCATION = "E2107", "an unclear location in an observer rule",
         "In an observer rule, a head without `#` has no location, and neither has history. Atoms of such a relation\n\
          have no `#`, and all its heads agree on that. In a body with several locations, all other atoms need a `#`,\n\
-         unless their relation is static and the same at all nodes.\n\n\
+         unless their relation is static and the same at all nodes. So do those in a body without any `#` that reads a\n\
+         relation about the whole network, other than history.\n\n\
          wrong: never bad; up(#a); up(#b); ok(#a); bad() :- up(#a), up(#b), ok();\n\
          right: never bad; up(#a); up(#b); ok(#a); bad() :- up(#a), up(#b), ok(#a);";
     INPUT_LIMIT = "E2108", "a `may` rule without a valid limit",
@@ -49,6 +50,18 @@ table! {
         "Some commands and options do not support `timer`, `may`, `history`, `reachable`, `restarted` or `crashed`. They\n\
          refuse the program with the reason, and never ignore the word. `check`, `explore`, `prove`, `run`, `replay`,\n\
          `conform`, `coordinate` and `test` support all of them.";
+    HELPER_STAYS_LOCAL = "W2117", "a helper of a property that keeps its location",
+        "A relation such as `won() :- leader(#N);` is about the whole network if only properties read it, and it is never\n\
+         written with `#`. Here, another use makes it a relation of each node, so a rule without locations compares each\n\
+         node only with itself. Write the locations in that rule to say which nodes you mean.\n\n\
+         unsure: output won; never bad; leader(#a); lost(#b); won() :- leader(#N); bad() :- won(), lost();\n\
+         sure:   output won; never bad; leader(#a); lost(#b); won() :- leader(#N); bad() :- won(#N), lost(#M);";
+    HISTORY_IS_LATE = "W2118", "a property that can see a fact before history records it",
+        "A snapshot shows the state that a step leaves behind, whereas a history rule reads the facts of the step itself.\n\
+         A fact that is written with `@next` is therefore visible one step before history has it. Record the event that\n\
+         causes the fact, or ask the question in a history rule.\n\n\
+         unsure: history h; never bad; go(#a)@1; up()@next :- go(); h(N) :- up(#N); bad() :- up(#N), notin h(N);\n\
+         sure:   history h; never bad; go(#a)@1; up()@next :- go(); h(N) :- go(#N); bad() :- up(#N), notin h(N);";
     LIMIT_ENDS_RUN = "W2130", "a limit that may end a livelock",
         "A comparison limits a counter, such as a ballot number, and some run reaches this limit. A livelock in which the\n\
          counter grows ends there, so `finally` can hold although the real system goes on forever. If the limit belongs\n\

@@ -18,11 +18,11 @@ table! {
          wrong:  owner(#a, \"1\");   mine(X) :- owner(X), X == 1;\n\
          right:  owner(#a, 1);     mine(X) :- owner(X), X == 1;";
     COUNTS_ITSELF = "W0209", "an aggregate over nodes that sees one node",
-        "The rule aggregates the location of its body, and its head has no location. So each node reads only its own\n\
-         facts, and the result is always the node itself, or 1 for `count`. For an invariant, write a location in\n\
-         the head. In a protocol, let the nodes send their facts to one node.\n\n\
-         wrong:  nodes a, b;   never two;   up(#a);   up(#b);   count(count<N>) :- up(#N);       two() :- count(2);\n\
-         right:  nodes a, b;   never two;   up(#a);   up(#b);   count(#a, count<N>) :- up(#N);   two() :- count(2);";
+        "The rule aggregates the location of its body, but each node evaluates it on its own facts, so the result is\n\
+         always the node itself, or 1 for `count`. A relation is about the whole network only if nothing but properties\n\
+         reads it, and it is never written with `#`. In a protocol, let the nodes send their facts to one node.\n\n\
+         wrong:  nodes a, b;   never two;   up(#a);   up(#b);   ups(count<N>) :- up(#N);   two() :- ups(#_, 2);\n\
+         right:  nodes a, b;   never two;   up(#a);   up(#b);   ups(count<N>) :- up(#N);   two() :- ups(2);";
     NOTHING_LEAVES = "W0304", "messages that never leave their sender",
         "The program has several nodes, but each `@async` rule sends its messages to the node of its own body. In\n\
          a program with `#`, write the receiver with `#`, too.\n\n\

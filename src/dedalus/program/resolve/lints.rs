@@ -215,7 +215,7 @@ fn counts_itself(rule: &Rule) -> Option<Diagnostic> {
     let message = format!("this aggregate over `{name}` reads one node at a time");
     Some(
         Diagnostic::at(codes::COUNTS_ITSELF, rule.head.span, message, "each node reads only its own facts")
-            .help("for an invariant over all nodes, write a location in the head, such as `r(#n1, count<N>)`")
+            .help("to aggregate over all nodes, use a relation that only properties read, and write it without `#`")
             .help("in a protocol, send the facts to one node with an `@async` rule"),
     )
 }

@@ -4,6 +4,7 @@
 //! What a node keeps or sends depends on needed relations only.
 //!
 //! A rule across nodes is an observer rule if it is deductive and its head is not needed; otherwise it is an error.
+//! The rules of helpers that are about the whole network ([`super::helpers`]) are observer rules as well.
 //! Then these deductive rules become observer rules, too:
 //!
 //! - rules that read a relation derived by an observer rule,
@@ -13,6 +14,7 @@
 //! because in most cases its `@async` was forgotten. Synchronous rounds (semantics §5) allow all of this, except that
 //! operational rules must not read `crash`. The time is linear in the size of the program.
 
+use super::helpers::Helpers;
 use super::location::{Across, BodyLocation, FIRST_COLUMN, show};
 use super::relations::{Draft, Drafts, Place};
 use crate::diagnostic::{Diagnostic, codes};
@@ -112,6 +114,8 @@ pub fn assign<'a>(
         roles.rules[i] = Role::Synchronous;
         drafts.rules[i].sound = false;
     }
+    let helpers = Helpers::new(drafts, places, &derivers, environment);
+    queue.extend((0..relations).filter(|&id| observed[id] && helpers.is_global(id)).map(|id| RelationId(id as u32)));
     while let Some(relation) = queue.pop_front() {
         if std::mem::replace(&mut roles.relations[index(relation)], true) {
             continue;
@@ -124,6 +128,7 @@ pub fn assign<'a>(
             }
         }
     }
+    helpers.warn(&observed, &roles.relations, diagnostics);
     check_mixtures(drafts, &roles, &derivers, diagnostics);
     roles
 }

@@ -8,7 +8,7 @@ use super::observers::{Role, Roles};
 use super::relations::{Draft, Drafts, Literal, Located, Place};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::environment::{Environment, NOWHERE};
-use crate::program::{Kind, Program, RelationId, RuleKind, Spelling, Symbols};
+use crate::program::{Kind, Program, RelationId, Rule, RuleKind, Spelling, Symbols};
 use crate::source::Span;
 
 /// Fills in the locations, and records the relations that have none.
@@ -43,6 +43,12 @@ pub fn assign<'a>(
             Role::Observer if is_hash && matches!(place.own, Place::Anonymous) => {
                 if place.own_literal.is_some_and(|at| matches!(draft.body[at], Literal::Negative(_))) {
                     (place.own, place.own_literal) = (Place::Unwritten, None);
+                }
+            }
+            // In `up(), notin vote(#N, N)`, both atoms are at N, as they would be in a rule of the protocol.
+            Role::Observer if draft.atoms().all(|atom| !roles.relations[atom.relation.0 as usize]) => {
+                for atom in atoms_mut(draft).filter(|atom| matches!(atom.place, Place::Unwritten)) {
+                    atom.place = place.own;
                 }
             }
             Role::Observer => {}
@@ -97,7 +103,7 @@ impl Rules<'_> {
     }
 
     /// Returns whether an atom without `#` cannot be at the location of the body: the body has several, or it is that of a
-    /// crashed node, or `notin crashed(#n)` names it.
+    /// crashed node, or `notin crashed(#n)` names it, or the body names none and reads what holds in the whole network.
     fn has_no_own_node(&self, draft: &Draft<'_>, place: &BodyLocation<'_>) -> bool {
         let is_crashed = |atom: &Located<'_>| Some(atom.relation) == self.environment.crashed;
         let is_about_other = |literal: &Literal<'_>| match literal {
@@ -105,7 +111,11 @@ impl Rules<'_> {
             Literal::Negative(atom) => is_crashed(atom) && matches!(atom.place, Place::Constant(_)),
             Literal::Comparison(..) | Literal::Member(..) => false,
         };
-        place.across.is_some_and(|across| !across.head) || draft.body.iter().any(is_about_other)
+        let is_of_network =
+            |atom: &Located<'_>| self.is_unlocated(atom) && !self.environment.history.contains(&atom.relation);
+        place.own_literal.is_none() && draft.atoms().any(is_of_network)
+            || place.across.is_some_and(|across| !across.head)
+            || draft.body.iter().any(is_about_other)
     }
 
     /// Gives the atoms of relations without a location the location `_`, and the head [`NOWHERE`].
@@ -175,8 +185,17 @@ pub fn ambiguous(program: &Program, may_differ: &[&str]) -> Vec<Diagnostic> {
     let report = |&(relation, span): &(RelationId, Span)| {
         let name = &program.relation(relation).name;
         let message = format!("this rule does not say at which node it reads `{name}`");
-        Diagnostic::at(codes::OBSERVER_LOCATION, span, message, "expected a location")
-            .help(format!("write `{name}(#N, …)` for the node N, or `{name}(#_, …)` for any node"))
+        let finding = Diagnostic::at(codes::OBSERVER_LOCATION, span, message, "expected a location")
+            .help(format!("write `{name}(#N, …)` for the node N, or `{name}(#_, …)` for any node"));
+        let encloses =
+            |rule: &&Rule| rule.span.file == span.file && (rule.span.start..rule.span.end).contains(&span.start);
+        let mut beside = program.observers.iter().filter(encloses).flat_map(Rule::reads);
+        let is_own = |id: &RelationId| !program.is_history(*id) && !program.helpers.contains(id);
+        let Some(global) = beside.find(|id| program.environment.unlocated.contains(id) && is_own(id)) else {
+            return finding;
+        };
+        let global = &program.relation(global).name;
+        finding.help(format!("`{global}` is about the whole network; if you mean the same node, also write `{global}(#N, …)` here and in its heads"))
     };
     program.environment.anywhere.iter().filter(|(relation, _)| !is_same(*relation)).map(report).collect()
 }

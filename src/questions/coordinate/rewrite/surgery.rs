@@ -32,7 +32,7 @@ pub struct Surgery<'p> {
 impl<'p> Surgery<'p> {
     /// Prepares changes to a program that was resolved from syntax trees. `names` are the names that it uses.
     pub fn new(program: &'p Program, names: &'p Names) -> Self {
-        let by_head = (0..).map(RuleId).zip(&program.rules).map(|(id, rule)| (rule.head.span, id)).collect();
+        let by_head = (0..).map(RuleId).zip(program.visible_rules()).map(|(id, rule)| (rule.head.span, id)).collect();
         Surgery { program, names, by_head }
     }
 
