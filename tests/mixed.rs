@@ -8,6 +8,7 @@
 mod enumerate;
 mod evaluate;
 mod generate;
+mod helpers;
 mod judge;
 mod print;
 mod program;

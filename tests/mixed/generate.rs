@@ -4,6 +4,7 @@
 //! program is stratified.
 
 mod environment;
+mod helpers;
 mod questions;
 mod snapshots;
 
@@ -38,12 +39,13 @@ pub enum Feature {
     Restarts,
     Duplications,
     Snapshots,
+    Helpers,
 }
 
 impl Feature {
-    pub const ALL: [Feature; 10] = {
+    pub const ALL: [Feature; 11] = {
         use Feature::*;
-        [Timers, Timely, History, May, Reachable, Omissions, Crashes, Restarts, Duplications, Snapshots]
+        [Timers, Timely, History, May, Reachable, Omissions, Crashes, Restarts, Duplications, Snapshots, Helpers]
     };
 }
 
@@ -78,6 +80,7 @@ pub fn program(seed: u64, focus: Option<Feature>) -> Program {
     }
     generator.add_protocol();
     generator.add_questions();
+    generator.program.resolve_helpers();
     generator.add_restrictions();
     generator.add_faults();
     generator.add_unknowns();
@@ -229,7 +232,7 @@ impl Generator {
         if self.chance(if self.has(Feature::Timely) { 25 } else { 10 }) {
             self.add_blinker();
         }
-        if self.has(Feature::Snapshots) {
+        if self.has(Feature::Snapshots) || self.has(Feature::Helpers) {
             for _ in 0..self.rng.random_range(1..=2) {
                 self.add_fleeting();
             }
@@ -490,6 +493,7 @@ impl Generator {
             .iter()
             .any(|&feature| self.has(feature))
             || [RESTARTED, CRASHED].iter().any(|&relation| program.reads(relation, |_| true));
+        let has_word = has_word || program.has_storage(Storage::History);
         if program.has_lattice() || program.has_tuple() || constant && has_word {
             self.program.valuation = Some(self.pick(&self.program.valuations()));
         }

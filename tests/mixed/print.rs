@@ -137,7 +137,7 @@ impl Program {
         let observes = matches!(rule.kind, RuleKind::Observer | RuleKind::History);
         let located = observes || !rule.body.is_empty() && rule.head.location == HERE && self.spelling.by_option;
         let sends = matches!(rule.kind, RuleKind::Async | RuleKind::Once);
-        let located = located || sends && rule.head.location == HERE;
+        let located = located || sends && rule.head.location == HERE || self.relations[rule.head.relation].unmarked;
         let head = self.atom(&rule.head, located);
         let head = match rule.kind {
             RuleKind::Deductive | RuleKind::Observer | RuleKind::History => head,
@@ -179,6 +179,7 @@ impl Program {
     fn atom(&self, atom: &Atom, located: bool) -> String {
         let name = &self.relations[atom.relation].name;
         let shown = (located || atom.location != HERE) && name != "node" && atom.location != Term::Node(NOWHERE);
+        let shown = shown && !self.relations[atom.relation].unmarked;
         let location = shown.then(|| format!("#{}", self.term(&atom.location)));
         format!("{name}({})", list(location.into_iter().chain(atom.terms.iter().map(|term| self.term(term)))))
     }

@@ -158,6 +158,8 @@ pub struct Relation {
     pub durable: bool,
     pub output: bool,
     pub choice: bool,
+    /// Whether its atoms are written without `#`, while the other atoms in its rules have one.
+    pub unmarked: bool,
     pub property: Option<Property>,
 }
 

@@ -12,8 +12,9 @@ pub(super) fn unlocated(relation: RelationId, terms: Vec<Term>) -> Atom {
 
 impl Generator {
     pub(super) fn add_questions(&mut self) {
-        let needs_property =
-            [Feature::History, Feature::Reachable, Feature::Snapshots].iter().any(|&one| self.has(one));
+        let needs_property = [Feature::History, Feature::Reachable, Feature::Snapshots, Feature::Helpers]
+            .iter()
+            .any(|&one| self.has(one));
         let properties = self.pick(if needs_property { &[1, 1, 2] } else { &[0, 0, 1, 1, 1, 2] });
         let outputs = if properties == 0 { self.pick(&[0, 1, 1, 2]) } else { self.pick(&[0, 0, 1, 2]) };
         for _ in 0..outputs {
@@ -71,7 +72,7 @@ impl Generator {
         self.maybe_negated(Atom { relation: CRASHED, location, terms: Vec::new() })
     }
 
-    fn history(&mut self) -> RelationId {
+    pub(super) fn history(&mut self) -> RelationId {
         let relation = self.relation("h", 1);
         self.program.relations[relation].storage = Storage::History;
         relation
@@ -141,6 +142,9 @@ impl Generator {
 
     /// Adds the relation that a property is about.
     fn add_subject(&mut self, reads_history: bool) -> RelationId {
+        if !reads_history && self.has(Feature::Helpers) && self.chance(90) {
+            return self.add_helper_subject();
+        }
         if !reads_history && self.has(Feature::Snapshots) && self.chance(75) {
             return self.add_snapshot_subject();
         }
