@@ -44,6 +44,8 @@ impl Code {
             SEES_ONE_NODE,
             QUOTED_INTEGER,
             COUNTS_ITSELF,
+            HELPER_STAYS_LOCAL,
+            HISTORY_IS_LATE,
             OBSERVED_OUTPUT,
             NO_ZERO,
             NOTHING_LEAVES,

@@ -20,6 +20,10 @@ enum Use {
     Other(Span, &'static str),
 }
 
+fn is_aggregated(draft: &Draft<'_>) -> bool {
+    draft.head.columns.iter().any(|column| matches!(column, Argument::Aggregate(_)))
+}
+
 /// What decides which relations lose their location. The vectors are indexed by [`RelationId`].
 pub struct Helpers<'h, 'a> {
     drafts: &'h Drafts<'a>,
@@ -138,8 +142,7 @@ impl<'h, 'a> Helpers<'h, 'a> {
                 Place::Variable(name) => Occurrences::read(draft, place, true).existential(name, at),
                 own => matches!(own, Place::Anonymous),
             };
-            negated.is_some_and(is_about_all)
-                || draft.head.columns.iter().any(|one| matches!(one, Argument::Aggregate(_)))
+            negated.is_some_and(is_about_all) || is_aggregated(draft)
         };
         let is_eventual = self.properties[relation].iter().any(|kind| kind.is_eventual());
         self.drafts.relations[relation].read.is_none()
@@ -155,8 +158,16 @@ impl<'h, 'a> Helpers<'h, 'a> {
             Some(_) => !self.properties[head].is_empty() && !observers[head],
         };
         let rules = (0..observed.len()).filter(serves_property).flat_map(|head| self.rules(head));
+        // A single atom compares nothing, and a `#` in its head shows that the author means each node.
+        let is_deliberate = |draft: &Draft<'_>| {
+            let mut heads = draft.atoms().filter_map(|atom| self.rules(atom.relation.0 as usize).next());
+            draft.atoms().count() == 1
+                && !is_aggregated(draft)
+                && heads.all(|(rule, _)| !matches!(rule.head.place, Place::Unwritten))
+        };
+        let unmarked = rules.filter(|(draft, place)| place.own_literal.is_none() && !is_deliberate(draft));
         let mut is_done = observers.to_vec();
-        for atom in rules.filter(|(_, place)| place.own_literal.is_none()).flat_map(|(draft, _)| draft.atoms()) {
+        for atom in unmarked.flat_map(|(draft, _)| draft.atoms()) {
             let read = atom.relation.0 as usize;
             let why = self.needed[read].or(self.marks[read].map(|span| Use::Other(span, "this `#`")));
             let Some(Use::Other(span, what)) = why else { continue };

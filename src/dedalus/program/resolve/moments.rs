@@ -86,6 +86,12 @@ fn columns(head: &Head, node: Term) -> Vec<VariableId> {
     variables.into_iter().filter(|&variable| Term::Variable(variable) != node).collect()
 }
 
+/// Returns whether two atoms may match the same fact.
+fn may_overlap(one: &Atom, other: &Atom) -> bool {
+    let differ = |pair: (&Term, &Term)| matches!(pair, (Term::Constant(left), Term::Constant(right)) if left != right);
+    one.relation == other.relation && !one.terms.iter().zip(&other.terms).any(differ)
+}
+
 fn head(relation: RelationId, columns: &[VariableId], span: Span) -> Head {
     let terms = columns.iter().map(|&variable| HeadTerm::Expr(Expr::Variable(variable))).collect();
     Head { relation, destination: Destination::Here, terms, span }
@@ -251,7 +257,7 @@ impl Writer<'_> {
         let is_given =
             |id| program.relation(id).is_edb() || program.given_in_any_instance().any(|one| one == (id, When::Step(1)));
         let causes = || sources(&program.rules, vec![relation], |&read| program.is_event(read));
-        self.changes(relation) && (!program.is_event(relation) || causes().into_iter().any(is_given))
+        !program.relation(relation).observer && (!program.is_event(relation) || causes().into_iter().any(is_given))
     }
 
     /// Warns if a rule compares a relation with the history that records it.
@@ -259,7 +265,7 @@ impl Writer<'_> {
         let program = &*self.program;
         rule.negative.iter().filter(|negated| program.is_history(negated.relation)).find_map(|negated| {
             let recording = program.history_rules().filter(|recording| recording.head.relation == negated.relation);
-            let is_read = |recorded: &&Atom| rule.positive.iter().any(|atom| atom.relation == recorded.relation);
+            let is_read = |recorded: &&Atom| rule.positive.iter().any(|atom| may_overlap(atom, recorded));
             let recorded = recording
                 .flat_map(|one| &one.positive)
                 .filter(is_read)
