@@ -40,8 +40,12 @@ impl Why {
                     | (Claim::Lost(fact, _) | Claim::Instead(fact, _), _) => is_helper(fact.relation),
                     _ => false,
                 };
+                // The last atom of a hidden copy is its original. The event before it is already part of the explanation.
+                let is_copy =
+                    matches!(&reason.claim, Claim::Holds(fact, _) if program.original(fact.relation) != fact.relation);
                 match (seen.insert(part), is_hidden) {
                     (false, _) => {}
+                    (true, true) if is_copy => open.extend(reason.parts.last()),
                     (true, true) => open.extend(reason.parts.iter().rev()),
                     (true, false) => parts.push(part),
                 }
