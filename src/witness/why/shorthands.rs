@@ -31,15 +31,21 @@ impl Why {
                 let is_hidden = match (&reason.claim, reason.how) {
                     (_, How::Input(_)) => false,
                     (Claim::Holds(fact, _), How::Rule(_)) => {
-                        is_helper(fact.relation) && reason.how == self.reasons[at].how
+                        program.is_hidden(fact.relation)
+                            || is_helper(fact.relation) && reason.how == self.reasons[at].how
                     }
+                    (Claim::Fails(_, pattern, _), _) => program.is_hidden(pattern.relation),
                     (Claim::Absent(pattern, _), _) => is_helper(pattern.relation),
                     (Claim::Holds(fact, _) | Claim::Supplies { fact, .. } | Claim::Later(fact, ..), _)
                     | (Claim::Lost(fact, _) | Claim::Instead(fact, _), _) => is_helper(fact.relation),
                     _ => false,
                 };
+                // The last atom of a hidden copy is its original. The event before it is already part of the explanation.
+                let is_copy =
+                    matches!(&reason.claim, Claim::Holds(fact, _) if program.original(fact.relation) != fact.relation);
                 match (seen.insert(part), is_hidden) {
                     (false, _) => {}
+                    (true, true) if is_copy => open.extend(reason.parts.last()),
                     (true, true) => open.extend(reason.parts.iter().rev()),
                     (true, false) => parts.push(part),
                 }

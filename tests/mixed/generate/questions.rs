@@ -6,13 +6,15 @@ use crate::mixed::program::{
 };
 use rand::RngExt;
 
-fn unlocated(relation: RelationId, terms: Vec<Term>) -> Atom {
+pub(super) fn unlocated(relation: RelationId, terms: Vec<Term>) -> Atom {
     Atom { relation, location: Term::Node(NOWHERE), terms }
 }
 
 impl Generator {
     pub(super) fn add_questions(&mut self) {
-        let needs_property = self.has(Feature::History) || self.has(Feature::Reachable);
+        let needs_property = [Feature::History, Feature::Reachable, Feature::Snapshots, Feature::Helpers]
+            .iter()
+            .any(|&one| self.has(one));
         let properties = self.pick(if needs_property { &[1, 1, 2] } else { &[0, 0, 1, 1, 1, 2] });
         let outputs = if properties == 0 { self.pick(&[0, 1, 1, 2]) } else { self.pick(&[0, 0, 1, 2]) };
         for _ in 0..outputs {
@@ -54,12 +56,12 @@ impl Generator {
     }
 
     /// Returns `X`, `_` or a constant.
-    fn pattern(&mut self) -> Term {
+    pub(super) fn pattern(&mut self) -> Term {
         let constant = self.constant();
         self.pick(&[X, X, Term::Anonymous, constant])
     }
 
-    fn maybe_negated(&mut self, atom: Atom) -> Literal {
+    pub(super) fn maybe_negated(&mut self, atom: Atom) -> Literal {
         if self.chance(50) { Literal::Negated(atom) } else { Literal::Positive(atom) }
     }
 
@@ -70,7 +72,7 @@ impl Generator {
         self.maybe_negated(Atom { relation: CRASHED, location, terms: Vec::new() })
     }
 
-    fn history(&mut self) -> RelationId {
+    pub(super) fn history(&mut self) -> RelationId {
         let relation = self.relation("h", 1);
         self.program.relations[relation].storage = Storage::History;
         relation
@@ -140,6 +142,12 @@ impl Generator {
 
     /// Adds the relation that a property is about.
     fn add_subject(&mut self, reads_history: bool) -> RelationId {
+        if !reads_history && self.has(Feature::Helpers) && self.chance(90) {
+            return self.add_helper_subject();
+        }
+        if !reads_history && self.has(Feature::Snapshots) && self.chance(75) {
+            return self.add_snapshot_subject();
+        }
         let history = self.global.last().copied().filter(|_| reads_history);
         if let Some(history) = history.filter(|&id| self.program.relations[id].property.is_none() && self.chance(25)) {
             return history;
