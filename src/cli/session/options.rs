@@ -223,6 +223,7 @@ impl ProgramOptions {
             nodes: list(&reading.nodes),
             outputs: list(&self.compare),
             symbols: reading.symbols.clone(),
+            lasting: Vec::new(),
             order: reading.network,
             serial: reading.delivery.as_ref().map(|delivery| delivery == "one"),
             drift: reading.drift,

@@ -75,6 +75,9 @@ pub struct Options {
     pub outputs: Option<Vec<String>>,
     /// Additional symbols. Programs that are evaluated together need the same symbols.
     pub symbols: Vec<String>,
+    /// The inputs that count as having a static fact, because they have one in the instance that this one replaces. Otherwise
+    /// snapshots would read them as events in some instances only, and a proof about one reading would not cover the other.
+    pub lasting: Vec<String>,
     /// Replaces the declared order of deliveries (`--network`).
     pub order: Option<Order>,
     /// Whether all nodes receive at most one message in each step. Replaces the declaration (`--delivery`).
@@ -141,6 +144,9 @@ fn checked(
     let mut own = UserTypes::collect(trees, &constants, diagnostics);
     let mut drafts = Drafts::collect(trees, &constants, &mut own, diagnostics);
     let suggestions = &mut Suggestions::default();
+    for entry in &mut drafts.relations {
+        entry.static_fact |= options.lasting.iter().any(|name| name == entry.name);
+    }
     declarations::events(&mut drafts, suggestions, diagnostics);
     let mut environment = environment::read(&drafts, of_rules, suggestions, diagnostics);
     let (places, roles) = place_rules(&mut drafts, &mut environment, &constants, options, diagnostics);

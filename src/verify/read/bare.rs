@@ -34,8 +34,6 @@ pub struct Bare {
     kinds: String,
     /// The relations of the program, by name.
     relations: BTreeMap<String, Relation>,
-    /// The event relations that may also have static facts.
-    lasting: BTreeSet<String>,
     /// The nodes that rules, declarations, options or remaining facts name, as text. Every instance needs them.
     pub named: BTreeSet<String>,
 }
@@ -80,11 +78,11 @@ impl Bare {
             .chain(faulty)
             .map(|value| program.show_value(value))
             .collect();
-        let options = resolve::Options { nodes: None, ..options.clone() };
+        let lasting = program.premises.lasting.iter().map(|&id| program.relation(id).name.clone()).collect();
+        let options = resolve::Options { nodes: None, lasting, ..options.clone() };
         let needs_mark = program.spelling == Spelling::Hash && !trees.iter().any(Ast::marks_locations);
         let relations = program.relations.iter().map(|relation| (relation.name.clone(), relation.clone())).collect();
-        let lasting = program.premises.lasting.iter().map(|&id| program.relation(id).name.clone()).collect();
-        Bare { sources: loaded.sources.clone(), trees, options, needs_mark, kinds, relations, lasting, named }
+        Bare { sources: loaded.sources.clone(), trees, options, needs_mark, kinds, relations, named }
     }
 
     /// Returns the program with an instance that a user wrote. The text may only contain a network and facts of EDB
@@ -146,7 +144,7 @@ impl Bare {
                 };
                 Some(refuse(message).with(relation.span, "its facts are true in every step").help(help))
             }
-            (Kind::Event, None) if !self.lasting.contains(name) => {
+            (Kind::Event, None) if !self.options.lasting.contains(name) => {
                 let message =
                     format!("`{name}` is an event relation of the program, but this fact holds in every step");
                 let finding = refuse(message).with(relation.span, "its facts are true in single steps");

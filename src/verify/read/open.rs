@@ -52,7 +52,8 @@ impl Open {
             trees.push(parser::parse(&sources, file).0);
         }
         let nodes = self.program.nodes.iter().map(|&node| self.program.show_value(node)).collect();
-        let options = resolve::Options { nodes: Some(nodes), ..self.options.clone() };
+        let lasting = self.program.premises.lasting.iter().map(|&id| self.program.relation(id).name.clone()).collect();
+        let options = resolve::Options { nodes: Some(nodes), lasting, ..self.options.clone() };
         let (program, mut diagnostics) = resolve::resolve(&sources, &trees, &options);
         // Warnings about the program were reported when it was read.
         diagnostics.retain(Diagnostic::is_error);
