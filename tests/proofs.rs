@@ -7,6 +7,7 @@ mod certificates;
 mod examination;
 mod odd;
 mod programs;
+mod snapshots;
 mod values;
 
 use crate::seeds;

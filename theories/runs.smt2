@@ -173,6 +173,44 @@
 (assert (! (forall ((x Row) (t Time) (u Time)) (! (=> (and (r x t) (r x u)) (= t u))
   :pattern ((r x t) (r x u)))) :named events-happen-once))
 
+; ---- The snapshot at the position `now`. src/logic/runs/snapshots.rs explains why these axioms describe it.
+
+(declare-fun now () Int)
+(declare-fun next (Node Int) Int)           ; The first step of a node after a position.
+(declare-fun during (Node Int) Int)         ; The step whose events a snapshot shows.
+(declare-fun restarts (Node Int) Bool)      ; The node restarts after this step.
+(declare-fun shown (Row Int) Bool)
+(declare-fun is-monotonic () Bool)          ; No arrival can make a fact of the relation false within its step.
+(declare-fun is-disturbed (Node Int) Bool)  ; The run is fair, and the step receives something that can change the relation.
+
+(assert (! (forall ((n Node) (c Int)) (! (=> (node n) (and (= (next n c) (+ (cut n c) 1)) (step n (next n c))))
+  :pattern ((next n c)) :pattern ((cut n c)))) :named cuts-have-successors))
+
+(assert (! (forall ((n Node) (c Int))
+  (! (=> (node n) (or (and (= (during n c) (cut n c)) (>= (cut n c) 1) (not (restarts n (cut n c))))
+                      (and (= (during n c) (next n c)) (or (= (cut n c) 0) (restarts n (cut n c))))))
+  :pattern ((during n c)) :pattern ((cut n c)))) :named events-have-a-step))
+
+; Only for a counterexample to `never`.
+(assert (! (forall ((x Row) (t Time)) (! (=> (received x t) (and (<= t (cut (at x) now)) (<= (clock (at x) t) now)))
+  :pattern ((asked (received x t))))) :named later-steps-are-idle))
+
+; The rest is for a relation of which a snapshot reads some facts in one step, and others in the next.
+(assert (! (forall ((x Row) (c Int))
+  (! (=> (shown x c)
+         (or (exists ((t Int)) (and (ask (r x t)) (or (= t (during (at x) c)) (= t (next (at x) c)))))
+             (and (not is-monotonic) (node (at x)) (is-disturbed (at x) (next (at x) c)))))
+  :pattern ((asked (shown x c))))) :named shown-facts-hold))
+
+(assert (! (forall ((x Row) (c Int))
+  (! (=> (and (r x (next (at x) c)) (or is-monotonic (r x (during (at x) c))))
+         (or (shown x c) (is-disturbed (at x) (next (at x) c))))
+  :pattern ((absent (shown x c))) :pattern ((r x (next (at x) c))))) :named lasting-facts-are-shown))
+
+; For a relation that only grows.
+(assert (! (forall ((x Row) (c Int)) (! (=> (r x (during (at x) c)) (shown x c))
+  :pattern ((absent (shown x c))) :pattern ((r x (during (at x) c))))) :named growing-facts-are-shown))
+
 ; ---- Fair runs without faults. These axioms are true if `late` is any large enough number.
 
 (declare-fun late () Int)

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `translate`, `rules`, `sorts` | the program as predicates and clauses |
 //! | `axioms` | the axioms about one run |
+//! | `snapshots` | the steps in which observers read a relation |
 //! | `claims`, `parts` | what is to be proved, and the queries for it |
 //! | `safety` | `never` and lemmas, by induction on the position in the run |
 //! | `confluence` | two runs agree, relation by relation |
@@ -34,6 +35,7 @@ mod report;
 mod rules;
 mod safety;
 mod samples;
+mod snapshots;
 mod sorts;
 mod states;
 mod story;

@@ -34,7 +34,7 @@
 //! 5. Therefore the facts of the step, the carried facts and the sent messages correspond to each other.
 //!
 //! So a run is fair iff its image is. A fact is permanently true iff its image is. A `never` relation holds at some
-//! time in both runs or in neither. ∎
+//! time in both runs or in neither. Snapshots correspond too, because the idle steps that define them are steps of other runs. ∎
 //!
 //! **Rules that are ignored.** A rule matters only if an output, a declared property, a declared race or a possible
 //! runtime error depends on it. Bindings whose expressions have no value are also ignored. There, a rule fails with a

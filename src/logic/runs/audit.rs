@@ -15,7 +15,6 @@ pub use schemas::check_run;
 
 use super::claims::Prover;
 use super::instances::Generator;
-use super::rules::Rules;
 use super::trace::{MAX_ROUNDS, Trace, agree, facts_of};
 use super::{Limits, Task};
 use crate::terms::Theory;
@@ -66,10 +65,9 @@ pub fn cross_examine(task: Task<'_>, polarity: &Polarity, uses_axioms: bool, bud
     if !task.outcome && task.properties.iter().all(|&index| !task.program.properties[index].kind.is_eventual()) {
         conditions.retain(|(_, condition)| *condition != Condition::Finite);
     }
-    let mut examination =
-        Examination { work: 0, task, conditions, rules: prover.as_ref().map(|prover| &prover.rules), budget };
-    let generator = match examination.rules {
-        Some(rules) => Generator::with_rules(task.program, rules),
+    let mut examination = Examination { work: 0, task, conditions, prover: prover.as_ref(), budget };
+    let generator = match &prover {
+        Some(prover) => Generator::with_rules(task.program, &prover.rules),
         None => Generator::new(task.program),
     };
     let mut examined = 0;
@@ -135,7 +133,7 @@ struct Examination<'e> {
     task: Task<'e>,
     conditions: BTreeSet<(RelationId, Condition)>,
     /// The translation of the program, if the proof uses it.
-    rules: Option<&'e Rules>,
+    prover: Option<&'e Prover<'e>>,
     budget: &'e Budget,
     /// The number of rules and facts that the runs so far have evaluated.
     work: usize,
@@ -160,8 +158,8 @@ impl Examination<'_> {
         if let Some((id, condition)) = conditions.find(|(id, condition)| !condition.holds(instance, *id, traces)) {
             return Some(format!("it assumed that `{}` {}", instance.relation(*id).name, condition.describe()));
         }
-        let mistranslated = |rules| traces.iter().find_map(|trace| clauses::mistranslated(instance, rules, trace));
-        if let Some(what) = self.rules.and_then(mistranslated) {
+        let mistranslated = |prover| traces.iter().find_map(|trace| clauses::mistranslated(instance, prover, trace));
+        if let Some(what) = self.prover.and_then(mistranslated) {
             return Some(format!("it assumed that its axioms describe {what}"));
         }
         let mut properties = self.task.properties.iter().map(|&index| &instance.properties[index]);

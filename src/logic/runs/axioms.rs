@@ -9,6 +9,7 @@
 mod values;
 
 use super::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Structure, Summary, Time};
+use super::snapshots::ReadAt;
 use super::sorts::{overloaded, set_of};
 use crate::terms::{Axiom, Scope, Sort, Source, Term, Theory, Trigger};
 use dedalus::program::RuleKind;
@@ -29,6 +30,8 @@ pub struct Setting<'s> {
     pub theory: &'s Theory,
     /// Whether the runs are fair, and have no faults.
     pub is_fair: bool,
+    /// Whether all steps after [`now`] are idle.
+    pub is_cut_off: bool,
     /// Whether messages can be duplicated.
     pub duplicates: bool,
 }
@@ -40,6 +43,8 @@ pub struct Run<'s> {
     mark: &'static str,
     /// The predicates about which some formula says that a fact holds at some time.
     remembered: RefCell<BTreeSet<usize>>,
+    /// The local predicates that some formula reads in a snapshot.
+    observed: RefCell<BTreeSet<usize>>,
 }
 
 pub fn integer(name: &str) -> Term {
@@ -48,6 +53,11 @@ pub fn integer(name: &str) -> Term {
 
 pub fn late() -> Term {
     Term::apply("late", Vec::new(), Sort::Int)
+}
+
+/// The position of the first counterexample.
+pub fn now() -> Term {
+    Term::apply("now", Vec::new(), Sort::Int)
 }
 
 /// A body as a formula, with the triggers that bind its variables.
@@ -88,7 +98,7 @@ impl Reading {
 
 impl<'s> Run<'s> {
     pub fn new(setting: Setting<'s>, mark: &'static str) -> Self {
-        Run { setting, mark, remembered: RefCell::default() }
+        Run { setting, mark, remembered: RefCell::default(), observed: RefCell::default() }
     }
 
     /// Applies a function that belongs to a predicate.
@@ -99,7 +109,8 @@ impl<'s> Run<'s> {
 
     /// Applies `step`, `clock`, `cut` or another function of the whole run.
     pub fn global(&self, word: &str, arguments: impl Into<Vec<Term>>) -> Term {
-        let result = if ["clock", "cut", "only-relation"].contains(&word) { Sort::Int } else { Sort::Bool };
+        let result =
+            if ["clock", "cut", "next", "during", "only-relation"].contains(&word) { Sort::Int } else { Sort::Bool };
         let mark = if ["node", "moment", "between"].contains(&word) { "" } else { self.mark };
         Term::apply(format!("{word}{mark}"), arguments.into(), result)
     }
@@ -124,6 +135,44 @@ impl<'s> Run<'s> {
         self.function("ever", atom.predicate, atom.arguments.clone(), Sort::Bool)
     }
 
+    /// Returns the formula that the snapshot at a position shows a local fact.
+    pub fn shows(&self, atom: &Atom, position: &Term) -> Term {
+        let Setting { rules, structure, is_fair, .. } = self.setting;
+        let in_step = |word| self.holds(atom, &self.global(word, [atom.arguments[0].clone(), position.clone()]));
+        self.observed.borrow_mut().insert(atom.predicate);
+        match structure.read_at(rules, atom.predicate, is_fair) {
+            ReadAt::During => in_step("during"),
+            ReadAt::Next => in_step("next"),
+            ReadAt::Either => {
+                let arguments = atom.arguments.iter().chain([position]).cloned().collect();
+                self.function("shown", atom.predicate, arguments, Sort::Bool)
+            }
+        }
+    }
+
+    /// Returns the axioms about the snapshot at [`now`]. Formulas with [`Self::shows`] must exist by now.
+    fn of_snapshot(&self, cone: &BTreeSet<usize>) -> Vec<Axiom> {
+        let Setting { rules, structure, is_fair, .. } = self.setting;
+        let observed = self.observed.take();
+        let mut axioms = Vec::new();
+        for &predicate in cone {
+            let own = &rules.predicates[predicate];
+            let mut laws =
+                Vec::from_iter((self.setting.is_cut_off && own.arrival.is_some()).then_some("later-steps-are-idle"));
+            if observed.contains(&predicate) && structure.read_at(rules, predicate, is_fair) == ReadAt::Either {
+                laws.push(if structure.grows[predicate] {
+                    "growing-facts-are-shown"
+                } else {
+                    "lasting-facts-are-shown"
+                });
+                laws.extend((!structure.shows_joins(rules, predicate)).then_some("shown-facts-hold"));
+            }
+            let about = About { run: self, predicate, cancellation: 0, sets: None };
+            axioms.extend(self.schemas(&laws, &about, &format!(".{}", own.name)));
+        }
+        axioms
+    }
+
     /// Returns the formula that a node takes a step.
     pub fn is_step(&self, node: &Term, step: &Term) -> Term {
         let (is_node, is_counted) = (self.global("node", [node.clone()]), Term::integer(1).at_most(step.clone()));
@@ -142,9 +191,7 @@ impl<'s> Run<'s> {
         let ((context, time, moment), rules) = (at, self.setting.rules);
         let formula = |atom: &Atom| match (context, rules.predicates[atom.predicate].time) {
             (Time::Static, _) => self.ever(atom),
-            (Time::Global, Time::Local) => {
-                self.holds(atom, &self.global("cut", [atom.arguments[0].clone(), time.clone()]))
-            }
+            (Time::Global, Time::Local) => self.shows(atom, time),
             (Time::Local, Time::Global) => self.holds(atom, moment),
             _ => self.holds(atom, time),
         };
@@ -411,6 +458,8 @@ impl<'s> Run<'s> {
             "clocks-grow",
             "cuts-are-past",
             "cuts-are-latest",
+            "cuts-have-successors",
+            "events-have-a-step",
         ];
         let has_history =
             cone.iter().any(|&at| rules.predicates[at].time == Time::Global && rules.predicates[at].is_kept);
@@ -423,6 +472,7 @@ impl<'s> Run<'s> {
             self.schemas(&laws, &About { run: self, predicate: rules.node, cancellation: 0, sets: None }, "");
         axioms.extend((0..rules.assumptions.len()).flat_map(|number| self.of_assumption(number, cone)));
         axioms.extend(cone.iter().flat_map(|&predicate| self.of_predicate(predicate)));
+        axioms.extend(self.of_snapshot(cone));
         for predicate in self.remembered.take() {
             let (own, about) =
                 (&rules.predicates[predicate], About { run: self, predicate, cancellation: 0, sets: None });
@@ -501,6 +551,20 @@ impl About<'_, '_> {
         Term::any(received.into_iter().chain(clauses.map(|clause| run.derives(clause, row, time.first(), None))))
     }
 
+    /// Returns a formula that is true if the step after the counterexample differs from an idle one in this predicate.
+    fn is_disturbed(&self, node: &Term, step: &Term) -> Term {
+        let Setting { rules, structure, is_fair, .. } = self.run.setting;
+        let arrives = |source: usize| {
+            if rules.predicates[source].role == Role::Arbitrary {
+                return Term::truth(true);
+            }
+            let columns = rules.general(source, &format!("Arrival{source}_")).arguments.split_off(1);
+            let arguments = [node].into_iter().chain(&columns).chain([step]).cloned().collect();
+            self.run.function("received", source, arguments, Sort::Bool).asked(0).for_some(columns)
+        };
+        Term::any(structure.disturbances(rules, self.predicate, true).into_iter().filter(|_| is_fair).map(arrives))
+    }
+
     fn of_aggregate(&self, name: &str, arguments: Vec<Term>, result: Sort) -> Option<Term> {
         let ((summary, members, _), run) = (self.aggregate()?, self.run);
         let group = |arguments| run.function("group", self.predicate, arguments, self.sorts("Set").swap_remove(0));
@@ -544,7 +608,12 @@ impl Scope for About<'_, '_> {
             ("node" | "step" | "clock" | "cut" | "moment" | "between" | "takes-input" | "only-relation", _) => {
                 run.global(name, arguments)
             }
+            ("next" | "during", _) => run.global(name, arguments),
             ("late", _) => late(),
+            ("now", _) => now(),
+            ("restarts", _) => rules.restarts.map_or(Term::truth(false), |restarts| self.holds(restarts, &arguments)),
+            ("is-monotonic", _) => Term::truth(run.setting.structure.is_monotonic[predicate]),
+            ("is-disturbed", _) => self.is_disturbed(&arguments[0], &last),
             ("number", _) => Term::integer(predicate as i64),
             ("r" | "successor", _) => self.holds(predicate, &arguments),
             ("at", _) => arguments.swap_remove(0),

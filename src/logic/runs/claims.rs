@@ -2,7 +2,7 @@
 //!
 //! A query has the axioms about one or two runs, the claims that were proved before, and a counterexample to its own claim.
 
-use super::axioms::{NEGATED, Reading, Run, Setting, integer, late};
+use super::axioms::{NEGATED, Reading, Run, Setting, integer, late, now};
 use super::guess::Guess;
 use super::rules::{Atom, Literal, Role, Rules, Statement, Structure, Time};
 use super::samples::Doubts;
@@ -205,6 +205,7 @@ impl<'p> Prover<'p> {
             structure,
             theory: self.theory,
             is_fair,
+            is_cut_off: false,
             duplicates: self.task.program.has(Feature::Duplications),
         }
     }
@@ -242,7 +243,8 @@ impl<'p> Prover<'p> {
     /// Returns the axioms that have no model if a claim is true.
     pub fn query(&self, claim: usize, hypotheses: &[usize], extent: Extent) -> Vec<Axiom> {
         let own = &self.entries[claim].claim;
-        let setting = self.setting((&self.rules, &self.structure), own.is_fair());
+        let is_cut_off = matches!(own, Claim::Snapshots(PropertyKind::Never, _));
+        let setting = Setting { is_cut_off, ..self.setting((&self.rules, &self.structure), own.is_fair()) };
         let marks: &[_] = if matches!(own, Claim::Ever(_) | Claim::Late(_)) { &["", "@2"] } else { &[""] };
         let runs: Vec<Run<'_>> = marks.iter().map(|mark| Run::new(setting, mark)).collect();
         let (mut axioms, near) = (counterexample(own, &runs), self.structure.cone(own.predicates()));
@@ -293,11 +295,6 @@ pub fn complete(mut axioms: Vec<Axiom>, runs: &[Run<'_>], cone: &BTreeSet<usize>
     axioms.extend(runs[0].setting.is_fair.then(|| Axiom::fact("late-is-large", Term::integer(2).less(late()))));
     axioms.extend(runs[0].values(&axioms));
     axioms
-}
-
-/// The position of the first counterexample.
-fn now() -> Term {
-    Term::apply("now", Vec::new(), Sort::Int)
 }
 
 /// Returns the position in the run at which an atom holds at a time.
@@ -438,11 +435,10 @@ fn counterexample(claim: &Claim, runs: &[Run<'_>]) -> Vec<Axiom> {
 
 /// Returns the formulas by which the snapshot at `now` contradicts a property, and adds the axioms about this snapshot.
 fn snapshot(run: &Run<'_>, kind: PropertyKind, atom: &Atom, axioms: &mut Vec<Axiom>) -> Vec<Term> {
-    let (rules, node) = (run.setting.rules, Term::variable("N_", run.setting.rules.node_sort()));
+    let node = Term::variable("N_", run.setting.rules.node_sort());
     let (is_node, cut) = (run.global("node", [node.clone()]), run.global("cut", [node.clone(), now()]));
-    // A run that violates `finally` does so in infinitely many snapshots. With history, there are snapshots from the start.
-    let has_history = rules.has_history;
-    let first = if kind == PropertyKind::Never { Term::integer((!has_history).into()) } else { late() };
+    // A run that violates `finally` does so in infinitely many snapshots.
+    let first = if kind == PropertyKind::Never { Term::integer(0) } else { late() };
     for (name, trigger, cost) in [
         ("snapshots-have-steps", &cut, 0),
         ("snapshots-have-all-nodes", &is_node, if kind.is_eventual() { 0 } else { 4 }),

@@ -17,7 +17,7 @@ pub enum Time {
     Static,
     /// The step of the node in the first column.
     Local,
-    /// The position in the run. In a clause for such a predicate, local atoms are about the latest step of their node.
+    /// The position in the run. In a clause for such a predicate, local atoms are about a snapshot ([`super::snapshots`]).
     Global,
 }
 
@@ -81,6 +81,8 @@ pub struct Predicate {
     pub is_projection: bool,
     /// Whether it has what is merged into a relation. One message can have several such facts.
     pub is_part: bool,
+    /// Whether snapshots read it like an event relation.
+    pub is_event: bool,
 }
 
 impl Predicate {
@@ -191,8 +193,6 @@ pub struct Rules {
     /// The classes whose values are numbers, and those that have tuples or sets.
     pub numbers: BTreeSet<usize>,
     pub compounds: BTreeSet<usize>,
-    /// Whether there are snapshots before all nodes have taken a step.
-    pub has_history: bool,
     /// The predicates for `node` and `step`.
     pub node: usize,
     pub step: usize,
@@ -263,6 +263,7 @@ impl Rules {
             is_endless: false,
             is_projection: false,
             is_part: false,
+            is_event: false,
         });
         self.predicates.len() - 1
     }
@@ -369,6 +370,8 @@ pub struct Structure {
     pub is_common: Vec<bool>,
     /// Whether each run has finitely many different facts of it.
     pub is_finite: Vec<bool>,
+    /// Whether a step has all its facts that the idle step from the same state has.
+    pub is_monotonic: Vec<bool>,
 }
 
 impl Structure {
@@ -421,7 +424,23 @@ impl Structure {
         let is_bounded = |at: usize| !predicates[at].is_endless && predicates[at].time != Time::Global;
         let is_finite = closed(&is_bounded, &|finite, edge| finite[edge.1]);
         let within_step = components(&[RuleKind::Deductive]).1;
-        Structure { reads, components: all, component, within_step, grows, is_carried, is_common, is_finite }
+        let ignores_arrivals =
+            closed(&is_given, &|ignores, (_, read, kind, _)| kind != RuleKind::Deductive || ignores[read]);
+        let is_known = |at: usize| predicates[at].role != Role::Arbitrary;
+        let is_monotonic = closed(&is_known, &|monotonic, (_, read, kind, is_positive)| {
+            kind != RuleKind::Deductive || ignores_arrivals[read] || is_positive && monotonic[read]
+        });
+        Structure {
+            reads,
+            components: all,
+            component,
+            within_step,
+            grows,
+            is_carried,
+            is_common,
+            is_finite,
+            is_monotonic,
+        }
     }
 
     /// Returns some predicates, and all that they depend on.

@@ -6,7 +6,7 @@
 
 use super::claims::{Claim, Evidence, Lemma, Prover};
 use super::guess::guesses;
-use super::rules::{Literal, Role, Time};
+use super::rules::{Literal, Time};
 use super::samples::Samples;
 use crate::refute::{Effort, Refutation};
 use crate::terms::Source;
@@ -153,7 +153,7 @@ impl Prover<'_> {
             Literal::Positive(atom) => {
                 let own = &self.rules.predicates[atom.predicate];
                 let stays = own.time == Time::Static || self.structure.grows[atom.predicate];
-                own.has_first_step() && own.role != Role::BuiltIn("step") && (stays || !is_exact)
+                own.has_first_step() && (stays || !is_exact)
             }
             Literal::Negative(atom) => self.rules.predicates[atom.predicate].time == Time::Static,
             _ => true,

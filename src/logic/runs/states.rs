@@ -4,6 +4,10 @@
 //! its clauses derive the state after this step. A state has the aspects of [`Aspect`]. The system may keep a message in flight
 //! that a run has delivered, lost or cancelled. That only adds steps, because no step needs a message to be absent.
 //!
+//! **Snapshots.** Each state also derives the next idle step of all nodes, from what they keep. What else a snapshot depends on
+//! is left open, and changes only when the node takes a step: the events of its next step, whether it has just started, and which
+//! facts an arrival has changed. The real snapshot results from one of these choices, and the goal must hold for all of them.
+//!
 //! **The invariant** is a set of candidates, each of which forbids one or two atoms. The search starts with the goal. For each
 //! counterexample to induction, it adds the most general candidate that excludes the state and that no sample refutes. If
 //! there is none, it drops the candidate that has failed. At the end, each part holds in the first state, and after each step

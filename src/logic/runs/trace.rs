@@ -31,7 +31,7 @@ pub type Located<'t> = BTreeSet<(NodeId, &'t Fact)>;
 #[derive(Default)]
 pub struct Trace {
     pub steps: Vec<StepRecord>,
-    /// The snapshot after each step, if there is one and the program has properties.
+    /// The initial snapshot and the one after each step, if the program has properties.
     pub snapshots: Vec<Option<BTreeSet<Fact>>>,
     /// The index from which the steps can repeat forever. The run is then fair.
     pub cycle: Option<usize>,
@@ -55,6 +55,7 @@ impl Trace {
     ) -> Option<Trace> {
         let mut simulation = Simulation::remembering(program, &Budget { max_facts: MAX_FACTS, ..budget.clone() });
         let mut trace = Trace::default();
+        trace.observe(&mut simulation)?;
         while trace.steps.len() < RANDOM_STEPS * program.nodes.len() && trace.work < max_work / 2 {
             let node = NodeId(random.random_range(..program.nodes.len() as u32));
             let step = random_step(&mut simulation, node, haste, random);
@@ -93,11 +94,13 @@ impl Trace {
         let record = simulation.deliver(step).ok()?;
         self.work += program.rules.len() + record.derived.len();
         self.steps.push(record);
-        self.snapshots.push(if program.properties.is_empty() {
-            None
-        } else {
-            simulation.whole_snapshot(false).ok()?
-        });
+        self.observe(simulation)
+    }
+
+    fn observe(&mut self, simulation: &mut Simulation<'_>) -> Option<()> {
+        let is_read = !simulation.program().properties.is_empty();
+        // A snapshot is undefined only if a rule fails.
+        self.snapshots.push(if is_read { Some(simulation.whole_snapshot(false).ok()??) } else { None });
         Some(())
     }
 

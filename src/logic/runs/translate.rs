@@ -6,7 +6,6 @@
 //! - With restarts, an arbitrary predicate says after which steps a node restarts. Clauses with `@next` negate it, unless their
 //!   relation is durable, and the facts of the first step hold again.
 //! - A `may` rule keeps those literals that are the same in the idle step and in the step that takes the input.
-//! - With history, observers see nodes that took no step, with only their given facts. A rule that could tell is left unread.
 //! - If a rule uses a value that the axioms do not describe, its relation is arbitrary.
 
 mod body;
@@ -18,7 +17,7 @@ use crate::terms::{Sort, Term};
 pub use body::compare;
 use body::{Body, Unread};
 use dedalus::lattice::Lattice;
-use dedalus::program::{Feature, Kind, Program, RelationId, Rule, RuleKind, When};
+use dedalus::program::{Feature, Kind, Program, RelationId, Rule, RuleKind, Visibility, When};
 pub use premises::roles;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,7 +25,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub fn translate(program: &Program) -> Rules {
     let mut translator = Translator {
         program,
-        rules: Rules { has_history: !program.environment.history.is_empty(), ..Rules::default() },
+        visibility: program.visibility(),
+        rules: Rules::default(),
         classes: Classes::new(),
         parts: BTreeMap::new(),
         projections: BTreeMap::new(),
@@ -52,6 +52,7 @@ type Projection = (usize, Vec<Option<u32>>, Time, bool);
 
 struct Translator<'p> {
     program: &'p Program,
+    visibility: Vec<Visibility>,
     rules: Rules,
     classes: Classes,
     /// For each relation that merges, the predicate of its parts, and whether these are elements.
@@ -95,6 +96,7 @@ impl Translator<'_> {
             let predicate = &mut self.rules.predicates[number];
             predicate.relation = (!program.helpers.contains(&id)).then_some(id);
             predicate.is_kept = program.is_history(id);
+            predicate.is_event = program.is_event(id);
             predicate.ends = role == Role::Input && time == Time::Local && !program.premises.lasting.contains(&id);
         }
         self.rules.node = self.add("node", Time::Static, false, Role::BuiltIn("node"), vec![NODES]);

@@ -386,7 +386,7 @@ impl Possible<'_, '_, '_> {
         }
         for atom in &rule.negative {
             let Some(found) = self.some_row_matches(atom, node, binding)? else { return Ok(false) };
-            // A snapshot contains no facts of a node before its first step, not even those that hold at every step.
+            // For `finally`, a snapshot contains no facts of a crashed node, not even those that hold at every step.
             let always = node.is_some() && self.fixed[atom.relation.0 as usize];
             if found && (self.exact || always) {
                 return Ok(false);

@@ -5,7 +5,9 @@
 //! of each relation must give the facts of the run. Terms are evaluated as the solver reads them. What cannot be evaluated,
 //! such as a predicate about which the axioms know nothing, is `None`, and whatever reads it is not compared.
 
-use crate::runs::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Summary, Time};
+use crate::runs::claims::Prover;
+use crate::runs::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Structure, Summary, Time};
+use crate::runs::snapshots::ReadAt;
 use crate::runs::trace::{Trace, facts_of};
 use crate::terms::{Head, Operator, Term};
 use dedalus::function::members;
@@ -23,11 +25,14 @@ type Rows = BTreeSet<Vec<Value>>;
 type Binding = Vec<(Term, Value)>;
 
 /// Returns the name of what the translation describes wrongly, if the run shows such a mistake.
-pub fn mistranslated(program: &Program, rules: &Rules, trace: &Trace) -> Option<String> {
+pub fn mistranslated(program: &Program, prover: &Prover<'_>, trace: &Trace) -> Option<String> {
+    let rules = &prover.rules;
     let mut model = Model { program, rules, trace, known: BTreeMap::new() };
     for at in 0..trace.steps.len().min(MAX_STEPS) {
         let is_wrong = |&predicate: &usize| {
-            model.has_right_facts(predicate, at) == Some(false) || model.sends_right_facts(predicate, at) == Some(false)
+            model.has_right_facts(predicate, at) == Some(false)
+                || model.sends_right_facts(predicate, at) == Some(false)
+                || model.shows_right_facts(&prover.structure, predicate, at) == Some(false)
         };
         if let Some(predicate) = (0..program.relations.len()).find(is_wrong) {
             return Some(format!("`{}`", program.relations[predicate].name));
@@ -87,8 +92,35 @@ impl Model<'_> {
         Some(if arrival == Arrival::Message { sent == derived } else { sent.is_subset(&derived) })
     }
 
-    /// Returns the columns of a fact as its predicate has them. Observers have their location among the values already, and
-    /// shared relations have none.
+    /// Compares the snapshot before a step with this step, unless it is disturbed, and with the node's previous one.
+    fn shows_right_facts(&self, structure: &Structure, predicate: usize, at: usize) -> Option<bool> {
+        let record = &self.trace.steps[at];
+        (self.is_listed(predicate) && self.rules.predicates[predicate].time == Time::Local).then_some(())?;
+        let mut shown = self.shown(predicate, at)?;
+        shown.retain(|row| row[0] == self.program.node_value(record.node));
+        let is_idle = record.delivered.is_empty() && record.input.is_none();
+        (is_idle || structure.disturbances(self.rules, predicate, false).is_empty()).then_some(())?;
+        let goes_on = |&latest: &usize| !self.trace.steps[latest].faults.contains(&Fault::Restart);
+        let during = self.listed(predicate, self.trace.latest(record.node, at).filter(goes_on).unwrap_or(at))?;
+        let next = self.listed(predicate, at)?;
+        Some(match structure.read_at(self.rules, predicate, false) {
+            ReadAt::During => shown == during,
+            ReadAt::Next => shown == next,
+            ReadAt::Either => {
+                next.difference(&shown).all(|row| !structure.is_monotonic[predicate] && !during.contains(row))
+                    && (structure.shows_joins(self.rules, predicate) || shown.is_subset(&(&during | &next)))
+            }
+        })
+    }
+
+    /// Returns the facts of a relation in the snapshot after some number of steps.
+    fn shown(&self, predicate: usize, steps: usize) -> Option<Rows> {
+        let facts = self.trace.snapshots[steps].as_ref()?.iter().filter(|fact| fact.relation.0 as usize == predicate);
+        let width = self.rules.predicates[predicate].sorts.len();
+        Some(facts.map(|fact| fact.values[fact.values.len() - width..].to_vec()).collect())
+    }
+
+    /// Returns the columns of a fact as its predicate has them. Shared relations have no location.
     fn row(&self, node: NodeId, fact: &Fact) -> Vec<Value> {
         let all = [&[self.program.node_value(node)], &fact.values[..]].concat();
         all[all.len() - self.rules.predicates[fact.relation.0 as usize].sorts.len()..].to_vec()
@@ -100,9 +132,7 @@ impl Model<'_> {
         let record = &self.trace.steps[at];
         let row = |fact| self.row(record.node, fact);
         Some(match self.rules.predicates[predicate].time {
-            Time::Global => {
-                self.trace.snapshots[at].as_ref()?.iter().filter(|fact| fact.relation == relation).map(row).collect()
-            }
+            Time::Global => self.shown(predicate, at + 1)?,
             Time::Local | Time::Static => facts_of(record, relation).map(row).collect(),
         })
     }
@@ -238,13 +268,10 @@ impl Model<'_> {
         match (context, self.rules.predicates[predicate].time) {
             (Time::Static, Time::Local | Time::Global) => None,
             (Time::Local, Time::Global) => self.rows(predicate, at.checked_sub(1)?),
-            (Time::Global, Time::Local) => {
-                let mut rows = Rows::new();
-                for latest in self.program.node_ids().filter_map(|node| self.trace.latest(node, at + 1)) {
-                    rows.extend(self.rows(predicate, latest)?.iter().cloned());
-                }
-                Some(Rc::new(rows))
+            (Time::Global, Time::Local) if self.rules.predicates[predicate].is_projection => {
+                self.derived(self.rules.clauses_of(predicate).next()?, Time::Global, at).map(Rc::new)
             }
+            (Time::Global, Time::Local) => self.shown(predicate, at + 1).map(Rc::new),
             _ => self.rows(predicate, at),
         }
     }

@@ -2,7 +2,7 @@
 
 use super::MAX_RUN_WORK;
 use crate::refute::{Effort, Refuted};
-use crate::runs::axioms::{Run, integer, late};
+use crate::runs::axioms::{Run, Setting, integer, late, now};
 use crate::runs::claims::{Prover, complete};
 use crate::runs::rules::{Atom, Role, Time};
 use crate::runs::sorts::overloaded;
@@ -27,7 +27,9 @@ fn simulate(program: &Program, random: &mut ChaCha8Rng, budget: &Budget) -> Opti
     let rests = trace.repeated().is_some_and(|steps| steps.len() == program.nodes.len() && steps.iter().all(is_idle));
     if !(rests && covers_fair_runs(program) && program.environment.inputs.is_empty() && random.random_bool(0.5)) {
         trace.cycle = None;
-        trace.steps.truncate(RANDOM_STEPS * program.nodes.len());
+        let most = RANDOM_STEPS * program.nodes.len();
+        // Only the last snapshot is checked, so some runs must end early.
+        trace.steps.truncate(if random.random_bool(0.25) { random.random_range(..=most) } else { most });
     }
     Some(trace)
 }
@@ -76,11 +78,12 @@ impl Writer<'_> {
         let (own, time) = (&self.prover.rules.predicates[id.0 as usize], integer("Time_"));
         let (general, number) = (self.prover.rules.general(id.0 as usize, "X_"), |at: usize| Term::integer(at as i64));
         let (mut covered, mut cases) = (Vec::new(), Vec::new());
-        for (at, (record, snapshot)) in trace.steps.iter().zip(&trace.snapshots).enumerate() {
+        for (at, (record, snapshot)) in trace.steps.iter().zip(&trace.snapshots[1..]).enumerate() {
             let (node, step) = (self.node(record.node), number(record.step as usize));
             let is_last = trace.cycle.is_some() && trace.steps[at + 1..].iter().all(|later| later.node != record.node);
             let (facts, when, now) = match (own.time, snapshot) {
                 (Time::Global, None) => continue,
+                (Time::Global, _) if !self.prover.task.program.is_history(id) => continue,
                 (Time::Global, Some(facts)) => (facts, time.clone().equals(number(at + 1)), number(at + 1)),
                 (Time::Local, _) if is_last => (&record.derived, step.clone().at_most(time.clone()), step),
                 (Time::Local, _) => (&record.derived, step.clone().equals(time.clone()), step),
@@ -98,6 +101,20 @@ impl Writer<'_> {
         let holds = self.run.holds(&general, &time);
         let exactly = Term::all([holds.clone().implies(listed.clone()), listed.implies(holds.clone())]);
         Axiom::new(format!("run.{}", own.name), vec![Trigger::Mentioned(holds)], covered, exactly)
+    }
+
+    /// Returns the axiom that the snapshot at `now` has exactly these facts of a relation, and adds them to `roots`.
+    fn shown(&mut self, id: RelationId, facts: &BTreeSet<Fact>, roots: &mut Vec<Term>) -> Axiom {
+        let run = self.run;
+        let own = &self.prover.rules.predicates[id.0 as usize];
+        let shows =
+            |atom: &Atom| if own.time == Time::Local { run.shows(atom, &now()) } else { run.holds(atom, &now()) };
+        let atoms: Vec<Atom> =
+            facts.iter().filter(|fact| fact.relation == id).map(|fact| self.atom(None, fact)).collect();
+        roots.extend(atoms.iter().map(|atom| shows(atom).asked(0)));
+        let general = self.prover.rules.general(id.0 as usize, "X_");
+        let listed = Term::any(atoms.iter().map(|atom| Term::equal_rows(&general.arguments, &atom.arguments)));
+        Axiom::new(format!("snapshot.{}", own.name), vec![Trigger::Present(shows(&general))], shows(&general), listed)
     }
 
     fn axioms(mut self, trace: &Trace) -> Vec<Axiom> {
@@ -118,7 +135,16 @@ impl Writer<'_> {
             !is_special && own.classes.iter().all(|class| !rules.compounds.contains(class))
         };
         let relations = (0..program.relations.len() as u32).map(RelationId).filter(is_stated);
-        let mut axioms: Vec<Axiom> = relations.map(|id| self.relation(id, trace, &mut roots)).collect();
+        let mut axioms: Vec<Axiom> = relations.clone().map(|id| self.relation(id, trace, &mut roots)).collect();
+        if let Some(facts) = &trace.snapshots[trace.steps.len()] {
+            axioms.extend(relations.map(|id| self.shown(id, facts, &mut roots)));
+        }
+        roots.extend([now().equals(Term::integer(trace.steps.len() as i64)), run.global("moment", [now()])]);
+        for id in program.node_ids() {
+            let node = self.node(id);
+            let steps = Term::integer(trace.steps_of(id).count() as i64);
+            roots.extend([run.global("node", [node.clone()]), run.global("cut", [node, now()]).equals(steps)]);
+        }
         for (at, record) in (1..).zip(&trace.steps) {
             let (node, step) = (self.node(record.node), Term::integer(record.step as i64));
             roots.extend([
@@ -157,7 +183,8 @@ pub fn check_run(task: Task<'_>, seed: u64, work: u64) -> Option<Result<(), Stri
     afresh(|| {
         let theory = Theory::read(task.theory);
         let mut prover = Prover::new(task, &theory, Limits { work, ..Limits::FIRST }, &budget);
-        let runs = [Run::new(prover.setting((&prover.rules, &prover.structure), trace.cycle.is_some()), "")];
+        let setting = prover.setting((&prover.rules, &prover.structure), trace.cycle.is_some());
+        let runs = [Run::new(Setting { is_cut_off: !setting.is_fair, ..setting }, "")];
         let all: BTreeSet<usize> = (0..prover.rules.predicates.len()).collect();
         all.iter()
             .filter(|&&at| prover.rules.predicates[at].relation.is_some())

@@ -3,6 +3,7 @@
 use crate::runs::guess::{Guess, Mode};
 use crate::runs::rules::{Arrival, Assumption, Atom, Clause, Literal, Role, Rules, Statement, Structure, Time};
 use crate::runs::samples::Aspect;
+use crate::runs::snapshots::ReadAt;
 use crate::terms::Term;
 use dedalus::program::{Program, RuleKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,7 +18,7 @@ pub struct System {
     pub rules: Rules,
     /// The node that takes the step.
     pub actor: Term,
-    /// The three versions of each aspect of a predicate. An observer has versions too.
+    /// The three versions of each aspect of a predicate.
     versions: BTreeMap<(Aspect, usize), [usize; 3]>,
     /// The aspects that candidates can read.
     readable: BTreeSet<(Aspect, usize)>,
@@ -25,7 +26,14 @@ pub struct System {
     received: BTreeMap<usize, usize>,
     /// The predicate that has only some columns of another one.
     projections: BTreeMap<(usize, Vec<usize>), usize>,
-    goal: usize,
+    /// The versions of the facts of a predicate in the next idle step of each node.
+    idle: BTreeMap<usize, [usize; 3]>,
+    /// The versions of the facts of a predicate in the snapshot.
+    shown: BTreeMap<usize, [usize; 3]>,
+    /// The versions of the nodes that have just started or restarted.
+    starting: [usize; 3],
+    /// The versions of the forbidden facts.
+    goal: [usize; 3],
 }
 
 fn positive(predicate: usize, row: &[Term]) -> Literal {
@@ -42,15 +50,26 @@ impl System {
         let cone = structure.cone(crate::runs::claims::assumed(old).chain([goal]));
         let is_beyond = |&at: &usize| {
             let own = &old.predicates[at];
-            own.is_part || own.time == Time::Global && (old.has_history || own.role == Role::Arbitrary)
+            own.is_part || own.time == Time::Global && (own.is_kept || own.role == Role::Arbitrary)
         };
         if cone.iter().any(is_beyond) || old.predicates[goal].time == Time::Static {
             return None;
         }
         let (actor, rules) =
             (Term::apply("actor", Vec::new(), old.node_sort()), Rules { clauses: Vec::new(), ..old.clone() });
-        let (versions, readable, received, projections) = Default::default();
-        let mut system = System { rules, actor, versions, readable, received, projections, goal };
+        let (versions, readable, received, projections, idle, shown) = Default::default();
+        let mut system = System {
+            rules,
+            actor,
+            versions,
+            readable,
+            received,
+            projections,
+            idle,
+            shown,
+            starting: [0; 3],
+            goal: [0; 3],
+        };
         for own in &mut system.rules.predicates {
             (own.time, own.is_kept, own.arrival, own.cancellations) = (Time::Static, false, None, Vec::new());
         }
@@ -58,7 +77,7 @@ impl System {
         for &at in &cone {
             match old.predicates[at].time {
                 Time::Local => system.add_step(old, at, duplicates),
-                Time::Global => _ = system.observed(old, at),
+                Time::Global => {}
                 Time::Static if old.predicates[at].role == Role::Input => {
                     system.versions.insert((Aspect::Given, at), [at; 3]);
                     system.readable.insert((Aspect::Given, at));
@@ -69,7 +88,9 @@ impl System {
                     .extend(old.clauses_of(at).map(|clause| mapped(clause, |at| *events.get(&at).unwrap_or(&at)))),
             }
         }
-        system.observed(old, goal);
+        system.starting = system.unknown("starting", old.node);
+        let is_local = old.predicates[goal].time == Time::Local;
+        system.goal = if is_local { system.latest(goal) } else { system.shown(old, structure, goal) };
         system.add_assumptions(old, &events);
         Some(system)
     }
@@ -107,8 +128,7 @@ impl System {
     /// Adds an aspect of a predicate to states.
     fn aspect(&mut self, aspect: Aspect, of: usize) -> [usize; 3] {
         let word = format!("{aspect:?}").to_lowercase();
-        let versions = [("", Role::Input), (".after", Role::Derived), (".start", Role::Derived)]
-            .map(|(mark, role)| self.copy(&format!("{word}{mark}"), of, role));
+        let versions = self.copies(&word, of, [Role::Input, Role::Derived, Role::Derived]);
         self.versions.insert((aspect, of), versions);
         self.readable.extend(self.rules.predicates[of].relation.is_some().then_some((aspect, of)));
         versions
@@ -184,29 +204,90 @@ impl System {
         self.derive(is_twice, vec![positive(sent, &row), positive(doubling, &row)]);
     }
 
-    /// Returns the versions of what observers see of a predicate.
-    fn observed(&mut self, old: &Rules, at: usize) -> [usize; 3] {
-        let (own, row) = (&old.predicates[at], self.row(at));
-        if let Some(&versions) =
-            self.versions.get(&(Aspect::Latest, at)).or((own.time == Time::Static).then_some(&[at; 3]))
-        {
-            return versions;
-        }
+    /// Adds three versions of a predicate.
+    fn copies(&mut self, word: &str, of: usize, roles: [Role; 3]) -> [usize; 3] {
+        [BEFORE, AFTER, START].map(|at| self.copy(&format!("{word}{}", ["", ".after", ".start"][at]), of, roles[at]))
+    }
+
+    /// Adds the versions of arbitrary facts, which change only at the actor.
+    fn unknown(&mut self, word: &str, of: usize) -> [usize; 3] {
+        let versions @ [before, after, _] = self.copies(word, of, [Role::Input, Role::Derived, Role::Input]);
+        let new = self.copy(&format!("{word}.new"), of, Role::Input);
+        let row = self.row(of);
+        self.derive(after, vec![positive(new, &row), self.acts(&row, true)]);
+        self.derive(after, vec![positive(before, &row), self.acts(&row, false)]);
+        versions
+    }
+
+    /// Adds the facts of a local predicate in the latest step of each node to states.
+    fn latest(&mut self, at: usize) -> [usize; 3] {
         let versions @ [before, after, _] = self.aspect(Aspect::Latest, at);
-        if own.time == Time::Local {
-            self.derive(after, vec![positive(at, &row)]);
-            self.derive(after, vec![positive(before, &row), self.acts(&row, false)]);
+        let row = self.row(at);
+        self.derive(after, vec![positive(at, &row)]);
+        self.derive(after, vec![positive(before, &row), self.acts(&row, false)]);
+        versions
+    }
+
+    /// Gives the `image` of a predicate its aggregate or its deductive clauses, over the images of what it reads.
+    fn deduce(&mut self, old: &Rules, at: usize, image: &dyn Fn(&mut Self, usize) -> [usize; 3]) {
+        for (version, head) in image(self, at).into_iter().enumerate() {
+            if let Role::Aggregate(summary, members) = old.predicates[at].role {
+                self.rules.predicates[head].role = Role::Aggregate(summary, image(self, members)[version]);
+            }
+        }
+        // The facts of the first step are kept from the start.
+        for clause in old.clauses_of(at).filter(|clause| clause.kind == RuleKind::Deductive && clause.step != Some(1)) {
+            let is_due = clause.step.map(|_| self.unknown("due", old.node));
+            for version in [BEFORE, AFTER, START] {
+                let mut clause = mapped(clause, |read| image(self, read)[version]);
+                clause.body.extend(is_due.map(|is_due| positive(is_due[version], clause.place.as_slice())));
+                self.rules.clauses.push(Clause { step: None, ..clause });
+            }
+        }
+    }
+
+    /// Returns the versions of a predicate in the next idle step of each node.
+    fn idle(&mut self, old: &Rules, at: usize) -> [usize; 3] {
+        let own = &old.predicates[at];
+        if let Some(&versions) = self.idle.get(&at).or((own.time == Time::Static).then_some(&[at; 3])) {
             return versions;
         }
-        self.readable.remove(&(Aspect::Latest, at));
-        for (version, head) in versions.into_iter().enumerate() {
-            self.rules.predicates[head].role = match own.role {
-                Role::Aggregate(summary, members) => Role::Aggregate(summary, self.observed(old, members)[version]),
-                role => role,
+        let is_unknown = matches!(own.role, Role::Input | Role::Arbitrary);
+        let versions = if is_unknown { self.unknown("idle", at) } else { self.copies("idle", at, [Role::Derived; 3]) };
+        self.idle.insert(at, versions);
+        for (kept, head) in self.versions.get(&(Aspect::Kept, at)).copied().into_iter().flatten().zip(versions) {
+            self.derive(head, vec![positive(kept, &self.row(at))]);
+        }
+        self.deduce(old, at, &|system, read| system.idle(old, read));
+        versions
+    }
+
+    /// Returns the versions of a predicate in the snapshot.
+    fn shown(&mut self, old: &Rules, structure: &Structure, at: usize) -> [usize; 3] {
+        let own = &old.predicates[at];
+        let read_at = structure.read_at(old, at, false);
+        if own.time == Time::Static || own.time == Time::Local && read_at == ReadAt::Next {
+            return self.idle(old, at);
+        } else if let Some(&versions) = self.shown.get(&at) {
+            return versions;
+        }
+        let role = if own.role == Role::Arbitrary { own.role } else { Role::Derived };
+        let versions = self.copies("shown", at, [role; 3]);
+        self.shown.insert(at, versions);
+        if own.time == Time::Global {
+            self.deduce(old, at, &|system, read| system.shown(old, structure, read));
+        } else if own.role != Role::Arbitrary {
+            let row = self.row(at);
+            let latest = self.latest(at);
+            let idle = self.idle(old, at);
+            let (reads_idle, key) = match read_at {
+                ReadAt::During => (self.starting, &row[..1]),
+                ReadAt::Next | ReadAt::Either => (self.unknown("unchanged", at), &row[..]),
             };
-            for clause in old.clauses_of(at) {
-                let clause = mapped(clause, |read| self.observed(old, read)[version]);
-                self.rules.clauses.push(clause);
+            self.derive(versions[START], vec![positive(idle[START], &row)]);
+            for (version, head) in versions.into_iter().enumerate().take(START) {
+                self.derive(head, vec![positive(idle[version], &row), positive(reads_idle[version], key)]);
+                self.derive(head, vec![positive(latest[version], &row), negative(reads_idle[version], key)]);
             }
         }
         versions
@@ -215,7 +296,12 @@ impl System {
     /// Rewrites the assumptions. They keep their numbers, and further ones follow.
     fn add_assumptions(&mut self, old: &Rules, events: &BTreeMap<usize, usize>) {
         for (&event, &ever) in events {
-            self.forbid(Assumption::Steps, vec![positive(event, &self.row(event)), negative(ever, &self.row(event))]);
+            for given in self.idle.get(&event).copied().into_iter().flatten().chain([event]) {
+                self.forbid(
+                    Assumption::Steps,
+                    vec![positive(given, &self.row(event)), negative(ever, &self.row(event))],
+                );
+            }
         }
         for (number, (assumption, statement)) in old.assumptions.iter().enumerate() {
             self.rules.assumptions[number].1 = match statement {
@@ -227,7 +313,12 @@ impl System {
                     self.derive(after, vec![positive(before, &row)]);
                     self.derive(after, vec![positive(event, &row)]);
                     self.forbid(Assumption::Steps, vec![positive(before, &row), negative(events[&event], &row)]);
-                    Statement::Never(vec![positive(event, &row), positive(before, &row)])
+                    let again = self.copy("again", event, Role::Derived);
+                    let coming = self.idle.get(&event).map(|idle| (idle[AFTER], after));
+                    for (given, happened) in coming.into_iter().chain([(event, before)]) {
+                        self.derive(again, vec![positive(given, &row), positive(happened, &row)]);
+                    }
+                    Statement::Never(vec![positive(again, &row)])
                 }
                 Statement::Once(_) | Statement::Serial(_) => Statement::Never(vec![Literal::Test(Term::truth(false))]),
                 other => other.clone(),
@@ -270,7 +361,7 @@ impl System {
     /// Returns a candidate as a body about one version of the state. `None` stands for the goal.
     pub fn body(&mut self, candidate: Option<&Guess>, version: usize) -> Vec<Literal> {
         let Some(candidate) = candidate else {
-            return vec![positive(self.versions[&(Aspect::Latest, self.goal)][version], &self.row(self.goal))];
+            return vec![positive(self.goal[version], &self.row(self.goal[version]))];
         };
         let image = |before: usize| {
             self.versions

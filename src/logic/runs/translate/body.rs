@@ -9,7 +9,7 @@ use dedalus::lattice::Lattice;
 use dedalus::program::rule::{AggregateFunction, BinaryOperator};
 use dedalus::program::{
     self as checked, Aggregate, Comparator, Condition, Destination, Expr, HeadTerm, NegatedAtom, NegatedTerm, Pattern,
-    RelationId, Rule, RuleKind, Value, WrittenFact,
+    RelationId, Rule, RuleKind, Value, Visibility, WrittenFact,
 };
 use dedalus::value::Shape;
 use std::collections::BTreeSet;
@@ -168,20 +168,25 @@ impl<'b, 'p> Body<'b, 'p> {
                 (_, true) => atom(predicate, arguments.split_off(1)),
                 _ => atom(predicate, arguments),
             }];
-        // The location of a shared relation is dropped later. With history, observers also see nodes that took no step.
+        // The location of a shared relation is dropped later.
         if self.observes && rules.predicates[predicate].time == Time::Static && rules.predicates[predicate].is_located {
-            let needs_step = self.time == Time::Global && !program.environment.history.is_empty();
-            let is_derived = needs_step && !program.relation(relation).is_edb();
-            literals.push(atom(if is_derived { rules.step } else { rules.node }, vec![location]));
+            literals.push(atom(rules.node, vec![location]));
         }
         literals
+    }
+
+    /// Whether the body reads some facts of a relation in one step, and others in the next. Its columns must then be left out
+    /// in the snapshot, and not in the steps, because a snapshot may show no fact although both steps have one.
+    fn mixes_steps(&self, relation: RelationId) -> bool {
+        self.time == Time::Global && self.translator.visibility[relation.0 as usize] == Visibility::Mixed
     }
 
     /// Returns an atom that is true if a relation has a fact with the given terms. Equal numbers stand for the same variable.
     fn projected(&mut self, relation: RelationId, terms: Vec<Result<Term, u32>>) -> Atom {
         let (classes, predicate) = (self.columns(relation), self.predicate(relation));
         let own = self.translator.rules.predicates[predicate].clone();
-        let is_located = own.time == Time::Local && self.time != Time::Static && (!self.observes || terms[0].is_ok());
+        let is_in_step = own.time == Time::Local && self.time != Time::Static && !self.mixes_steps(relation);
+        let is_located = is_in_step && (!self.observes || terms[0].is_ok());
         let time = if is_located || !self.observes { own.time } else { self.time };
         let mask: Vec<Option<u32>> = terms.iter().map(|term| term.clone().err()).collect();
         let place = self.place.clone().filter(|_| !self.observes);
@@ -205,6 +210,7 @@ impl<'b, 'p> Body<'b, 'p> {
         let has_place = !self.observes || is_located;
         let helper = self.translator.add(&format!("{}.some", own.name), time, has_place, Role::Derived, classes);
         self.translator.rules.predicates[helper].is_projection = true;
+        self.translator.rules.predicates[helper].is_event = own.is_event;
         let (place, head) = (row.first().filter(|_| has_place).cloned(), Atom { predicate: helper, arguments: row });
         self.translator.rules.clauses.push(Clause {
             head,
@@ -228,10 +234,7 @@ impl<'b, 'p> Body<'b, 'p> {
         let (rule, program) = (self.rule, self.translator.program);
         let (mut read, negated) = (rule.positive.iter().map(|atom| (atom.relation, atom.time)), rule.negative.iter());
         let mut all = (&mut read).chain(negated.map(|atom| (atom.relation, atom.time)));
-        let is_early = |relation| self.time == Time::Global && self.translator.is_seen_before_steps(relation);
-        if all.any(|(relation, time)| {
-            time.is_some() || is_early(relation) || rule.head.is_aggregated() && left_out.contains(&relation)
-        }) {
+        if all.any(|(relation, time)| time.is_some() || rule.head.is_aggregated() && left_out.contains(&relation)) {
             return Err(Unread);
         }
         for atom in rule.positive.iter().filter(|atom| !left_out.contains(&atom.relation)) {
@@ -249,8 +252,8 @@ impl<'b, 'p> Body<'b, 'p> {
                 rules().any(|other| other.kind == RuleKind::Inductive) && !rules().any(Rule::is_exact_persistence);
             let is_open = |at: usize| atom.terms[at] == checked::Term::Anonymous && (at > 0 || stepping.is_none());
             // Some columns of a row may be much older than the others.
-            if is_table && self.time != Time::Static && (0..terms.len()).any(is_open) && !(self.observes && is_open(0))
-            {
+            let is_in_step = self.time != Time::Static && !self.mixes_steps(atom.relation);
+            if is_table && is_in_step && (0..terms.len()).any(is_open) && !(self.observes && is_open(0)) {
                 let terms = (0..).zip(terms).map(|(at, term)| if is_open(at) { Err(at as u32) } else { Ok(term) });
                 let projected = self.projected(atom.relation, terms.collect());
                 self.literals.push(Literal::Positive(projected));
@@ -476,14 +479,6 @@ impl<'b, 'p> Body<'b, 'p> {
 }
 
 impl Translator<'_> {
-    /// Whether observers can see given facts of a relation, other than a static input, at a node that has taken no step.
-    fn is_seen_before_steps(&self, relation: RelationId) -> bool {
-        let program = self.program;
-        let mut given = program.given_in_any_instance();
-        let is_input = program.relation(relation).kind == checked::Kind::Static;
-        self.rules.has_history && !is_input && given.any(|one| one == (relation, checked::When::Always))
-    }
-
     /// Returns the term for a constant in a column of this class.
     pub fn constant(&mut self, value: Value, class: usize) -> Term {
         let sort = Classes::pending(class);
