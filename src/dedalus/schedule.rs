@@ -3,7 +3,8 @@
 //! A schedule has a short text form (interface, *A schedule in text*): `n1 ; s{m(#s, a), m(#s, a)} ; s loop: n1 ; s`.
 //! With ordered channels, a message may name its sender: `s{m(#s, a) from n1}`. Faults follow the step:
 //! `n1 omission s`, `n1 duplication s`, `n1 restart` and `n1 crash`. A fault that affects only some messages lists them:
-//! `n1 omission s{m(#s, a)}`. An input replaces the messages: `n1 may put(#n1, x)`. A schedule does not contain what is
+//! `n1 omission s{m(#s, a)}`. An input replaces the messages: `n1 may put(#n1, x)`. A waiting loop follows the timer
+//! that it justifies: `s{t(#s)} waiting (n1 ; s)`. A schedule does not contain what is
 //! derived or sent, because this follows from the program.
 
 pub mod parse;
@@ -19,11 +20,14 @@ pub struct ScheduledStep {
     /// The messages it receives, sorted and without duplicates. With ordered channels, a fact may have one entry for
     /// each sender.
     pub deliver: Vec<Delivered>,
-    /// The offer of a `may` rule that the step takes ([`crate::program::environment::InputRule`]). Such a step receives
+    /// The offer of a `may` or `must` rule that it takes ([`crate::program::environment::InputRule`]). Such a step receives
     /// no message.
     pub input: Option<Fact>,
     /// The faults of the step, sorted and without duplicates.
     pub faults: Vec<Fault>,
+    /// Loops from the state before the step, in which the system could wait forever for the timers that fire. They are
+    /// not part of the run, but `timely` needs them if the step repeats forever and the system is not quiet.
+    pub waiting_loops: Vec<Vec<ScheduledStep>>,
 }
 
 /// One or more copies of a message.
@@ -47,12 +51,17 @@ impl ScheduledStep {
         }
         let deliver = sums.into_iter().filter(|&(_, copies)| copies > 0);
         let deliver = deliver.map(|((fact, from), copies)| Delivered { fact, from, copies }).collect();
-        ScheduledStep { node, deliver, input: None, faults: Vec::new() }
+        ScheduledStep { node, deliver, input: None, faults: Vec::new(), waiting_loops: Vec::new() }
     }
 
     /// Returns the step with this input instead of its own.
     pub fn with_input(self, input: Option<Fact>) -> Self {
         ScheduledStep { input, ..self }
+    }
+
+    /// Returns the step with these waiting loops instead of its own.
+    pub fn with_waiting_loops(self, waiting_loops: Vec<Vec<ScheduledStep>>) -> Self {
+        ScheduledStep { waiting_loops, ..self }
     }
 
     /// Returns the step with these faults instead of its own.
@@ -78,8 +87,10 @@ impl Schedule {
 
     /// Returns the inputs that each node gets from `may` rules: node by node, and for each node in the order of its steps.
     pub fn inputs(&self, program: &Program) -> Vec<LocatedFact> {
-        let input =
-            |step: &ScheduledStep| Some(LocatedFact { node: step.node, fact: program.input_of(step.input.as_ref()?) });
+        let input = |step: &ScheduledStep| {
+            let offer = step.input.as_ref().filter(|offer| !program.is_obligation(offer.relation))?;
+            Some(LocatedFact { node: step.node, fact: program.input_of(offer) })
+        };
         let mut inputs: Vec<LocatedFact> = self.steps().filter_map(input).collect();
         inputs.sort_by_key(|input| input.node);
         inputs
@@ -87,14 +98,18 @@ impl Schedule {
 
     /// Returns the schedule in its text form.
     pub fn show(&self, program: &Program) -> String {
-        let part =
-            |steps: &[ScheduledStep]| steps.iter().map(|s| show_step(program, s)).collect::<Vec<_>>().join(" ; ");
+        let part = |steps| show_steps(program, steps);
         match (self.stem.is_empty(), self.cycle.is_empty()) {
             (_, true) => part(&self.stem),
             (true, false) => format!("loop: {}", part(&self.cycle)),
             (false, false) => format!("{} loop: {}", part(&self.stem), part(&self.cycle)),
         }
     }
+}
+
+/// Formats a sequence of steps as in a schedule.
+pub fn show_steps(program: &Program, steps: &[ScheduledStep]) -> String {
+    steps.iter().map(|step| show_step(program, step)).collect::<Vec<_>>().join(" ; ")
 }
 
 fn show_step(program: &Program, step: &ScheduledStep) -> String {
@@ -108,7 +123,11 @@ fn show_step(program: &Program, step: &ScheduledStep) -> String {
         text.push_str(&format!("{{{}}}", copies.join(", ")));
     }
     if let Some(offer) = &step.input {
-        text.push_str(&format!(" may {}", show_input(program, step.node, offer)));
+        let word = if program.is_obligation(offer.relation) { "must" } else { "may" };
+        text.push_str(&format!(" {word} {}", show_input(program, step.node, offer)));
+    }
+    for steps in &step.waiting_loops {
+        text.push_str(&format!(" waiting ({})", show_steps(program, steps)));
     }
     for fault in &step.faults {
         text.push(' ');

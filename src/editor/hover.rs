@@ -16,16 +16,17 @@ use std::ops::Range;
 const MAX_REASONS: usize = 3;
 
 /// What the words for the environment of a protocol mean.
-const WORDS: [(&str, &str); 6] = [
+const WORDS: [(&str, &str); 7] = [
     (
         "nodes",
         "`nodes replica[3], lock;` declares the network. A role also gives the facts `replica(replica1)` and so on.",
     ),
     ("timer", "An `@async` rule sets a timer, and `delete` cancels it. So does a restart, unless it is `durable`."),
-    ("timely", "Timeouts are eventually long enough: from some point on, timers fire only in a quiet system."),
+    ("timely", "Timeouts are eventually long enough: a timer waits until the system is quiet, or busy forever."),
     ("history", "History remembers what has happened. It has no location, and only properties depend on it."),
     ("reachable", "This property holds if some run has a fact of the relation."),
     ("may", "An input that may come while the body is true. The number limits how often, at all nodes together."),
+    ("must", "A step that the node can take while the body is true, and eventually takes if the body stays true."),
 ];
 
 /// Returns the byte range and the meaning of the word that starts an item, if `offset` is in it.
@@ -90,7 +91,8 @@ fn facts(checked: &program::Program, sources: &SourceMap, analysis: &Analysis, i
     let kind = match relation.kind {
         _ if checked.is_history(id) => "history, which remembers what has happened",
         _ if checked.is_timer(id) => "a timer",
-        _ if checked.environment.inputs.iter().any(|rule| rule.relation == id) => "an input that may come",
+        _ if checked.may_rules().any(|rule| rule.relation == id) => "an input that may come",
+        _ if checked.environment.inputs.iter().any(|rule| rule.relation == id) => "a step that must be taken",
         _ if relation.observer => "an observer relation, which reads all nodes",
         Source::Static => "an input whose facts hold at every step",
         Source::Event => "an input whose facts hold at single steps (event)",

@@ -32,7 +32,7 @@ pub fn supports(feature: Feature) -> bool {
     match feature {
         Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
-        Timers | Timely | Inputs | History | SeenCrashes | Reachable => true,
+        Timers | Timely | Inputs | Must | History | SeenCrashes | Reachable => true,
     }
 }
 
@@ -295,7 +295,7 @@ impl<'p> Sampler<'p> {
 
     /// Returns a run with one of [`Self::outcomes`] as it was taken.
     pub fn schedule(&self, Outcome { log, stem, .. }: &Outcome) -> Schedule {
-        Schedule { stem: self.run.scheduled(&log[..*stem]), cycle: self.run.scheduled(&log[*stem..]) }
+        self.run.schedule(log, *stem)
     }
 
     /// Returns a short run with the outcome that has this index.
@@ -313,7 +313,7 @@ impl<'p> Sampler<'p> {
 fn ending(run: &mut Run<'_>, stem: usize) -> Result<Ending, Stop> {
     let mut inputs = Vec::new();
     for events in run.log.split_inclusive(Event::is_step) {
-        if let [Event::Input { offer }, .., Event::Step { key: [node, ..], .. }] = *events {
+        if let [Event::Input { offer }, .., Event::Step { key: [node, ..], .. }] = *events && !run.system.program.is_obligation(run.fact(offer).relation) {
             let input = run.system.program.input_of(run.fact(offer));
             inputs.push((node, run.system.steps.fact_id(&input)));
         }

@@ -48,7 +48,7 @@ pub fn supports(feature: Feature) -> bool {
         // The steps of a place are those of the program, with their restrictions, timers, inputs and faults.
         Serial | Fifo | Timers | Omissions | Duplications | Restarts => true,
         // A step that changes the history or the ledger is not silent.
-        Drift | Crashes | SeenCrashes | Inputs | History => true,
+        Drift | Crashes | SeenCrashes | Inputs | Must | History => true,
     }
 }
 

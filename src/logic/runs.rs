@@ -73,14 +73,14 @@ pub fn supports(feature: Feature) -> bool {
         Serial | Fifo | Drift | Timers | Inputs | History | Lattices => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable => true,
         // With these, only `never` is proved ([`covers_fair_runs`]).
-        Omissions | Crashes | SeenCrashes | Restarts | Duplications | Timely => true,
+        Omissions | Crashes | SeenCrashes | Restarts | Duplications | Timely | Must => true,
     }
 }
 
 /// Returns whether the axioms about fair runs are true of a program, and say something about it.
 pub fn covers_fair_runs(program: &Program) -> bool {
     let inputs_end = program.environment.inputs.iter().all(|rule| rule.limit.is_some());
-    // `timely` can remove all fair runs.
+    // A `must` rule has no limit. With infinitely many states, `timely` can remove all fair runs.
     inputs_end && !program.faults.allow_any() && !program.environment.timely
 }
 

@@ -29,7 +29,7 @@ pub fn supports(feature: Feature) -> bool {
         Lattices => false,
         History | SeenCrashes | Reachable => true,
         // The argument is about messages that must arrive. A timer can be cancelled, and an input need not come.
-        Timers | Timely | Inputs => false,
+        Timers | Timely | Inputs | Must => false,
     }
 }
 

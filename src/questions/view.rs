@@ -55,9 +55,9 @@ pub fn environment(program: &Program) -> Vec<Row> {
         rows.push(Row::new("drift", format!("no node takes more than {steps} more than another")));
     }
     if program.environment.timely {
-        rows.push(Row::new("timely", "from some point on, timers fire only if the system is otherwise quiet"));
+        rows.push(Row::new("timely", "from some point on, timers fire only if the system is quiet or could stay busy forever"));
     }
-    let inputs = program.environment.inputs.iter().map(|rule| {
+    let inputs = program.may_rules().map(|rule| {
         let often = rule.limit.map_or("any number of times".to_string(), |limit| {
             format!("at most {}", counted(u64::from(limit), "time"))
         });
@@ -66,6 +66,11 @@ pub fn environment(program: &Program) -> Vec<Row> {
     rows.extend(
         Some(inputs.collect::<Vec<_>>()).filter(|all| !all.is_empty()).map(|all| Row::new("may", listed(&all, 12))),
     );
+    let fair = program.environment.inputs.iter().filter(|rule| rule.is_fair);
+    let fair: Vec<String> = fair.map(|rule| program.relation(rule.relation).name.clone()).collect();
+    if !fair.is_empty() {
+        rows.push(Row::new("must", format!("{}: eventually taken if it stays possible", listed(&fair, 12))));
+    }
     let limits = &program.faults;
     if limits.allow_any() {
         let at = limits.nodes.as_ref().map_or_else(String::new, |nodes| {

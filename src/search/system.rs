@@ -181,6 +181,34 @@ pub trait Outcomes: System {
         Ok(true)
     }
 
+    /// Returns the weakly fair steps that are possible in `state`. Each counts as a message that is in flight there, and
+    /// that the step delivers.
+    ///
+    /// # Errors
+    /// Returns an error if a local step fails.
+    fn obligations(&mut self, _state: &[u32]) -> Result<Vec<Message>, Stop> {
+        Ok(Vec::new())
+    }
+
+    /// Whether timeouts are eventually long enough, but `choice` fires a timer although `state` is not quiet. Such a
+    /// transition needs waiting loops to repeat ([`crate::ultimate::timely`]).
+    ///
+    /// # Errors
+    /// Returns an error if a local step fails.
+    fn is_early(&mut self, _state: &[u32], _choice: Choice) -> Result<bool, Stop> {
+        Ok(false)
+    }
+
+    /// Whether a message is a timer.
+    fn is_timeout(&self, _message: Message) -> bool {
+        false
+    }
+
+    /// Returns the words of a state that determine its steps, without those that only properties read.
+    fn without_observations(&self, state: &[u32]) -> Vec<u32> {
+        state.to_vec()
+    }
+
     /// Returns a number for the inputs that led to a state, if ultimate models are listed for each such number apart. It is
     /// the same in all states of a cycle. A system returns `None` for all its states or for none.
     fn inputs(&mut self, state: &[u32]) -> Option<u32> {

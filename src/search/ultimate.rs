@@ -26,9 +26,8 @@ pub mod lasso;
 mod quiescent;
 mod rates;
 mod snapshots;
+pub mod timely;
 
-use crate::explore::components::components;
-use crate::explore::label::Label;
 use crate::system::{Explorable, NO_OUTPUTS, Output, OutputSet, Stop};
 use crate::words::Rows;
 use fairness::{Component, Region};
@@ -227,53 +226,6 @@ pub fn analyse(region: &mut Region<'_>, most_models: usize) -> Result<Analysis, 
     // them are among the models.
     let (certain, possible) = tally.models.output_bounds(region.system);
     Ok(Analysis { certain, possible, models: tally.models, components, contradicted })
-}
-
-/// Returns a strongly connected part of a complete graph that only transitions with incidents leave, and in which no fair
-/// run can stay. No fair run without further incidents continues from its states. Returns `None` if there is no such part.
-///
-/// # Errors
-/// Returns an error if a limit is reached or a local step fails.
-pub fn trap(region: &mut Region<'_>) -> Result<Option<Vec<u32>>, Stop> {
-    let graph = region.graph;
-    let alone = graph
-        .labeled(Label::loops)
-        .filter(|&state| !graph.cycles()[state as usize] && !graph.label(state).is_quiescent());
-    for around in region.strongly_connected().into_iter().chain(alone.map(|state| vec![state])) {
-        for states in closed_parts(region, &around)? {
-            let mut part = region.component(states.clone())?;
-            part.edges.retain(|edge| edge.choice.incidents == 0);
-            if region.fair_parts(part)?.is_empty() {
-                return Ok(Some(states));
-            }
-        }
-    }
-    Ok(None)
-}
-
-/// Returns the sets among the sorted `states` that transitions without incidents connect strongly, and do not leave.
-/// Inputs without a limit are on cycles, so such a set can be smaller than a component of the graph.
-fn closed_parts(region: &mut Region<'_>, states: &[u32]) -> Result<Vec<Vec<u32>>, Stop> {
-    let (graph, mut choices) = (region.graph, Vec::new());
-    // The last index stands for all other states.
-    let outside = states.len() as u32;
-    let index = |state: &u32| states.binary_search(state).map_or(outside, |at| at as u32);
-    let mut successors: Vec<Vec<u32>> = Vec::new();
-    for &state in states {
-        region.budget.check()?;
-        graph.choices(region.system, state, &mut choices)?;
-        let plain = choices.iter().zip(graph.successors(state)).filter(|(choice, _)| choice.incidents == 0);
-        successors.push(plain.map(|(_, next)| index(next)).collect());
-    }
-    successors.push(Vec::new());
-    let mut parts = Vec::new();
-    let add_if_closed = |members: &[u32]| {
-        if members.iter().flat_map(|&at| &successors[at as usize]).all(|next| members.binary_search(next).is_ok()) {
-            parts.push(members.iter().map(|&at| states[at as usize]).collect());
-        }
-    };
-    components(successors.len(), 0..outside, |at| &successors[at as usize], |at| at != outside, add_if_closed);
-    Ok(parts)
 }
 
 /// Adds the `finally` properties that a run in a maximal fair component can violate. A fair run can take all its paths

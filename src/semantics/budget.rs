@@ -37,7 +37,7 @@ pub enum Bound {
     /// Some buffers grow without bound, and the abstraction of their message counts left some facts undecided.
     #[error("copies")]
     Copies,
-    /// The system can stay busy forever, so that `timely` leaves no fair run from there.
+    /// Messages pile up, so no run was found in which timers fire as `timely` requires.
     #[error("timely")]
     Timely,
     /// There are more ultimate models than `--max-models`, and the question needs each of them.

@@ -37,9 +37,12 @@
 //! # Timers, inputs and history
 //!
 //! The same timers must be set at the start and at the end of the loop, and the history must be the same. The loop takes
-//! no input whose rule has a limit. Then each iteration repeats all this. A timer that the loop cancels need not fire. With
-//! `timely`, the system must be quiet whenever a timer fires in the loop. If one does, B' must be B, because a further
-//! copy would be in flight at that point of the next iteration.
+//! no input whose rule has a limit. Then each iteration repeats all this. A timer that the loop cancels need not fire. The
+//! loop takes each step of a `must` rule that is possible in all its states.
+//!
+//! With `timely`, a timer fires in the loop only if the system is quiet, or if the step comes with a *waiting loop* for it.
+//! That is a loop from the state before the step to exactly this state, which fires no timer, does not cancel this one, and
+//! is fair to everything but timers. If a timer fires, B' must be B, so that each iteration passes through the same states.
 //!
 //! # Ordered channels
 //!
@@ -68,12 +71,12 @@
 mod errors;
 
 use super::channels::{Channel, Contents};
-use super::simulate::{Buffer, Simulation, StepRecord};
+use super::simulate::{Buffer, Impossible, Simulation, StepRecord};
 use crate::budget::Budget;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 pub use errors::{ClaimError, ImpossibleStep, LassoError};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What [`LassoError::Changes`] names if a loop adds facts to the history.
 pub const HISTORY: &str = "the history";
@@ -151,33 +154,82 @@ pub fn lasso(simulation: &mut Simulation<'_>, schedule: &Schedule) -> Result<Las
     let program = simulation.program();
     let mut records = take(simulation, schedule.stem.iter(), 0).map_err(LassoError::Impossible)?;
     let stem = records.len();
+    let Cycle { start, end, repeated } = fair_cycle(simulation, &schedule.cycle, stem, true)?;
+    let ultimate = program.node_ids().flat_map(|node| always_derived(program, node, &repeated)).collect();
+    records.extend(repeated);
+    Ok(LassoRun { records, stem, ultimate, start: start.buffer, end: end.buffer })
+}
+
+/// One iteration of a loop.
+struct Cycle {
+    start: Boundary,
+    end: Boundary,
+    repeated: Vec<StepRecord>,
+}
+
+/// Takes the steps of a loop, and checks that repeating them is fair. `first` is the index of the first step. Without
+/// `fires_timers`, this is a waiting loop, in which timers neither can nor have to fire.
+fn fair_cycle(
+    simulation: &mut Simulation<'_>,
+    steps: &[ScheduledStep],
+    first: usize,
+    fires_timers: bool,
+) -> Result<Cycle, LassoError> {
+    let program = simulation.program();
     let live: Vec<NodeId> = program.node_ids().filter(|&node| !simulation.has_crashed(node)).collect();
     if let Some(&node) = live.iter().find(|&&node| !simulation.is_past_events(node)) {
         let (due, taken) = (simulation.last_event(node), simulation.steps_taken(node));
         return Err(if taken < due { LassoError::EventDue { node, due, taken } } else { LassoError::Boots(node) });
     }
     let start = Boundary::of(simulation);
-    let mut fired = None;
-    for (index, step) in (stem..).zip(&schedule.cycle) {
-        let timer =
-            step.deliver.iter().find(|timer| program.environment.timely && program.is_timer(timer.fact.relation));
-        let timer =
-            timer.map(|timer| (LocatedFact { node: step.node, fact: timer.fact.clone() }, simulation.is_quiet()));
-        records.extend(take(simulation, std::iter::once(step), index).map_err(LassoError::Impossible)?);
-        match timer {
-            Some((timer, false)) => return Err(LassoError::Untimely(timer)),
-            Some((timer, true)) => fired = Some(timer),
-            None => {}
+    let mut must_return = !fires_timers;
+    let mut repeated = Vec::new();
+    // For each node, the obligations that all its steps have passed over. Only its own steps change what it can do.
+    let mut ignored: BTreeMap<NodeId, Vec<Fact>> = BTreeMap::new();
+    for (index, step) in (first..).zip(steps) {
+        let node = step.node;
+        let open = simulation.obligations(node).map_err(|error| {
+            let step = simulation.steps_taken(node) + 1;
+            LassoError::Impossible(ImpossibleStep { index, node, step, why: Impossible::Eval(error) })
+        })?;
+        let ignored = ignored.entry(node).or_insert_with(|| open.clone());
+        ignored.retain(|offer| open.contains(offer) && step.input.as_ref() != Some(offer));
+        let mut timely = Ok(());
+        if program.environment.timely && step.deliver.iter().any(|one| program.is_timer(one.fact.relation)) {
+            timely = if fires_timers { check_timely(simulation, step) } else { Err(LassoError::FiresTimer) };
+            must_return = true;
         }
+        repeated.extend(take(simulation, std::iter::once(step), index).map_err(LassoError::Impossible)?);
+        timely?;
     }
-    let (end, repeated) = (Boundary::of(simulation), &records[stem..]);
-    check_repetition(program, [&start, &end], repeated)?;
-    if let Some(timer) = fired.filter(|_| start.buffer != end.buffer || start.channels != end.channels) {
-        return Err(LassoError::Untimely(timer));
+    let end = Boundary::of(simulation);
+    check_repetition(program, [&start, &end], &repeated)?;
+    if must_return && (start.buffer != end.buffer || start.channels != end.channels) {
+        return Err(LassoError::Changes("the messages in flight, on which `timely` depends"));
     }
-    check_fairness(program, &live, &end, repeated)?;
-    let ultimate = program.node_ids().flat_map(|node| always_derived(program, node, repeated)).collect();
-    Ok(LassoRun { records, stem, ultimate, start: start.buffer, end: end.buffer })
+    check_fairness(program, &live, &end, &repeated, fires_timers)?;
+    let starved = ignored.iter().find_map(|(&node, offers)| Some((node, program.input_of(offers.first()?))));
+    match starved {
+        Some((node, fact)) => Err(LassoError::StepStarved(LocatedFact { node, fact })),
+        None => Ok(Cycle { start, end, repeated }),
+    }
+}
+
+/// Checks that `timely` allows the timers of the next step to fire. The simulation stays as it was.
+fn check_timely(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> Result<(), LassoError> {
+    let program = simulation.program();
+    let mut early: Vec<&Delivered> = step.deliver.iter().filter(|one| program.is_timer(one.fact.relation)).collect();
+    for steps in &step.waiting_loops {
+        let before = simulation.moment();
+        let checked = fair_cycle(simulation, steps, 0, false);
+        simulation.rewind(before);
+        let repeated = checked.map_err(LassoError::in_waiting_loop)?.repeated;
+        early.retain(|timer| repeated.iter().any(|one| one.node == step.node && one.cancelled.contains(&timer.fact)));
+    }
+    match early.first().filter(|_| !simulation.is_quiet()) {
+        Some(timer) => Err(LassoError::Untimely(LocatedFact { node: step.node, fact: timer.fact.clone() })),
+        None => Ok(()),
+    }
 }
 
 /// The state of a run at the start or the end of its loop.
@@ -237,12 +289,13 @@ fn check_repetition(
     repeats_in_order(program, &start.channels, &end.channels, repeated)
 }
 
-/// Checks that a loop is fair to the running nodes, and to the messages and timers at its end.
+/// Checks that a loop is fair to the running nodes and to the messages at its end, and with `fires_timers` to timers.
 fn check_fairness(
     program: &Program,
     live: &[NodeId],
     end: &Boundary,
     repeated: &[StepRecord],
+    fires_timers: bool,
 ) -> Result<(), LassoError> {
     let steps = |node: NodeId| repeated.iter().filter(move |record| record.node == node);
     if let Some(&node) = live.iter().find(|&&node| steps(node).count() == 0) {
@@ -265,7 +318,8 @@ fn check_fairness(
         let ends = |record: &StepRecord| {
             record.delivered.iter().any(|one| one.fact == *fact) || record.cancelled.contains(fact)
         };
-        program.connection(fact.relation).is_none() && !steps(*node).any(ends)
+        let must_arrive = fires_timers || !program.is_timer(fact.relation);
+        must_arrive && program.connection(fact.relation).is_none() && !steps(*node).any(ends)
     };
     end.buffer.keys().find(is_starved).map_or(Ok(()), |message| Err(LassoError::MessageStarved(message.clone())))
 }

@@ -49,6 +49,8 @@ pub struct StepRecord {
     pub recorded: BTreeSet<Fact>,
     /// The faults of the step.
     pub faults: Vec<Fault>,
+    /// See [`ScheduledStep::waiting_loops`].
+    pub waiting_loops: Vec<Vec<ScheduledStep>>,
 }
 
 impl StepRecord {
@@ -59,6 +61,7 @@ impl StepRecord {
             deliver: self.delivered.clone(),
             input: self.input.clone(),
             faults: self.faults.clone(),
+            waiting_loops: self.waiting_loops.clone(),
         }
     }
 
@@ -336,6 +339,7 @@ impl<'p> Simulation<'p> {
             waiting: waiting.iter().cloned().collect(),
             recorded: history.iter().flat_map(|history| history.difference(self.history())).cloned().collect(),
             faults: step.faults.clone(),
+            waiting_loops: step.waiting_loops.clone(),
         };
         record.sent.extend(timers.difference(&waiting).map(|timer| LocatedFact { node, fact: timer.clone() }));
         if let Some(history) = history {

@@ -199,6 +199,11 @@ fn count_copies(target: &Target<'_>, solver: &mut Solver<'_>, on_pumped: &mut dy
         *cap += if *cap < MAX_COPIES { 1 } else { *cap };
     }
     let mut best = best.expect("internal error: a search that was never judged");
+    if !best.busy.is_empty() && (best.has_open_property() || !best.undecided.is_empty()) {
+        best.cut.get_or_insert(StopReason::Bound(Bound::Timely));
+    } else {
+        best.busy.clear();
+    }
     if options.reductions != Reductions::NONE && best.has_violation() {
         shorten_violations(target, budget, options, &mut best);
     }

@@ -188,7 +188,7 @@ pub struct Knowledge {
     pub endings: BTreeSet<Ending>,
     /// The runs that show `reachable` properties, each with the index of its property.
     pub examples: Vec<(usize, Schedule)>,
-    /// If the cut is [`Bound::Timely`]: the relations whose rules keep the system busy.
+    /// If the cut is [`Bound::Timely`]: the relations whose messages pile up.
     pub busy: BTreeSet<RelationId>,
     /// A run with the requested ultimate model ([`crate::instance::run_with_model`]).
     pub run: Option<Schedule>,

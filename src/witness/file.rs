@@ -12,7 +12,7 @@ pub mod restrictions;
 pub use reader::read;
 
 use dedalus::program::{Fact, LocatedFact, Order, Program, Property, PropertyKind};
-use dedalus::schedule::{Schedule, critical, show_input};
+use dedalus::schedule::{Schedule, critical, show_input, show_steps};
 use restrictions::FaultLimitsObject;
 use schemars::JsonSchema;
 use semantics::budget::Budget;
@@ -118,13 +118,16 @@ pub struct StepObject {
     /// The sender of each delivered message, or `null` if the message has no order. Only with ordered channels.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<Vec<Option<String>>>,
-    /// The input that the step takes from a `may` rule, as in a schedule. Only if it takes one.
+    /// The input that the step takes from a `may` or `must` rule, as in a schedule. Only if it takes one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub input: Option<String>,
     /// The faults of the step, such as `omission n2`, `duplication n2`, `restart` and `crash`. A fault that affects only
     /// some messages lists them: `omission n2{m(#n2, a)}`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<String>,
+    /// With `timely`, the loops in which a busy system could wait forever for the timers that fire, each as a schedule.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub waiting: Vec<String>,
     /// All facts that hold in the step.
     pub derived: Vec<String>,
     /// The messages that the step sends, and the timers that it sets.
@@ -150,6 +153,7 @@ impl StepObject {
                 .then(|| copies().map(|delivered| delivered.from.map(|from| program.show_node(from))).collect()),
             faults: record.faults.iter().map(|fault| fault.show(program)).collect(),
             input: record.input.as_ref().map(|offer| show_input(program, record.node, offer)),
+            waiting: record.waiting_loops.iter().map(|steps| show_steps(program, steps)).collect(),
             derived: record.derived.iter().filter(|&fact| Some(fact) != record.input.as_ref()).map(show).collect(),
             cancelled: record.cancelled.iter().map(show).collect(),
             history: record.recorded.iter().map(|fact| program.show_global_fact(fact)).collect(),

@@ -4,8 +4,8 @@
 //! in rounds. In each round, every node in order takes one step that delivers everything in flight to it, or several
 //! steps with one message each.
 //!
-//! Rounds take no inputs. With `timely`, they deliver no timers. Instead, after each round that leaves the system quiet,
-//! the timer fires that has waited longest.
+//! Rounds take the steps of `must` rules, but no inputs. With `timely`, they deliver no timers. Instead, the timer that has
+//! waited longest fires after each round that leaves the system quiet, and whenever the rounds loop without it.
 //!
 //! Rounds contain no choices. So once all events are over, two round boundaries with equal carried facts and messages
 //! in flight enclose a loop. The run is fair, because every node takes a step in the loop and no message survives two
@@ -238,11 +238,12 @@ impl<'p> Progress<'p> {
                     let schedule = self.schedule(stem);
                     match check_lasso(program, &schedule, &self.budget) {
                         Ok(run) => return closed(schedule, run),
-                        Err(LassoError::Impossible(step)) => {
-                            let bound = step.why.bound().expect("internal error: a step that was taken is impossible");
-                            return self.end(End::Stopped(bound));
-                        }
-                        Err(LassoError::MessageStarved(_)) => return self.end(End::Stopped(Bound::Timely)),
+                        // Apart from limits, only an idle step can fail, which `must` evaluates although the run avoids it.
+                        Err(LassoError::Impossible(step)) => return self.end(step.why.bound().map_or(End::Left, End::Stopped)),
+                        Err(LassoError::MessageStarved(_)) => match self.fire_overdue(&mut timers, stem) {
+                            Ok(()) => {}
+                            Err(end) => return self.end(end),
+                        },
                         // The network has no nodes, so the loop has no steps.
                         Err(_) => return self.end(End::Left),
                     }
@@ -250,7 +251,7 @@ impl<'p> Progress<'p> {
                 if boundaries.len() >= self.budget.max_states {
                     return self.end(End::Stopped(Bound::States));
                 }
-                boundaries.insert(state, self.records.len());
+                boundaries.entry(state).or_insert(self.records.len());
             }
             if let Err(end) = self.take_round(round).and_then(|()| self.fire_timely(&mut timers)) {
                 return self.end(end);
@@ -285,8 +286,45 @@ impl<'p> Progress<'p> {
                     Err(Stop::Refused(_)) => unreachable!("internal error: what is in flight cannot be delivered"),
                 }
             }
+            self.take_obligations(node)?;
         }
         Ok(())
+    }
+
+    /// Takes each step that the `must` rules of a node offer now, unless an earlier one makes it impossible.
+    fn take_obligations(&mut self, node: NodeId) -> Result<(), End> {
+        let program = self.simulation.program();
+        let idle = |node| ScheduledStep::of(node, []);
+        // If the idle step fails, taking it reports the error.
+        let Ok(offers) = self.simulation.obligations(node) else { return self.try_step(&idle(node)).map(drop) };
+        for offer in offers {
+            for other in program.node_ids().filter(|_| program.has(Feature::Drift)) {
+                if self.simulation.steps_taken(other) < self.simulation.steps_taken(node) {
+                    self.try_step(&idle(other))?;
+                }
+            }
+            self.try_step(&idle(node).with_input(Some(offer)))?;
+        }
+        Ok(())
+    }
+
+    /// Takes a step if it is possible, and returns whether it was.
+    fn try_step(&mut self, step: &ScheduledStep) -> Result<bool, End> {
+        match self.step(step) {
+            Err(Stop::End(end)) => Err(end),
+            result => Ok(result.is_ok()),
+        }
+    }
+
+    /// Fires the first of `timers` that stays set in the loop from step `start` on. This is a waiting loop: a timer that
+    /// fired in it would have moved behind the one that stays set, but the list is the same at both ends.
+    fn fire_overdue(&mut self, timers: &mut Vec<LocatedFact>, start: usize) -> Result<(), End> {
+        let stays = |timer: &LocatedFact| {
+            !self.records[start..].iter().any(|one| one.node == timer.node && one.cancelled.contains(&timer.fact))
+        };
+        let at = timers.iter().position(stays).ok_or(End::Stopped(Bound::Timely))?;
+        let step = firing(&timers.remove(at)).with_waiting_loops(vec![self.schedule(start).cycle]);
+        if self.try_step(&step)? { Ok(()) } else { Err(End::Stopped(Bound::Timely)) }
     }
 
     /// With `timely`, fires the first of `timers` if the system is quiet. The list has the timers that are set, in the
@@ -299,17 +337,15 @@ impl<'p> Progress<'p> {
         timers.retain(|timer| set.contains_key(timer));
         let new = set.keys().filter(|timer| program.is_timer(timer.fact.relation) && !timers.contains(timer));
         timers.extend(new.cloned().collect::<Vec<_>>());
-        let Some(LocatedFact { node, fact }) = timers.first().cloned().filter(|_| self.simulation.is_quiet()) else {
-            return Ok(());
-        };
-        match self.step(&ScheduledStep::of(node, [Delivered { fact, from: None, copies: 1 }])) {
-            Ok(()) => drop(timers.remove(0)),
-            Err(Stop::End(end)) => return Err(end),
-            // The node must wait for the others.
-            Err(Stop::Refused(_)) => {}
+        if !timers.is_empty() && self.simulation.is_quiet() && self.try_step(&firing(&timers[0]))? {
+            timers.remove(0);
         }
         Ok(())
     }
+}
+
+fn firing(timer: &LocatedFact) -> ScheduledStep {
+    ScheduledStep::of(timer.node, [Delivered { fact: timer.fact.clone(), from: None, copies: 1 }])
 }
 
 fn closed(schedule: Schedule, run: LassoRun) -> Run {

@@ -72,6 +72,11 @@ pub fn shrink_loop(program: &Program, schedule: &Schedule, claim: &Claim, budget
         let before = best.clone();
         shrinker.drop_steps(&mut best, Part::Cycle);
         shrinker.drop_copies(&mut best, Part::Cycle);
+        for step in 0..best.cycle.len() {
+            for index in 0..best.cycle[step].waiting_loops.len() {
+                shrinker.drop_steps(&mut best, Part::Waiting { step, index });
+            }
+        }
         shrinker.drop_steps(&mut best, Part::Stem);
         shrinker.drop_copies(&mut best, Part::Stem);
         if best == before {
@@ -84,12 +89,14 @@ pub fn shrink_loop(program: &Program, schedule: &Schedule, claim: &Claim, budget
 enum Part {
     Stem,
     Cycle,
+    Waiting { step: usize, index: usize },
 }
 
 fn part(schedule: &mut Schedule, which: Part) -> &mut Vec<ScheduledStep> {
     match which {
         Part::Stem => &mut schedule.stem,
         Part::Cycle => &mut schedule.cycle,
+        Part::Waiting { step, index } => &mut schedule.cycle[step].waiting_loops[index],
     }
 }
 
@@ -104,7 +111,7 @@ struct Shrinker<'a> {
 
 impl Shrinker<'_> {
     fn shows(&mut self, schedule: &Schedule) -> bool {
-        let cost = schedule.stem.len() + schedule.cycle.len();
+        let cost: usize = schedule.steps().map(|step| 1 + step.waiting_loops.iter().flatten().count()).sum();
         if cost > self.left || self.budget.check().is_err() {
             self.left = 0;
             return false;

@@ -167,7 +167,7 @@ impl Cluster {
             #[cfg(feature = "timely")]
             Cluster::Workers(workers, addresses) => {
                 let alone = "process 0 searched alone, because the facts of this program cannot be listed in advance, \
-                    or because it has `history`, `may` or `timely`";
+                    or because it has `history`, `may`, `must` or `timely`";
                 let together = "states were compared by fingerprints; the probability of missing one is below 1e-19";
                 let mut found = Vec::new();
                 found.extend(workers.searched_alone.then(|| Diagnostic::new(codes::NOT_DISTRIBUTED, alone)));

@@ -22,7 +22,7 @@ pub struct Environment {
     pub cancellations: Vec<Cancellation>,
     /// Whether timeouts are eventually long enough (`timely`).
     pub timely: bool,
-    /// The `may` rules, in source order.
+    /// The `may` and `must` rules, in source order.
     pub inputs: Vec<InputRule>,
     /// The relations declared with `history`.
     pub history: Vec<RelationId>,
@@ -47,6 +47,8 @@ pub enum Word {
     Timer,
     /// `may r(X) :- …;`
     May,
+    /// `must r(X) :- …;`
+    Must,
     /// `history r;`
     History,
     /// `reachable r;`
@@ -59,13 +61,14 @@ pub enum Word {
 
 impl Word {
     /// All words.
-    pub const ALL: &[Word] = &[Word::Timer, Word::May, Word::History, Word::Reachable, Word::Restarted, Word::Crashed];
+    pub const ALL: &[Word] = &[Word::Timer, Word::May, Word::Must, Word::History, Word::Reachable, Word::Restarted, Word::Crashed];
 
     /// The word as a program writes it.
     pub fn name(self) -> &'static str {
         match self {
             Word::Timer => "timer",
             Word::May => "may",
+            Word::Must => "must",
             Word::History => "history",
             Word::Reachable => "reachable",
             Word::Restarted => "restarted",
@@ -85,7 +88,7 @@ pub struct Cancellation {
     pub columns: Vec<usize>,
 }
 
-/// A rule `may 2 r(X) :- …`.
+/// A rule `may 2 r(X) :- …` or `must r(X) :- …`. Both allow the same finite runs.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct InputRule {
     /// The helper relation that the rule derives. Its facts are the inputs that may come. A step that takes one has this
@@ -95,6 +98,8 @@ pub struct InputRule {
     pub relation: RelationId,
     /// How often the rule can be applied in a run, at all nodes together. `None` if there is no limit.
     pub limit: Option<u32>,
+    /// Whether this is a `must` rule: a fair run does not ignore an offer that stays open forever.
+    pub is_fair: bool,
     /// The position of the rule.
     pub span: Span,
 }
@@ -130,7 +135,17 @@ impl Program {
         })
     }
 
-    /// Returns the index of the `may` rule with this helper relation.
+    /// Iterates over the `may` rules, which describe the environment. A `must` rule is part of the protocol.
+    pub fn may_rules(&self) -> impl Iterator<Item = &InputRule> {
+        self.environment.inputs.iter().filter(|rule| !rule.is_fair)
+    }
+
+    /// Returns whether a relation is the helper of a `must` rule, whose offers are called *obligations*.
+    pub fn is_obligation(&self, offer: RelationId) -> bool {
+        self.environment.inputs.iter().any(|rule| rule.is_fair && rule.offer == offer)
+    }
+
+    /// Returns the index of the `may` or `must` rule with this helper relation.
     pub fn input_rule(&self, offer: RelationId) -> Option<usize> {
         self.environment.inputs.iter().position(|rule| rule.offer == offer)
     }
@@ -146,8 +161,7 @@ impl Program {
 
     /// Returns whether outcomes are compared only between runs with the same inputs from `may` rules.
     pub fn compares_inputs(&self) -> bool {
-        let inputs = &self.environment.inputs;
-        let are_limited = !inputs.is_empty() && inputs.iter().all(|rule| rule.limit.is_some());
+        let are_limited = self.may_rules().next().is_some() && self.may_rules().all(|rule| rule.limit.is_some());
         are_limited && !self.outputs.is_empty() && self.asks_for_outcome()
     }
 

@@ -41,6 +41,8 @@ pub enum Feature {
     Timely,
     /// Inputs may come (`may`).
     Inputs,
+    /// Some steps are weakly fair (`must`).
+    Must,
     /// Rules record history.
     History,
     /// Nodes can crash, and history or a property about single snapshots can see it (`crashed`).
@@ -78,6 +80,7 @@ impl Feature {
         Timers,
         Timely,
         Inputs,
+        Must,
         History,
         SeenCrashes,
         Reachable
@@ -105,7 +108,8 @@ impl Program {
             Feature::Lattices => self.first_compound().is_some(),
             Feature::Timers => !self.environment.timers.is_empty(),
             Feature::Timely => self.is_timely(),
-            Feature::Inputs => !self.environment.inputs.is_empty(),
+            Feature::Inputs => self.may_rules().next().is_some(),
+            Feature::Must => self.environment.inputs.iter().any(|rule| rule.is_fair),
             Feature::History => !self.environment.history.is_empty(),
             Feature::SeenCrashes => can_fail(self.faults.crashes) && self.watches_crashes(),
             Feature::Reachable => self.properties.iter().any(|property| property.kind == PropertyKind::Reachable),

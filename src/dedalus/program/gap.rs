@@ -69,18 +69,19 @@ impl Gap {
 
 const TIMER: Construct = Construct::Word(Word::Timer);
 const MAY: Construct = Construct::Word(Word::May);
+const MUST: Construct = Construct::Word(Word::Must);
 const HISTORY: Construct = Construct::Word(Word::History);
 const REACHABLE: Construct = Construct::Word(Word::Reachable);
 const RESTARTED: Construct = Construct::Word(Word::Restarted);
 const CRASHED: Construct = Construct::Word(Word::Crashed);
-const WORDS: &[Construct] = &[TIMER, MAY, HISTORY, REACHABLE, RESTARTED, CRASHED];
+const WORDS: &[Construct] = &[TIMER, MAY, MUST, HISTORY, REACHABLE, RESTARTED, CRASHED];
 
 /// `faults` in synchronous rounds.
 pub const ROUNDS: Gap = Gap {
     subject: "`faults`",
     lacks: &[
         (&[Construct::Serial], "a round delivers all messages of the round before together"),
-        (&[TIMER, MAY, RESTARTED], "only lost messages and crashes make two runs in rounds differ"),
+        (&[TIMER, MAY, MUST, RESTARTED], "only lost messages and crashes make two runs in rounds differ"),
         (&[HISTORY, REACHABLE, CRASHED], "a specification for rounds reads `r(X)@k` and `crash` instead"),
     ],
     instead: "`check --omissions 1` supports it: write the specification as `finally` properties",
@@ -89,7 +90,7 @@ pub const ROUNDS: Gap = Gap {
 /// `coordinate`.
 pub const COORDINATE: Gap = Gap {
     subject: "`coordinate`",
-    lacks: &[(&[MAY], "a plan is judged by one outcome, but each sequence of inputs has its own")],
+    lacks: &[(&[MAY], "a plan is judged by one outcome, but each sequence of inputs has its own"), (&[MUST], "a plan cannot tell when a node has taken the last of these steps")],
     instead: "write the inputs as events, such as `put(#a, 1)@1;`",
 };
 
@@ -104,7 +105,7 @@ pub const RECLAIM: Gap = Gap {
 pub const EQUIV: Gap = Gap {
     subject: "`equiv`",
     lacks: &[
-        (&[TIMER, MAY], "the timers and inputs of one program have no counterpart in the runs of the other"),
+        (&[TIMER, MAY, MUST], "the timers and inputs of one program have no counterpart in the runs of the other"),
         (&[HISTORY, REACHABLE, RESTARTED, CRASHED], "it compares the outcomes of runs without faults, not properties"),
     ],
     instead: "`explore` lists the outcomes of each program",
@@ -120,14 +121,14 @@ pub const FLOW: Gap = Gap {
 /// `run --semantics stratified`.
 pub const STRATIFIED: Gap = Gap {
     subject: "`run --semantics stratified`",
-    lacks: &[(&[TIMER, MAY], "the stratified model has no steps in which a timer could fire or an input could come")],
+    lacks: &[(&[TIMER, MAY, MUST], "the stratified model has no steps in which a timer could fire or an input could come")],
     instead: "run the program without `--semantics`",
 };
 
 /// `check --points`.
 pub const POINTS: Gap = Gap {
     subject: "`--points`",
-    lacks: &[(&[TIMER, MAY], "a point of order is a race between messages, and timers and inputs are none")],
+    lacks: &[(&[TIMER, MAY, MUST], "a point of order is a race between messages, and timers and inputs are none")],
     instead: "`--why` explains the runs",
 };
 
@@ -141,7 +142,7 @@ pub const UNKNOWN_INPUTS: Gap = Gap {
 /// A search for all values of unknown constants.
 pub const UNKNOWN_CONSTANTS: Gap = Gap {
     subject: "a search with unknown constants",
-    lacks: &[(&[TIMER, MAY, HISTORY, RESTARTED, CRASHED], "the cases of a constant are derived from plain rules only")],
+    lacks: &[(&[TIMER, MAY, MUST, HISTORY, RESTARTED, CRASHED], "the cases of a constant are derived from plain rules only")],
     instead: "give values with `--valuation`, or use `maybe`",
 };
 

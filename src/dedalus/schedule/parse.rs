@@ -145,7 +145,9 @@ impl Reader<'_> {
         let mut faults: Vec<Fault> = step.faults.iter().map(|fault| self.fault(fault)).collect::<Option<_>>()?;
         faults.sort_unstable();
         faults.dedup();
-        Some(ScheduledStep::of(node, copies).with_input(input).with_faults(faults))
+        let read = |steps: &Vec<StepPhrase>| steps.iter().filter_map(|step| self.step(step)).collect();
+        let loops = step.waiting_loops.iter().map(read).collect();
+        Some(ScheduledStep::of(node, copies).with_input(input).with_faults(faults).with_waiting_loops(loops))
     }
 
     /// Reads an input as the offer of a `may` rule. `number` says which rule of its relation that is.
@@ -157,7 +159,7 @@ impl Reader<'_> {
         match index.and_then(|index| rules.nth(index)) {
             Some(rule) => Some(Fact { relation: rule.offer, ..fact }),
             None => {
-                let message = format!("the program has no such `may` rule for `{}`", atom.name);
+                let message = format!("the program has no such `may` or `must` rule for `{}`", atom.name);
                 self.fail(codes::UNKNOWN_FACT_IN_SCHEDULE, atom.span, message, "not an input")
             }
         }

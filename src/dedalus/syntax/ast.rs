@@ -335,6 +335,8 @@ pub enum Shorthand {
     Delete,
     /// `may 2 r(X) :- …`: an input that may come, with the limit on how often.
     May(Option<Term>),
+    /// `must r(X) :- …`: a step that is eventually taken if it stays possible.
+    Must,
     /// `r(K, column: X)@next :- …`: changes the named columns of a row.
     Change(Vec<(Name, Argument)>),
 }

@@ -270,6 +270,7 @@ impl Display for RuleHead<'_> {
             None => write!(f, "{head}"),
             Some(Shorthand::Once) => write!(f, "once {head}"),
             Some(Shorthand::Delete) => write!(f, "delete {head}"),
+            Some(Shorthand::Must) => write!(f, "must {head}"),
             Some(Shorthand::May(None)) => write!(f, "may {head}"),
             Some(Shorthand::May(Some(limit))) => write!(f, "may {limit} {head}"),
             Some(Shorthand::Change(changes)) => atom(f, head, changes),

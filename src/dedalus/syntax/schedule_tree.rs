@@ -20,8 +20,10 @@ pub struct StepPhrase {
     /// The delivered messages. Several copies of a message are listed several times. All arguments are constants, and
     /// there is no `@`.
     pub deliver: Vec<CopyPhrase>,
-    /// The fact after `may`, and the number after `by`.
+    /// The fact after `may` or `must`, and the number after `by`.
     pub input: Option<(Atom, Option<Term>)>,
+    /// The steps in each `waiting (…)`. They have no waiting loops themselves.
+    pub waiting_loops: Vec<Vec<StepPhrase>>,
     /// The faults after the step.
     pub faults: Vec<FaultPhrase>,
     /// The position of the step in the source.

@@ -54,7 +54,7 @@ macro_rules! traversal {
                 pub fn rule(&mut self, Rule { shorthand, head, body, closing_comments }: &'a $($mutable)? Rule) {
                     self.atom(head);
                     match shorthand {
-                        None | Some(Shorthand::Once | Shorthand::Delete) => {}
+                        None | Some(Shorthand::Once | Shorthand::Delete | Shorthand::Must) => {}
                         Some(Shorthand::May(limit)) => self.each(limit, Self::term),
                         Some(Shorthand::Change(changes)) => {
                             for (column, value) in changes {

@@ -269,10 +269,13 @@ impl<'a> LogGuide<'a> {
             let others = if self.system.lines.all[logged as usize].received.is_some() { &timers } else { &all };
             starts.extend(self.as_logged(&visit.state, logged).into_iter().map(|step| (step, others)));
         }
-        if size == 0 && !self.system.options.has_inputs && !program.environment.inputs.is_empty() {
-            for (step, others) in starts.clone() {
+        // A log with inputs has all steps of `may` rules, but need not mention those of `must` rules.
+        let has_inputs = self.system.options.has_inputs;
+        if size == 0 && program.environment.inputs.iter().any(|rule| rule.is_fair || !has_inputs) {
+            for (step, others) in starts.clone().into_iter().filter(|(step, _)| step.offer.is_none()) {
                 // If the idle step fails, this is noticed when it is tried.
-                let offers = self.system.offers(&visit.state, &step).unwrap_or_default();
+                let mut offers = self.system.offers(&visit.state, &step).unwrap_or_default();
+                offers.retain(|&offer| !has_inputs || program.is_obligation(self.system.store.facts.get(offer).relation));
                 starts.extend(offers.into_iter().map(|offer| (Step { offer: Some(offer), ..step.clone() }, others)));
             }
         }

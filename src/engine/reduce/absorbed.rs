@@ -37,7 +37,7 @@ pub fn supports(feature: Feature) -> bool {
         // Each step has the same facts, so history rules and observers see no difference.
         History | SeenCrashes | Reachable => true,
         // The argument is about messages that must arrive. A timer can be cancelled, and an input need not come.
-        Timers | Timely | Inputs => false,
+        Timers | Timely | Inputs | Must => false,
     }
 }
 

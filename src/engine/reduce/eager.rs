@@ -112,7 +112,7 @@ pub fn supports(feature: Feature) -> bool {
         Omissions | Crashes | Restarts | Duplications => false,
         SeenCrashes | Reachable => true,
         // The argument is about messages that must arrive. A timer can be cancelled, and an input need not come.
-        Timers | Timely | Inputs => false,
+        Timers | Timely | Inputs | Must => false,
         // A history rule can notice in which step a message arrives.
         History => false,
     }

@@ -18,7 +18,7 @@ pub fn supports(feature: Feature) -> bool {
         // On ordered channels, the parts of a batch cannot be delivered in every order.
         Fifo => false,
         // Only finitely many steps of a run change, and the choices with inputs are kept.
-        Timers | Timely | Inputs | History | SeenCrashes | Reachable => true,
+        Timers | Timely | Inputs | Must | History | SeenCrashes | Reachable => true,
     }
 }
 

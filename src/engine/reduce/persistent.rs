@@ -38,8 +38,8 @@
 //! **Timers, inputs and history.** Only a node itself sets and cancels its timers, and a timer that is set makes it take a
 //! step with an effect. An input is a choice of its node, like a fault, and each node keeps the order of its inputs. The
 //! timers and inputs of other nodes count as messages that they may send to themselves. No history rule may apply in any
-//! step that X can take in s, whatever the history is. So the history grows in the same order. `timely` is about the end
-//! of a run, which stays as it is.
+//! step that X can take in s, whatever the history is. So the history grows in the same order. `must` and `timely` are
+//! about the end of a run, which stays as it is. [`search::ultimate::timely`] says why waiting loops remain as well.
 //!
 //! **What other nodes can send** is over-approximated. A node may send everything that follows from its atoms,
 //! ignoring negation. These are the atoms that it carries, the messages that are in flight or can be sent to it, and
@@ -63,7 +63,7 @@ pub fn supports(feature: Feature) -> bool {
         Drift => false,
         // After a restart, a node may send what the argument rules out, because guarded atoms become false.
         Restarts => false,
-        Timers | Timely | Inputs | History | Reachable => true,
+        Timers | Timely | Inputs | Must | History | Reachable => true,
         // A crash that is moved to the front changes what `crashed` says meanwhile.
         SeenCrashes => false,
     }

@@ -50,7 +50,7 @@ fn is_in_ground_rules(feature: Feature) -> bool {
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
         // A renaming keeps the relation of each fact, so it maps timers to timers, and quiet states to quiet states.
         Timers | Timely | SeenCrashes | Reachable => true,
-        Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications | Inputs | History => false,
+        Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications | Inputs | Must | History => false,
     }
 }
 

@@ -1,8 +1,8 @@
 //! Ends a run fairly: in rounds, until they form a loop.
 //!
-//! A round delivers each message that is in flight at its start, and every running node takes a step. It has no inputs
-//! and no faults. With `drift`, all nodes take equally many steps in it. With `timely`, it fires only the oldest timer,
-//! and only if the system is quiet.
+//! A round delivers each message that is in flight at its start, and every running node takes a step. It also takes each
+//! `must` step that stays possible, but has no inputs and no faults. With `drift`, all nodes take equally many steps in it.
+//! With `timely`, only the oldest timer fires: if the system is quiet, or after rounds without timers have formed a loop.
 //!
 //! **Why the loop is a fair run** ([`semantics::replay`]). At its start and at its end, the words of the state are equal.
 //! So the nodes are past their events, and carry the same facts. The ordered channels and the timers are the same. The
@@ -10,7 +10,7 @@
 //! letter at the end has a stamp from the loop. So the loop has delivered or cancelled what was in flight at its start.
 
 use super::run::{Event, Letter, Run};
-use dedalus::program::NodeId;
+use dedalus::program::{Feature, NodeId};
 use rustc_hash::FxHashMap;
 use search::sorting::SharedSort;
 use search::system::{Outcomes as _, Stop};
@@ -44,8 +44,11 @@ impl Run<'_> {
         let mut boundaries: FxHashMap<Vec<u32>, Boundary> = FxHashMap::default();
         // For each property, the number of steps after which it was last contradicted.
         let mut contradicted = vec![0; self.violated.len()];
+        // The clock at each boundary since the latest timer has fired.
+        let mut waiting = FxHashMap::default();
         while self.crashed.contains(&false) {
             let (key, now) = self.boundary();
+            let since = timely.then(|| waiting.insert((key.clone(), now.copies.clone()), now.clock)).flatten();
             let repeats = |start: &&Boundary| {
                 start.copies.iter().zip(&now.copies).all(|(start, end)| start == end || start < end && !timely)
             };
@@ -54,12 +57,18 @@ impl Run<'_> {
                     let contradicted = contradicted.iter().map(|&clock| clock > start.clock).collect();
                     return Ok(Loop { stem: start.stem, contradicted });
                 }
-                // A timer still waits for its turn, unless the system stays busy.
+                // A timer still waits for its turn, unless `drift` keeps it from firing.
                 Some(start) if self.clock - start.clock > 64 * self.nodes() => break,
                 Some(_) => {}
                 None => drop(boundaries.insert(key, now)),
             }
-            self.round(apart, &mut contradicted)?;
+            let has_fired = match since {
+                Some(since) if self.fire_overdue(since, &mut contradicted)? => true,
+                _ => self.round(apart, &mut contradicted)?,
+            };
+            if has_fired {
+                waiting.clear();
+            }
         }
         Err(Stop::Bound(Bound::Timely))
     }
@@ -79,16 +88,56 @@ impl Run<'_> {
         (key, Boundary { stem: self.log.len(), clock: self.clock, copies })
     }
 
-    fn round(&mut self, apart: bool, contradicted: &mut [u32]) -> Result<(), Stop> {
+    /// Fires the oldest timer if it has stayed set in the loop that began at the clock `since`. Returns whether it did.
+    fn fire_overdue(&mut self, since: u32, contradicted: &mut [u32]) -> Result<bool, Stop> {
+        let is_overdue = |timer: &Letter| self.is_timer(timer) && timer.stamp < 2 * since && self.may_step(timer.to);
+        let Some(at) = self.letters.iter().position(is_overdue) else { return Ok(false) };
+        let node = self.letters[at].to;
+        self.log.push(Event::Waited { steps: self.clock - since });
+        self.receive(at, 1);
+        self.observed_step(node, contradicted)?;
+        // With `drift`, the others have to keep up.
+        for other in 0..self.nodes() {
+            if other != node && self.system.program.has(Feature::Drift) && self.may_step(other) {
+                self.observed_step(other, contradicted)?;
+            }
+        }
+        Ok(true)
+    }
+
+    /// Takes a step, and notes which properties the snapshot after it contradicts.
+    fn observed_step(&mut self, node: u32, contradicted: &mut [u32]) -> Result<(), Stop> {
+        self.step(node)?;
+        for index in self.system.contradicted(&self.state)? {
+            contradicted[index as usize] = self.clock;
+        }
+        Ok(())
+    }
+
+    /// Returns the steps that `must` rules offer, each as its node and its offer.
+    fn obligations(&mut self) -> Result<Vec<[u32; 2]>, Stop> {
+        let mut all = Vec::new();
+        for node in 0..self.nodes() {
+            if self.system.program.has(Feature::Must) && !self.crashed[node as usize] {
+                all.extend(self.offers(node)?.into_iter().map(|offer| [node, offer]));
+            }
+        }
+        all.retain(|&[_, offer]| self.system.program.is_obligation(self.fact(offer).relation));
+        Ok(all)
+    }
+
+    /// Takes a round, and returns whether `timely` has let a timer fire in it.
+    fn round(&mut self, apart: bool, contradicted: &mut [u32]) -> Result<bool, Stop> {
         let (program, start) = (self.system.program, 2 * self.clock);
-        let fired = if program.environment.timely { self.timely_timer()? } else { None };
+        let mut obligations = self.obligations()?;
+        let fired = if program.environment.timely && obligations.is_empty() { self.timely_timer()? } else { None };
         let is_due = |run: &Self, letter: &Letter| {
             let is_early =
                 program.environment.timely && run.is_timer(letter) && Some([letter.to, letter.fact]) != fired;
             letter.stamp < start && !letter.waits && !is_early
         };
         let mut is_first = true;
-        while is_first || self.letters.iter().any(|letter| is_due(self, letter)) {
+        while is_first || !obligations.is_empty() || self.letters.iter().any(|letter| is_due(self, letter)) {
             // The nodes that are too far ahead can step after all others have.
             let mut nodes: Vec<u32> = (0..self.nodes()).filter(|&node| !self.crashed[node as usize]).collect();
             nodes.shared_sort_by_key(|&node| !self.may_step(node));
@@ -110,17 +159,21 @@ impl Run<'_> {
                     self.receive(at, if is_serial { 1 } else { u32::MAX });
                     left -= 1;
                 }
-                if is_first || self.log.len() > logged || program.delivery.drift.is_some() {
-                    self.step(node)?;
-                    for index in self.system.contradicted(&self.state)? {
-                        contradicted[index as usize] = self.clock;
+                let is_free = self.log.len() == logged && !(apart && is_first);
+                if is_free && let Some(at) = obligations.iter().position(|&[at, _]| at == node) {
+                    let [_, offer] = obligations.remove(at);
+                    if self.offers(node)?.contains(&offer) {
+                        self.accept(offer);
                     }
+                }
+                if is_first || self.log.len() > logged || program.delivery.drift.is_some() {
+                    self.observed_step(node, contradicted)?;
                 }
             }
             self.work += 1 + self.nodes() as usize * self.letters.len() / 64;
             is_first = false;
         }
-        Ok(())
+        Ok(fired.is_some())
     }
 
     /// Returns the node and the fact of the oldest timer, if the system is quiet. Idle steps keep it quiet.

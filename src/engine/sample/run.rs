@@ -11,7 +11,7 @@ use crate::system::asynchronous::{Asynchronous, Counting, local};
 use crate::system::cache::Cache;
 use crate::system::local::Moved;
 use dedalus::program::{Affected, Fact, Fault, LocatedFact, NodeId, Program, RelationId};
-use dedalus::schedule::{Delivered, ScheduledStep};
+use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::sorting::SharedSort;
 use search::system::{Choice, Stop, System as _};
@@ -41,6 +41,10 @@ pub enum Event {
     },
     Input {
         offer: u32,
+    },
+    /// The latest steps form a waiting loop for the timer that fires.
+    Waited {
+        steps: u32,
     },
     Omission {
         to: u32,
@@ -460,9 +464,18 @@ impl<'p> Run<'p> {
         Ok(())
     }
 
-    /// Converts a part of a log to steps of a schedule.
-    pub fn scheduled(&self, log: &[Event]) -> Vec<ScheduledStep> {
-        log.split_inclusive(Event::is_step).filter_map(|events| self.scheduled_step(events)).collect()
+    /// Converts a log to a schedule. `stem` is the number of events before the loop.
+    pub fn schedule(&self, log: &[Event], stem: usize) -> Schedule {
+        let start = log[..stem].iter().filter(|event| event.is_step()).count();
+        let mut all: Vec<ScheduledStep> = Vec::new();
+        for events in log.split_inclusive(Event::is_step) {
+            let loops = match events[0] {
+                Event::Waited { steps } if all.len() >= start => vec![all[all.len() - steps as usize..].to_vec()],
+                _ => Vec::new(),
+            };
+            all.extend(self.scheduled_step(events).map(|step| step.with_waiting_loops(loops)));
+        }
+        Schedule { cycle: all.split_off(start), stem: all }
     }
 
     fn scheduled_step(&self, events: &[Event]) -> Option<ScheduledStep> {
@@ -491,7 +504,7 @@ impl<'p> Run<'p> {
                 Event::Duplication { to, .. } => faults.push(Fault::Duplication(NodeId(to), affected(event, Some(to)))),
                 Event::Restart => faults.push(Fault::Restart),
                 Event::Crash { .. } => faults.push(Fault::Crash(affected(event, None))),
-                Event::Step { .. } => {}
+                Event::Waited { .. } | Event::Step { .. } => {}
             }
         }
         faults.shared_sort();

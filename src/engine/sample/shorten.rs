@@ -99,7 +99,7 @@ impl Run<'_> {
                 }
             }
             if log.len() == before {
-                return Schedule { stem: self.scheduled(&log[..stem]), cycle: self.scheduled(&log[stem..]) };
+                return self.schedule(&log, stem);
             }
         }
     }

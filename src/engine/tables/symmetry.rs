@@ -43,7 +43,7 @@ pub fn supports(feature: Feature) -> bool {
         // These belong to nodes or channels, which condition 1 compares.
         Serial | Omissions | Crashes | Restarts | Duplications | SeenCrashes => true,
         // These belong to relations or rules, and treat all nodes alike.
-        Fifo | Drift | Timers | Timely | Inputs | History => true,
+        Fifo | Drift | Timers | Timely | Inputs | Must | History => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable | Lattices => true,
     }
 }

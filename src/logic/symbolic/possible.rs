@@ -97,9 +97,11 @@ pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(
 }
 
 /// Returns for each relation whether an output, a property, a declared race or a runtime error depends on it. With
-/// `timely`, any rule can keep the system busy, and with `serial`, any message takes up a step. Then all relations are relevant.
+/// `timely`, any rule can keep the system busy, with `serial`, any message takes up a step, and so does any `must` rule.
+/// Then all relations are relevant.
 pub fn relevant(program: &Program) -> Vec<bool> {
-    let mut relevant = vec![program.is_timely() || program.has(Feature::Serial); program.relations.len()];
+    let all_matter = program.is_timely() || program.has(Feature::Serial) || program.has(Feature::Must);
+    let mut relevant = vec![all_matter; program.relations.len()];
     let rules = || program.rules.iter().chain(&program.observers);
     let erring = rules().filter(|rule| rule.can_err).map(|rule| rule.head.relation);
     let compared = program.outputs.iter().chain(&program.choices).copied();

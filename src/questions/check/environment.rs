@@ -13,32 +13,32 @@ use verify::{Goal, Ruling};
 /// Returns the warnings about the environment that an answer makes relevant.
 pub fn warnings(case: &Case<'_>) -> Vec<Diagnostic> {
     let is_confluent = matches!(case.answer.ruling(Goal::Outcome), Ruling::Holds(_));
-    let inputs = case.program.environment.inputs.iter().filter(|_| is_confluent);
+    let inputs = case.program.may_rules().filter(|_| is_confluent);
     inputs.filter_map(|input| racing_input(case.program, input)).chain(busy_rules(case)).collect()
 }
 
 /// Returns the warning that names the rules which keep the system busy, if `timely` leaves no fair run because of them.
 fn busy_rules(case: &Case<'_>) -> Option<Diagnostic> {
     let is_busy =
-        |rule: &&Rule| rule.kind != RuleKind::Deductive && case.answer.known.busy.contains(&rule.head.relation);
+        |rule: &&Rule| rule.kind == RuleKind::Async && case.answer.known.busy.contains(&rule.head.relation);
     let mut rules = case.program.rules.iter().filter(is_busy);
     let first = rules.next()?;
-    let label = |rule: &Rule| if rule.kind == RuleKind::Async { "sends forever" } else { "changes the node forever" };
+    let label = "its messages pile up";
     let message = format!(
         "the rule for `{}` keeps the system busy, so no timer can be timely",
         case.program.relation(first.head.relation).name
     );
-    let finding = Diagnostic::at(codes::STAYS_BUSY, first.span, message, label(first));
-    let finding = rules.fold(finding, |finding, rule| finding.with(rule.span, label(rule)));
+    let finding = Diagnostic::at(codes::STAYS_BUSY, first.span, message, label);
+    let finding = rules.fold(finding, |finding, rule| finding.with(rule.span, label));
     Some(finding.help("let it apply when a timer fires, and not in every step; or remove `timely`"))
 }
 
-/// Returns a warning if the body of a `may` rule depends on a message or a timer.
+/// Returns a warning if the body of a `may` rule depends on a message, a timer or a `must` step.
 fn racing_input(program: &Program, input: &InputRule) -> Option<Diagnostic> {
     let (mut open, mut seen) = (vec![input.offer], BTreeSet::<RelationId>::new());
     while let Some(relation) = open.pop() {
         for rule in program.rules.iter().filter(|rule| rule.head.relation == relation) {
-            if rule.kind == RuleKind::Async && program.input_rule(relation).is_none() {
+            if rule.kind == RuleKind::Async && program.may_rules().all(|rule| rule.offer != relation) {
                 let message = format!(
                     "whether this input may come depends on when `{}` arrives",
                     program.relation(relation).name

@@ -275,7 +275,7 @@ pub fn first_difference(program: &Program, schedules: &[Schedule; 2]) -> String 
 
 /// Returns the node that takes a step, and the messages that it receives.
 fn gets(program: &Program, step: &ScheduledStep) -> (String, String) {
-    let without_faults = step.clone().with_faults(Vec::new());
+    let without_faults = ScheduledStep::of(step.node, step.deliver.clone());
     let messages = Schedule { stem: vec![without_faults], cycle: Vec::new() }.show(program);
     let node = program.show_node(step.node);
     let messages = messages.strip_prefix(&node).unwrap_or_default();

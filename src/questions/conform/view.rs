@@ -267,7 +267,7 @@ fn nearest(program: &Program, name: &str, logged: &LoggedStep, attempt: &Attempt
             )
         }
         Impossible::NotOffered { fact } => {
-            Some(format!("no `may` rule allows {} here: its body is false, or a message arrives too", one(fact)).into())
+            Some(format!("no `may` or `must` rule allows {} here: its body is false, or a message arrives too", one(fact)).into())
         }
         Impossible::Crashed => Some(format!("{who} has crashed").into()),
         Impossible::TooFarAhead { drift } => {

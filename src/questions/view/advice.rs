@@ -20,7 +20,7 @@ pub fn meaning(bound: Bound) -> &'static str {
         Bound::Value => "a rule makes a tuple, set or map that is too large",
         Bound::Law => "the join of a declared type breaks a law for the values of this program",
         Bound::Copies => "some messages are sent forever, and counting their copies up to a cap decides nothing",
-        Bound::Timely => "the system can stay busy forever, and then no timer can fire as `timely` requires",
+        Bound::Timely => "messages pile up, so no timer can fire as `timely` requires",
         Bound::Models => "there are more outcomes than `--max-models` allows, and each has to be examined",
         Bound::Solver => "the solver could not decide a condition on unknown inputs",
         Bound::Proof => "no proof was found",

@@ -71,7 +71,8 @@ pub fn first_difference([first, second]: [&Schedule; 2]) -> Option<(usize, [(usi
             None => stem[number - 1],
             Some(later) => cycle[later.checked_rem(cycle.len())?],
         };
-        (step != other.1).then_some((number, [(index, step), other]))
+        let [one, two] = [step, other.1].map(|step| (&step.deliver, &step.input, &step.faults));
+        (one != two).then_some((number, [(index, step), other]))
     })
 }
 

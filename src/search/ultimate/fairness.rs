@@ -6,7 +6,8 @@
 //! - Every node takes a step in E, unless it has stopped forever.
 //! - If a message is in flight in all states of E, some transition of E delivers it. Otherwise, a copy of it would
 //!   never be delivered. If a message is absent from some state of E, all its copies have been delivered whenever the
-//!   run reaches that state.
+//!   run reaches that state. The same goes for a weakly fair step that is possible in all states.
+//! - If timeouts are eventually long enough, E fires a timer only where [`super::timely`] allows it.
 //! - The system lets each transition of E repeat ([`Outcomes::may_repeat`](crate::system::Outcomes::may_repeat)). The others are left out at the start.
 //! - Copies drawn from ω are sent at least as fast as they are delivered ([`super::rates`]).
 //!
@@ -19,6 +20,7 @@
 //! Fairness depends on transitions, not on states. If a node has two steps from one state, E may contain one or both.
 
 use super::rates;
+use super::timely::WaitingParts;
 use crate::explore::Graph;
 use crate::explore::components::components;
 use crate::explore::label::Label;
@@ -51,7 +53,7 @@ pub struct Edge {
 pub struct Component {
     /// The numbers of the states, sorted.
     pub states: Vec<u32>,
-    /// The transitions, ordered by source and choice.
+    /// The transitions, ordered by source.
     pub edges: Vec<Edge>,
 }
 
@@ -75,6 +77,8 @@ pub struct Region<'a> {
     pub budget: &'a Budget,
     /// The sets of messages of the transitions analyzed so far.
     pub marks: Marks,
+    /// The weakly fair steps of the states analyzed so far, if they have any.
+    obligations: FxHashMap<u32, Vec<Message>>,
 }
 
 impl<'a> Region<'a> {
@@ -85,7 +89,7 @@ impl<'a> Region<'a> {
         within: Option<&'a BitVec>,
         budget: &'a Budget,
     ) -> Self {
-        Region { graph, system, within, budget, marks: Marks::default() }
+        Region { graph, system, within, budget, marks: Marks::default(), obligations: FxHashMap::default() }
     }
 
     /// Whether a state belongs to the region.
@@ -134,18 +138,36 @@ impl<'a> Region<'a> {
         components(graph.expanded(), roots, |state| graph.successors(state), keep, found);
     }
 
-    /// Returns the component with the given states and all transitions between them that can repeat. `states` must be sorted.
+    /// Returns the component with the given states and all transitions between them that can repeat. `states` must be a
+    /// whole strongly connected component of the region, sorted.
     ///
     /// # Errors
     /// Returns an error if a limit is reached or a local step fails.
     pub fn component(&mut self, states: Vec<u32>) -> Result<Component, Stop> {
+        let (mut component, mut early) = self.transitions(states)?;
+        if !early.is_empty() {
+            let waiting = WaitingParts::new(self, &component)?;
+            early.retain(|edge| waiting.justifying(self, component.states[edge.from as usize], edge).is_some());
+            component.edges.append(&mut early);
+            component.edges.shared_sort_by_key(|edge| edge.from);
+        }
+        Ok(component)
+    }
+
+    /// Returns the component with the transitions between `states` that can repeat in any case, and the early ones.
+    pub(super) fn transitions(&mut self, states: Vec<u32>) -> Result<(Component, Vec<Edge>), Stop> {
         let mut edges = Vec::new();
+        let mut early = Vec::new();
         let (mut choices, mut effect) = (Vec::new(), Effect::default());
         for (from, &state) in (0u32..).zip(&states) {
             if from % 256 == 255 {
                 self.budget.check()?;
             }
             let words = self.graph.states.get(state);
+            let obligations = self.system.obligations(words)?;
+            if !obligations.is_empty() {
+                self.obligations.insert(state, obligations);
+            }
             self.graph.choices(self.system, state, &mut choices)?;
             for (&choice, target) in choices.iter().zip(self.graph.successors(state)) {
                 let Ok(to) = states.binary_search(target) else { continue };
@@ -153,7 +175,8 @@ impl<'a> Region<'a> {
                     continue;
                 }
                 self.system.effect(words, choice, &mut effect)?;
-                edges.push(Edge {
+                let list = if self.system.is_early(words, choice)? { &mut early } else { &mut edges };
+                list.push(Edge {
                     from,
                     to: to as u32,
                     choice,
@@ -163,7 +186,16 @@ impl<'a> Region<'a> {
                 });
             }
         }
-        Ok(Component { states, edges })
+        Ok((Component { states, edges }, early))
+    }
+
+    /// Writes the messages, timers and weakly fair steps that wait in a state of a component into `messages`, sorted.
+    pub(super) fn pending(&mut self, state: u32, messages: &mut Vec<(Message, Copies)>) {
+        self.system.in_flight(self.graph.states.get(state), messages);
+        if let Some(obligations) = self.obligations.get(&state) {
+            messages.extend(obligations.iter().map(|&obligation| (obligation, 1)));
+            messages.sort_unstable();
+        }
     }
 
     /// Returns the maximal fair components inside `component`.
@@ -171,12 +203,22 @@ impl<'a> Region<'a> {
     /// # Errors
     /// Returns an error if a limit is reached.
     pub fn fair_parts(&mut self, component: Component) -> Result<Vec<Component>, Stop> {
+        self.parts_fair_to(component, |_, _| true)
+    }
+
+    /// Like [`Self::fair_parts`], but only some messages have to arrive.
+    pub(super) fn parts_fair_to(
+        &mut self,
+        component: Component,
+        must_arrive: fn(&dyn Explorable, Message) -> bool,
+    ) -> Result<Vec<Component>, Stop> {
         let mut fair = Vec::new();
         let mut open = vec![component];
         while let Some(part) = open.pop() {
             self.budget.check()?;
             for part in split(&part) {
-                let in_flight = self.in_flight(&part);
+                let mut in_flight = self.in_flight(&part);
+                in_flight.retain(|&(message, _)| must_arrive(self.system, message));
                 let saturated = in_flight.iter().any(|(_, always)| always.omega);
                 let usable = if saturated { rates::usable(&part, &in_flight, &self.marks, self.budget)? } else { None };
                 match usable {
@@ -196,7 +238,7 @@ impl<'a> Region<'a> {
         let mut found: FxHashMap<Message, (usize, bool)> = FxHashMap::default();
         let mut messages: Vec<(Message, Copies)> = Vec::new();
         for &state in &part.states {
-            self.system.in_flight(self.graph.states.get(state), &mut messages);
+            self.pending(state, &mut messages);
             for &(message, copies) in &messages {
                 let entry = found.entry(message).or_default();
                 entry.0 += 1;

@@ -179,7 +179,7 @@ impl<'c> Walk<'c> {
             .states
             .iter()
             .map(|&state| {
-                region.system.in_flight(region.graph.states.get(state), &mut found);
+                region.pending(state, &mut found);
                 found.iter().map(|&(message, _)| message).collect()
             })
             .collect();

@@ -41,7 +41,7 @@ impl ImpossibleStep {
                 format!("{place} does not name the sender of {fact}, but several nodes have sent this message")
             }
             Impossible::NotOffered { fact } => {
-                format!("{place} takes the input {}, but no `may` rule allows that", program.show_fact(self.node, fact))
+                format!("{place} takes the input {}, but no `may` or `must` rule allows that", program.show_fact(self.node, fact))
             }
             Impossible::Crashed => format!("{place} is impossible, because the node has crashed"),
             Impossible::FaultBesideCrash => format!("{place} has a crash, so it cannot have another fault"),
@@ -165,11 +165,26 @@ pub enum LassoError {
     Boots(NodeId),
     /// The loop changes something else that must be the same in each iteration, such as `the history`.
     Changes(&'static str),
-    /// This timer fires in the loop although the system is not quiet, and the program declares `timely`.
+    /// A `must` rule offers this fact in every state of the loop, but no step takes it.
+    StepStarved(LocatedFact),
+    /// The program declares `timely`, but this timer fires in the loop in a busy system, without a waiting loop.
     Untimely(LocatedFact),
+    /// A waiting loop is wrong for this reason.
+    Waiting(Box<LassoError>),
+    /// A waiting loop fires a timer.
+    FiresTimer,
 }
 
 impl LassoError {
+    /// Attributes the error to a waiting loop, unless it is a limit or a growing history, to which callers react.
+    pub(super) fn in_waiting_loop(self) -> LassoError {
+        match &self {
+            LassoError::Impossible(step) if step.why.bound().is_some() => self,
+            LassoError::Changes(super::HISTORY) => self,
+            _ => LassoError::Waiting(Box::new(self)),
+        }
+    }
+
     /// Describes the problem in one sentence without a full stop.
     pub fn describe(&self, program: &Program) -> String {
         let show = |message: &LocatedFact| program.show_fact(message.node, &message.fact);
@@ -224,9 +239,15 @@ impl LassoError {
                 )
             }
             LassoError::Changes(what) => format!("the loop cannot repeat, because it changes {what}"),
-            LassoError::Untimely(timer) => {
-                format!("the run is not `timely`: in the loop, {} fires although the system is busy", show(timer))
+            LassoError::StepStarved(fact) => {
+                format!("the run is not fair: `must` offers {} forever, but the loop does not take it", show(fact))
             }
+            LassoError::Untimely(timer) => format!(
+                "the run is not `timely`: in the loop, {} fires in a busy system, and has no `waiting` loop",
+                show(timer)
+            ),
+            LassoError::Waiting(error) => format!("in a `waiting` loop, {}", error.describe(program)),
+            LassoError::FiresTimer => "no timer can fire".to_string(),
             LassoError::MessageStarved(message) => {
                 format!("the run is not fair: {} is in flight forever, but the loop does not deliver it", show(message))
             }

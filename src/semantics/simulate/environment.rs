@@ -3,7 +3,7 @@
 use super::{Impossible, Simulation};
 use crate::eval::{EvalError, RuntimeError, StepResult};
 use crate::snapshot::{self, Snapshot};
-use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId};
+use dedalus::program::{Fact, Feature, LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::ScheduledStep;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -89,6 +89,16 @@ impl Simulation<'_> {
         Ok(offers)
     }
 
+    /// Returns those of [`Self::offers`] that come from `must` rules.
+    ///
+    /// # Errors
+    /// Fails if the program has such a rule, and the idle step of the node fails.
+    pub fn obligations(&mut self, node: NodeId) -> Result<Vec<Fact>, EvalError> {
+        let mut offers = if self.program.has(Feature::Must) { self.offers(node)? } else { Vec::new() };
+        offers.retain(|offer| self.program.is_obligation(offer.relation));
+        Ok(offers)
+    }
+
     /// Checks the input of a step, if it has one.
     pub(super) fn may_take_input(&mut self, step: &ScheduledStep) -> Result<(), Impossible> {
         let Some(offer) = &step.input else { return Ok(()) };
@@ -96,8 +106,8 @@ impl Simulation<'_> {
         if is_offered { Ok(()) } else { Err(Impossible::NotOffered { fact: self.program.input_of(offer) }) }
     }
 
-    /// Returns whether a timer that fires now is timely: no message is in flight, and no idle step of a running node
-    /// would change its state or send. If such a step fails, the system is not quiet.
+    /// Returns whether the system is quiet: no message is in flight, no `must` step is possible, and no idle step of a
+    /// running node would change its state or send. If such a step fails, the system is not quiet.
     pub fn is_quiet(&mut self) -> bool {
         let program = self.program;
         self.buffer.keys().all(|message| program.is_timer(message.fact.relation))
@@ -108,6 +118,7 @@ impl Simulation<'_> {
                         && self.idle_step(node).is_ok_and(|(next, sent)| {
                             next == *self.carried(node)
                                 && sent.messages.is_empty()
+&& !sent.offers.iter().any(|offer| program.is_obligation(offer.relation))
                                 && sent.timers_after(program, &timers, false) == timers
                         })
             })

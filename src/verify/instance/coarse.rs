@@ -47,10 +47,10 @@ pub fn supports(feature: Feature) -> bool {
         Serial | Drift | Omissions | Crashes | Restarts | Duplications => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
         // A search in which a `never` relation holds is given up, so it shows nothing to be reachable.
-        Timers | History | SeenCrashes | Reachable | Inputs => true,
+        Timers | History | SeenCrashes | Reachable | Inputs | Must => true,
         // The order of copies matters. [`crate::simplify::relaxation`] removes it.
         Fifo => false,
-        // The additional runs may be the only fair ones that continue some run.
+        // Whether a timer may fire depends on the copies in flight, including those of dead messages.
         Timely => false,
     }
 }

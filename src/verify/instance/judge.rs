@@ -20,7 +20,8 @@ use search::system::{Choice, Counted as _, Outcomes as _, Output, Stop, System};
 use search::ultimate::fairness::{Component, Region};
 use search::ultimate::lasso;
 use search::ultimate::lasso::{Claim, Path};
-use search::ultimate::{Analysis, Models, analyse, common, keeping, trap, with_model};
+use search::ultimate::timely::waiting_loops;
+use search::ultimate::{Analysis, Models, analyse, common, keeping, with_model};
 use semantics::budget::{Bound, Budget};
 use semantics::violation::failing_step;
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,7 +54,7 @@ impl Judge<'_> {
         {
             return known;
         }
-        let (under, over) = match self.find_trap(&mut known).and_then(|()| self.readings(exact.as_ref(), complete)) {
+        let (under, over) = match self.readings(exact.as_ref(), complete) {
             Ok(readings) => readings,
             Err(stop) => {
                 let cut = match stop {
@@ -65,6 +66,9 @@ impl Judge<'_> {
                 return Knowledge { cut: known.cut.take().or(Some(cut)), ..known };
             }
         };
+        if self.target.program.is_timely() && over.is_some() && under.components == 0 {
+            known.busy = self.system.pumped_relations();
+        }
         let whole = over.as_ref().unwrap_or(&under);
         known.figures.components = whole.components + self.found.omitted.components;
         self.eventual(&mut known.properties, exact.as_ref(), [&under, whole], known.cut.is_none());
@@ -80,22 +84,6 @@ impl Judge<'_> {
     fn variety(&mut self) -> Option<Box<Variety>> {
         let states = Some(&self.found.graph.states).filter(|states| states.len() == self.found.statistics.states)?;
         Some(Box::new(self.system.variety(states.len(), &|state| states.get(state as u32))))
-    }
-
-    /// Cuts the answer if `timely` leaves no fair run after some state. Then nothing is known about all fair runs.
-    fn find_trap(&mut self, known: &mut Knowledge) -> Result<(), Stop> {
-        if known.cut.is_some() || !self.target.program.is_timely() {
-            return Ok(());
-        }
-        let (graph, mut choices) = (&self.found.graph, Vec::new());
-        for state in trap(&mut Region::new(graph, &mut self.system, None, self.budget))?.into_iter().flatten() {
-            known.cut = Some(StopReason::Bound(Bound::Timely));
-            graph.choices(&mut self.system, state, &mut choices)?;
-            choices
-                .iter()
-                .try_for_each(|&choice| self.system.add_busy(graph.states.get(state), choice, &mut known.busy))?;
-        }
-        Ok(())
     }
 
     /// Adds the certain and contested facts and the models. `under` describes runs with exact counts, and `over` all runs
@@ -471,7 +459,18 @@ impl Judge<'_> {
     /// Returns the schedule of a path and a loop, with the copies that the program really delivers. With `swap`,
     /// returns the image of the run under the swap.
     fn schedule(&mut self, stem: &[(u32, Choice)], cycle: &[(u32, Choice)], swap: Option<usize>) -> Option<Schedule> {
-        let found = Schedule { stem: self.steps(stem, swap)?, cycle: self.steps(cycle, swap)? };
+        let mut found = Schedule { stem: self.steps(stem, swap)?, cycle: self.steps(cycle, swap)? };
+        let graph = &self.found.graph;
+        if cycle.iter().any(|&(state, choice)| self.system.is_early(graph.states.get(state), choice) != Ok(false)) {
+            let exact = self.exact_part();
+            let loops = waiting_loops(&mut Region::new(graph, &mut self.system, exact.as_ref(), self.budget), cycle);
+            for (index, path) in loops.ok()? {
+                let needed = &mut found.cycle[index].waiting_loops;
+                needed.push(self.steps(&path, swap)?);
+                needed.sort();
+                needed.dedup();
+            }
+        }
         Some(completed(self.target.program, &self.system, found))
     }
 

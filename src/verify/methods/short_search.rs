@@ -26,7 +26,7 @@ fn supports(feature: Feature) -> bool {
     match feature {
         Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
-        Timers | Timely | Inputs | History | SeenCrashes | Reachable => true,
+        Timers | Timely | Inputs | Must | History | SeenCrashes | Reachable => true,
     }
 }
 

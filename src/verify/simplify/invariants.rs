@@ -23,7 +23,7 @@ fn supports(feature: Feature) -> bool {
     match feature {
         Serial | Drift | Omissions | Crashes | Restarts | Duplications => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
-        Timers | Timely | Inputs | History | SeenCrashes | Reachable => true,
+        Timers | Timely | Inputs | Must | History | SeenCrashes | Reachable => true,
         // The search on tables gives up if a channel grows, and only that for fair runs tries the unordered network.
         Fifo => false,
     }

@@ -22,7 +22,7 @@ fn supports(feature: Feature) -> bool {
         // A message that stays in flight blocks later ones, and a node that waits blocks the others.
         Fifo | Drift => false,
         // A timer may stay set in a finite run, and history rules see the same steps.
-        Timers | Timely | Inputs | History | Reachable => true,
+        Timers | Timely | Inputs | Must | History | Reachable => true,
         // A node that waits has not crashed.
         SeenCrashes => false,
     }

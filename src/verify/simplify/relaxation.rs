@@ -41,10 +41,12 @@ fn supports(feature: Feature) -> bool {
         // The argument is about a single model. [`super::choice`] removes the declaration first.
         Choice => false,
         Timers | History | SeenCrashes | Reachable => true,
-        // With `timely`, no fair run may remain.
+        // A rule that no goal depends on can keep the system busy, and so decide when timers fire.
         Timely => false,
         // Runs with different inputs have different models.
         Inputs => false,
+        // Rounds can also take the steps that `must` rules ask for. If such a rule is left out, its steps become idle.
+        Must => true,
     }
 }
 

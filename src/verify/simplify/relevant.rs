@@ -33,7 +33,7 @@ fn supports(feature: Feature) -> bool {
         // A message in flight holds up others.
         Fifo => false,
         // History rules are observer rules, and the `delete` rules of a timer remain with it.
-        Timers | Timely | Inputs | History | SeenCrashes | Reachable => true,
+        Timers | Timely | Inputs | Must | History | SeenCrashes | Reachable => true,
     }
 }
 

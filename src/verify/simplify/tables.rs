@@ -31,7 +31,7 @@ pub const SIMPLIFICATION: Simplification = Simplification { name: "tables", supp
 /// The features with which reductions on ground rules leave out little.
 pub(super) const UNREDUCED: [Feature; 7] = {
     use Feature::*;
-    [Serial, Fifo, Drift, Restarts, Duplications, Inputs, History]
+    [Serial, Fifo, Drift, Restarts, Duplications, Inputs, Must, History]
 };
 
 /// An ordered channel covers no other one. So the search without the order is often smaller.

@@ -66,6 +66,8 @@ struct RawStep<'a> {
     input: Option<Raw<'a>>,
     #[serde(borrow, default)]
     faults: Vec<Raw<'a>>,
+    #[serde(borrow, default)]
+    waiting: Vec<Raw<'a>>,
 }
 
 /// Reads a witness file for `program`. `name` is the name of the file in diagnostics.
@@ -206,7 +208,15 @@ impl<'a> Reader<'a> {
             Some(input) => self.input(input, &name)?,
             None => None,
         };
-        Some(ScheduledStep::of(node, copies).with_input(input).with_faults(faults))
+        let loops = raw.waiting.iter().map(|&steps| self.waiting_loop(steps, &name)).collect::<Option<_>>()?;
+        Some(ScheduledStep::of(node, copies).with_input(input).with_faults(faults).with_waiting_loops(loops))
+    }
+
+    /// Reads a waiting loop of a step of the node `name`.
+    fn waiting_loop(&mut self, raw: Raw<'a>, name: &str) -> Option<Vec<ScheduledStep>> {
+        let text: String = self.value(raw, "a schedule in quotes")?;
+        let read = parse::parse(self.program, "", &format!("{name} waiting ({text})"));
+        Some(self.as_read(raw, read)?.stem.into_iter().flat_map(|step| step.waiting_loops).flatten().collect())
     }
 
     /// Reads the input of a step of the node `name`.

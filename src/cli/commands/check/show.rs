@@ -17,7 +17,7 @@ use crate::session::progress::Watch;
 use crate::session::{Loaded, Session};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
-use dedalus::program::Feature;
+use dedalus::program::gap;
 use questions::answer::{self, CheckObject};
 use questions::check::explained::explained;
 use questions::check::points::{first_race, points, unsearched};
@@ -130,7 +130,7 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided, session: &mut Session) ->
     let answer = &decided.answer;
     let is_read = matches!(question.page.format, Format::Text | Format::Html) && session.verbosity > Verbosity::Quiet;
     let race =
-        (is_single && is_read && points.is_none() && !program.has(Feature::Timers) && !program.has(Feature::Inputs))
+        (is_single && is_read && points.is_none() && gap::POINTS.refusal(program).is_none())
             .then(|| first_race(program, analysis, answer, budget))
             .flatten();
     let explained = question.explains().then(|| explained(program, answer, is_verbose, budget));

@@ -21,10 +21,9 @@ table! {
          unsure: fifo; go(#a)@1; retry()@async :- go();\n\
          sure:   fifo; timer retry; go(#a)@1; retry()@async :- go();";
     STAYS_BUSY = "W2105", "a system that stays busy, so that no timer can be timely",
-        "With `timely`, only those runs count in which timers eventually fire in a quiet system: no message is in\n\
-         flight, and no idle step changes a node or sends. If the system can stay busy forever while a timer is set,\n\
-         no such run continues from there. Then `finally` and confluence have no answer. Send in reaction to a timer\n\
-         or a message, and not in every step.";
+        "With `timely`, a timer eventually fires only if the system is quiet, or on a loop in which it could wait forever.\n\
+         If messages pile up faster than they can be delivered, neither ever happens, and so no run can serve as a\n\
+         counterexample. Send in reaction to a timer or a message, and not in every step.";
     WRONG_HISTORY = "E2106", "history that is not used as history",
         "A history relation has no facts at first. Its rules have no `@`. They read one step of one node, `crashed`,\n\
          and the history of earlier steps. Only properties, observer rules and history rules can read it.\n\n\
@@ -46,9 +45,9 @@ table! {
          may come, runs with different orders can have different inputs, and are not compared. To find such a race,\n\
          let the input come at any time, and test the condition in the rule that reads it.";
     UNSUPPORTED_WORD = "E2110", "a word that this command does not support",
-        "Some commands and options do not support `timer`, `may`, `history`, `reachable`, `restarted` or `crashed`. They\n\
-         refuse the program with the reason, and never ignore the word. `check`, `explore`, `prove`, `run`, `replay`,\n\
-         `conform`, `coordinate` and `test` support all of them.";
+        "Some commands and options do not support `timer`, `may`, `must`, `history`, `reachable`, `restarted` or `crashed`.\n\
+         They refuse the program with the reason, and never ignore the word. `check`, `explore`, `prove`, `run`, `replay`,\n\
+         `conform` and `test` support all of them.";
     LIMIT_ENDS_RUN = "W2130", "a limit that may end a livelock",
         "A comparison limits a counter, such as a ballot number, and some run reaches this limit. A livelock in which the\n\
          counter grows ends there, so `finally` can hold although the real system goes on forever. If the limit belongs\n\

@@ -1,4 +1,4 @@
-//! Checks the declarations `timer`, `timely` and `history`, and the rules with `may` and `delete`.
+//! Checks the declarations `timer`, `timely` and `history`, and the rules with `may`, `must` and `delete`.
 
 use super::declarations::known;
 use super::relations::Drafts;
@@ -97,7 +97,7 @@ fn add_helper(drafts: &Drafts<'_>, helper: &Helper, found: &mut Environment, dia
     let (Some(id), Some(relation)) = (drafts.named(&helper.name), drafts.named(&helper.about.text)) else { return };
     let (span, name) = (helper.span, &helper.about);
     match &helper.kind {
-        HelperKind::Offer(limit) => {
+        HelperKind::Offer(word, limit) => {
             if found.history.contains(&relation) {
                 let message = format!("`{name}` is history, so it cannot be an input");
                 let finding = Diagnostic::at(codes::WRONG_HISTORY, name.span, message, "expected a relation of a node");
@@ -106,8 +106,8 @@ fn add_helper(drafts: &Drafts<'_>, helper: &Helper, found: &mut Environment, dia
             let limit = limit
                 .as_ref()
                 .map(|limit| input_limit(limit).map_err(|finding| diagnostics.push(*finding)).unwrap_or(0));
-            found.inputs.push(InputRule { offer: id, relation, limit, span });
-            found.words.push((Word::May, span));
+            found.inputs.push(InputRule { offer: id, relation, limit, is_fair: *word == Word::Must, span });
+            found.words.push((*word, span));
         }
         HelperKind::Cancellation(named) => {
             let named = &named[usize::from(drafts.spelling == Spelling::FirstColumn).min(named.len())..];
@@ -162,7 +162,7 @@ impl Program {
 
 /// Returns an error for each `may` rule without a limit, if the program asks for confluence.
 pub fn unlimited_inputs(program: &Program) -> impl Iterator<Item = Diagnostic> {
-    let unlimited = program.environment.inputs.iter().filter(|rule| rule.limit.is_none() && program.asks_for_outcome());
+    let unlimited = program.may_rules().filter(|rule| rule.limit.is_none() && program.asks_for_outcome());
     unlimited.map(|rule| {
         let message = "the program asks for confluence, but this `may` rule has no limit";
         Diagnostic::at(codes::INPUT_LIMIT, rule.span, message, "expected a number after `may`")

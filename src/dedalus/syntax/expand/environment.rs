@@ -1,4 +1,4 @@
-//! Gives each `may` rule, and each `delete` rule of a timer, a helper relation ([`crate::program::environment`]):
+//! Gives each `may` or `must` rule, and each `delete` rule of a timer, a helper relation ([`crate::program::environment`]):
 //!
 //! ```text
 //! may 2 put(X) :- item(X);             may put(X)@next :- item(X);    put(X) :- may put(X);
@@ -9,6 +9,7 @@
 //! at the node of their bodies. The resolver turns them into `@async` rules.
 
 use super::{numbered, plain_at, term};
+use crate::program::environment::Word;
 use crate::source::Span;
 use crate::syntax::ast::{Ast, Item, ItemKind, LiteralKind, Name, Rule, Shorthand, Term, TermKind, Time};
 
@@ -26,15 +27,15 @@ pub struct Helper {
 
 /// The kind of rule that has a helper relation.
 pub enum HelperKind {
-    /// A `may` rule, with its limit.
-    Offer(Option<Term>),
+    /// A `may` or `must` rule, with its word and its limit.
+    Offer(Word, Option<Term>),
     /// A `delete` rule. For each argument of its head, whether the helper has it.
     Cancellation(Vec<bool>),
 }
 
 /// Returns the trees with helper relations, or `None` if they need none. Their shorthands must be written out.
 pub fn with_helpers(trees: &[Ast]) -> Option<(Vec<Ast>, Vec<Helper>)> {
-    let is_marked = |item: &Item| matches!(&item.kind, ItemKind::Rule(rule) if matches!(rule.shorthand, Some(Shorthand::May(_) | Shorthand::Delete)));
+    let is_marked = |item: &Item| matches!(&item.kind, ItemKind::Rule(rule) if matches!(rule.shorthand, Some(Shorthand::May(_) | Shorthand::Must | Shorthand::Delete)));
     trees.iter().flat_map(|tree| &tree.items).find(|item| is_marked(item))?;
     let first_column = !trees.iter().any(Ast::marks_locations);
     let (mut trees, mut helpers) = (trees.to_vec(), Vec::<Helper>::new());
@@ -44,7 +45,7 @@ pub fn with_helpers(trees: &[Ast]) -> Option<(Vec<Ast>, Vec<Helper>)> {
             let mut copy = None;
             if let (ItemKind::Rule(rule), true) = (&mut item.kind, is_marked) {
                 let helper = rename(rule, span, first_column, &helpers);
-                copy = matches!(helper.kind, HelperKind::Offer(_)).then(|| copying(&helper, rule)).flatten();
+                copy = matches!(helper.kind, HelperKind::Offer(..)).then(|| copying(&helper, rule)).flatten();
                 helpers.push(helper);
             }
             tree.items.extend(std::iter::once(item).chain(copy));
@@ -58,7 +59,8 @@ pub fn with_helpers(trees: &[Ast]) -> Option<(Vec<Ast>, Vec<Helper>)> {
 fn rename(rule: &mut Rule, span: Span, first_column: bool, earlier: &[Helper]) -> Helper {
     let head = &mut rule.head;
     let (word, kind) = match rule.shorthand.take() {
-        Some(Shorthand::May(limit)) => ("may", HelperKind::Offer(limit)),
+        Some(Shorthand::May(limit)) => ("may", HelperKind::Offer(Word::May, limit)),
+        Some(Shorthand::Must) => ("must", HelperKind::Offer(Word::Must, None)),
         _ => {
             let is_named = |(at, argument)| term(argument) != Some(&TermKind::Anonymous) || first_column && at == 0;
             let named: Vec<bool> = head.arguments.iter().enumerate().map(is_named).collect();

@@ -84,8 +84,9 @@ impl Tables {
             diagnostics.push(if rule.shorthand == Some(Shorthand::Delete) { finding.help(timer) } else { finding });
             return Vec::new();
         };
-        if matches!(rule.shorthand, Some(Shorthand::May(_))) {
-            let message = format!("`may` gives an input, but `{}` is a table", head.name.text);
+        if matches!(rule.shorthand, Some(Shorthand::May(_) | Shorthand::Must)) {
+            let word = if rule.shorthand == Some(Shorthand::Must) { "must" } else { "may" };
+            let message = format!("`{word}` gives an input, but `{}` is a table", head.name.text);
             let finding = Diagnostic::at(codes::MISPLACED_SHORTHAND, head.span, message, "expected a plain relation");
             diagnostics.push(finding.help("let another relation be the input, and change the table when it comes"));
             return Vec::new();

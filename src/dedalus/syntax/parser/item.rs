@@ -12,7 +12,7 @@ use crate::syntax::token::TokenKind;
 
 const ITEM: &str = "an include, a declaration, a fact or a rule";
 /// The words that start an item other than a fact or a rule.
-pub const DECLARATIONS: [&str; 32] = [
+pub const DECLARATIONS: [&str; 33] = [
     "include",
     "nodes",
     "output",
@@ -44,6 +44,7 @@ pub const DECLARATIONS: [&str; 32] = [
     "history",
     "reachable",
     "may",
+    "must",
     "lemma",
 ];
 
@@ -66,7 +67,7 @@ impl Parser<'_> {
                 "timer" => self.names().map(Declaration::Timer).map(ItemKind::Declaration),
                 "timely" => self.timely().map(ItemKind::Declaration),
                 "history" => self.names().map(Declaration::History).map(ItemKind::Declaration),
-                "may" => self.input_rule(),
+                "may" | "must" => self.input_rule(),
                 "serial" => self.serial().map(ItemKind::Declaration),
                 "fifo" if self.ends_after_word() => Ok(ItemKind::Declaration(Declaration::Fifo(Vec::new()))),
                 "fifo" => self.names().map(Declaration::Fifo).map(ItemKind::Declaration),
@@ -120,26 +121,29 @@ impl Parser<'_> {
         Ok(ItemKind::Rule(Box::new(Rule { shorthand: Some(shorthand), head, body, closing_comments })))
     }
 
-    /// Parses a rule after `may`. Its limit and its body can be left out.
+    /// Parses a rule after `may` or `must`. Its body can be left out, and so can the limit of `may`.
     fn input_rule(&mut self) -> Parsed<ItemKind> {
+        let word = self.word();
         self.advance();
         let has_limit = self.kind() != TokenKind::Identifier || self.kind_ahead(1) == TokenKind::Identifier;
-        let limit = if has_limit { Some(self.constant("a limit")?) } else { None };
+        let shorthand = match (word, has_limit) {
+            ("must", true) => {
+                return Err(self.unexpected("a head", "`must` has no limit: `must answer(M) :- owed(M);`"));
+            }
+            ("must", false) => Shorthand::Must,
+            (_, true) => Shorthand::May(Some(self.constant("a limit")?)),
+            (_, false) => Shorthand::May(None),
+        };
         let head = self.atom()?;
         if let Some((_, span)) = head.time {
-            let finding = Diagnostic::at(
-                codes::MISPLACED_SHORTHAND,
-                span,
-                "the head of a `may` rule has a suffix",
-                "expected no `@`",
-            );
-            return Err(
-                self.report(finding.help("an input holds in the step that takes it: `may 2 put(X) :- item(X);`"))
-            );
+            let message = format!("the head of a `{word}` rule has a suffix");
+            let finding = Diagnostic::at(codes::MISPLACED_SHORTHAND, span, message, "expected no `@`");
+            let help = format!("the fact holds in the step that takes it: `{word} put(X) :- item(X);`");
+            return Err(self.report(finding.help(help)));
         }
         let has_body = self.accept(TokenKind::Arrow) || self.accept(TokenKind::LeftArrow);
         let (body, closing_comments) = if has_body { self.body()? } else { Default::default() };
-        Ok(ItemKind::Rule(Box::new(Rule { shorthand: Some(Shorthand::May(limit)), head, body, closing_comments })))
+        Ok(ItemKind::Rule(Box::new(Rule { shorthand: Some(shorthand), head, body, closing_comments })))
     }
 
     fn timely(&mut self) -> Parsed<Declaration> {

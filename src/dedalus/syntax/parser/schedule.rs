@@ -10,6 +10,7 @@ const STEP_HELP: &str =
     "a step names a node and the messages that it receives: `n1`, or `s{m(#s, a), m(#s, b) from n1}`";
 const FAULT_HELP: &str =
     "the faults of a step are written after it: `n1 omission s`, `n1 duplication s`, `n1 restart` or `n1 crash`";
+const WAITING_HELP: &str = "a waiting loop consists of steps without faults: `s{t(#s)} waiting (n1 ; s{m(#s)})`";
 const FACT_HELP: &str =
     "the arguments of a fact are integers, symbols, or sets, maps and tuples of them; it has no `@`";
 
@@ -77,24 +78,39 @@ impl Parser<'_> {
     }
 
     fn step(&mut self) -> Parsed<StepPhrase> {
+        let mut step = self.plain_step()?;
+        while self.accept_word("waiting") {
+            self.expect(TokenKind::LeftParen, "`(`", WAITING_HELP)?;
+            let mut steps = vec![self.plain_step()?];
+            while self.accept(TokenKind::Semicolon) {
+                steps.push(self.plain_step()?);
+            }
+            self.expect(TokenKind::RightParen, "`;` or `)`", WAITING_HELP)?;
+            step.waiting_loops.push(steps);
+        }
+        while self.kind() == TokenKind::Identifier && !self.at_loop_mark() {
+            step.faults.push(self.fault()?);
+        }
+        if !matches!(self.kind(), TokenKind::Semicolon | TokenKind::End) && !self.at_loop_mark() {
+            return Err(self.unexpected("`{`, `;`, `loop:` or the end of the schedule", STEP_HELP));
+        }
+        step.span = step.span.to(self.previous_span());
+        Ok(step)
+    }
+
+    /// Parses a node and what it receives.
+    fn plain_step(&mut self) -> Parsed<StepPhrase> {
         let node = self.constant("a node")?;
         let (mut deliver, mut input) = (Vec::new(), None);
-        if self.accept_word("may") {
+        if self.accept_word("may") || self.accept_word("must") {
             let fact = self.ground_atom()?;
             input =
                 Some((fact, if self.accept_word("by") { Some(self.constant("the number of a rule")?) } else { None }));
         } else {
             deliver = self.in_braces(Self::copy)?.unwrap_or_default();
         }
-        let mut faults = Vec::new();
-        while self.kind() == TokenKind::Identifier && !self.at_loop_mark() {
-            faults.push(self.fault()?);
-        }
-        if !matches!(self.kind(), TokenKind::Semicolon | TokenKind::End) && !self.at_loop_mark() {
-            return Err(self.unexpected("`{`, `;`, `loop:` or the end of the schedule", STEP_HELP));
-        }
         let span = node.span.to(self.previous_span());
-        Ok(StepPhrase { node, deliver, input, faults, span })
+        Ok(StepPhrase { node, deliver, input, waiting_loops: Vec::new(), faults: Vec::new(), span })
     }
 
     fn accept_word(&mut self, word: &str) -> bool {

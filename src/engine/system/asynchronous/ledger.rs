@@ -198,7 +198,8 @@ impl Ledger {
         if let Some([rule, _, fact]) = incidents.input {
             let left = &mut words[self.inputs[0] + rule as usize];
             *left -= u32::from(*left != UNLIMITED);
-            if self.records_inputs {
+            // If inputs are recorded, only `must` rules have no limit, and their steps are no inputs.
+            if self.records_inputs && *left != UNLIMITED {
                 let at = self.inputs[1]
                     + 2 * words[self.inputs[1]..].as_chunks::<2>().0.partition_point(|input| input[0] <= node);
                 words.splice(at..at, [node, fact]);

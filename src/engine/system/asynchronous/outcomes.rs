@@ -3,6 +3,7 @@
 use super::{Asynchronous, buffer, local};
 use crate::eval::store::FactId;
 use crate::network::traffic::Lanes;
+use dedalus::program::Feature;
 use search::system::{
     Choice, Copies, Counted, Effect, Message, MessageKey, Observed, Outcomes, Output, OutputBounds, OutputSet, Stop,
 };
@@ -16,7 +17,35 @@ impl Outcomes for Asynchronous<'_> {
     }
 
     fn may_repeat(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
-        Ok(!(self.program.environment.timely && self.is_untimely(state, choice)? || self.is_renaming(state, choice)?))
+        Ok(!self.is_renaming(state, choice)?)
+    }
+
+    fn obligations(&mut self, state: &[u32]) -> Result<Vec<Message>, Stop> {
+        let mut obligations = Vec::new();
+        for node in 0..self.program.nodes.len() as u32 {
+            if self.program.has(Feature::Must) && !self.has_stopped(state, node) {
+                let idle = self.steps.moved(node, local(state, node), 0, &[])?;
+                for &[_, offer] in self.steps.sent(idle.sent).as_chunks().0 {
+                    if self.program.is_obligation(self.relation_of(offer)) {
+                        obligations.push(self.messages.intern((node, offer)));
+                    }
+                }
+            }
+        }
+        Ok(obligations)
+    }
+
+    fn is_early(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
+        Ok(self.program.environment.timely && self.fires_while_busy(state, choice)?)
+    }
+
+    fn is_timeout(&self, message: Message) -> bool {
+        self.is_timer(self.messages.get(message).1)
+    }
+
+    fn without_observations(&self, state: &[u32]) -> Vec<u32> {
+        let entry = state.last().filter(|_| self.ledger.is_some());
+        state[..2 * self.program.nodes.len()].iter().chain(entry).copied().collect()
     }
 
     fn inputs(&mut self, state: &[u32]) -> Option<u32> {
@@ -38,7 +67,8 @@ impl Outcomes for Asynchronous<'_> {
         effect.delivered.clear();
         let (traffic, reduced, steps) = (&self.traffic, &self.reduced, &self.steps);
         let messages = &mut self.messages;
-        let is_eager = |fact| reduced.is_eager(node, fact);
+        // Like an eager message, an obligation comes from no channel.
+        let is_eager = |fact| reduced.is_eager(node, fact) || self.program.is_obligation(steps.fact(FactId(fact)).relation);
         let note = |link, fact| effect.delivered.push(messages.intern((link, fact)));
         traffic.delivered(inbox, node, is_eager, note);
         effect.delivered.sort_unstable();

@@ -40,6 +40,11 @@ impl Asynchronous<'_> {
         self.pumped.contains(&message) || self.pumped_relations.contains(&self.steps.fact(FactId(fact)).relation)
     }
 
+    /// Returns the relations of the messages that were found to be pumped.
+    pub fn pumped_relations(&self) -> BTreeSet<RelationId> {
+        self.pumped.iter().map(|&(_, fact)| self.relation_of(fact)).collect()
+    }
+
     /// See [`search::system::Counted::grew`].
     pub(super) fn has_grown(&self, state: &[u32], next: &[u32]) -> bool {
         self.program.node_ids().filter(|node| ![EMPTY, buffer(state, node.0)].contains(&buffer(next, node.0))).any(

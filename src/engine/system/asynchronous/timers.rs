@@ -3,12 +3,10 @@
 use super::{Asynchronous, Choice, Stop, buffer, local};
 use crate::eval::store::FactId;
 use dedalus::program::RelationId;
-use search::sorting::InsertAll;
 use search::system::{Outcomes as _, System as _};
-use std::collections::BTreeSet;
 
 impl Asynchronous<'_> {
-    fn relation_of(&self, fact: u32) -> RelationId {
+    pub(super) fn relation_of(&self, fact: u32) -> RelationId {
         self.steps.fact(FactId(fact)).relation
     }
 
@@ -37,8 +35,8 @@ impl Asynchronous<'_> {
         self.traffic.retain(buffer, |fact| !is_volatile(steps.fact(FactId(fact)).relation))
     }
 
-    /// Whether a choice fires a timer although the system is not quiet. With `timely`, a run does so only finitely often.
-    pub(super) fn is_untimely(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
+    /// Whether a choice fires a timer although the system is not quiet.
+    pub(super) fn fires_while_busy(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
         if !self.traffic.inbox(choice.inbox).iter().any(|&fact| self.is_timer(fact)) {
             return Ok(false);
         }
@@ -48,7 +46,8 @@ impl Asynchronous<'_> {
                 return Ok(true);
             }
             let idle = self.steps.moved(node, before, 0, &[])?;
-            if idle.next != before || self.messages_among(idle.sent).next().is_some() {
+            let mut sent = self.steps.sent(idle.sent).as_chunks().0.iter().map(|&[_, fact]| self.relation_of(fact));
+            if idle.next != before || sent.any(|sent| self.program.is_message(sent) || self.program.is_obligation(sent)) {
                 return Ok(true);
             }
             let mut next = state.to_vec();
@@ -58,30 +57,5 @@ impl Asynchronous<'_> {
             }
         }
         Ok(false)
-    }
-
-    /// Iterates over the relations of the sent facts that travel on the network.
-    fn messages_among(&self, sent: u32) -> impl Iterator<Item = RelationId> + '_ {
-        let relations = self.steps.sent(sent).as_chunks().0.iter().map(|&[_, fact]| self.relation_of(fact));
-        relations.filter(|&relation| self.program.is_message(relation))
-    }
-
-    /// Adds the relations with which a step keeps the system busy: those of its messages, or if it is idle and sends none,
-    /// those whose facts differ in the idle step after it.
-    ///
-    /// # Errors
-    /// Returns an error if a step fails.
-    pub fn add_busy(&mut self, state: &[u32], choice: Choice, busy: &mut BTreeSet<RelationId>) -> Result<(), Stop> {
-        let (moved, before) = (self.moved(state, choice)?, local(state, choice.node));
-        if choice.incidents != 0 || self.traffic.inbox(choice.inbox).iter().any(|&fact| self.is_timer(fact)) {
-            return Ok(());
-        }
-        busy.extend(self.messages_among(moved.sent));
-        if choice.inbox == 0 && moved.next != before {
-            let one: BTreeSet<FactId> = self.steps.derived(choice.node, before, &[])?.into_iter().insert_all();
-            let other = self.steps.derived(choice.node, moved.next, &[])?.into_iter().collect();
-            busy.extend(one.symmetric_difference(&other).map(|fact| self.relation_of(fact.0)));
-        }
-        Ok(())
     }
 }
