@@ -1,6 +1,6 @@
 //! Answers whether the outcome of a program depends on when messages arrive, and shows the answer.
 
-mod environment;
+pub mod environment;
 pub mod explained;
 pub mod points;
 pub mod vacuous;
@@ -43,6 +43,8 @@ pub struct Case<'a> {
     pub race: Option<&'a (Place, Race)>,
     /// The rules that never apply and the limits that runs reach, if they were looked for.
     pub vacuity: Option<&'a Vacuity<'a>>,
+    /// Whether a violated property is known to hold with `timely`.
+    pub needs_timely: bool,
     /// The search of small instances, if `--up-to` requests one.
     pub instances: Option<Searched>,
     /// The text of the small instance that was found. `program` and `answer` are about this instance.
@@ -73,6 +75,7 @@ impl<'a> Case<'a> {
             points: None,
             race: None,
             vacuity: None,
+            needs_timely: false,
             instances: None,
             instance: None,
             valuations: None,

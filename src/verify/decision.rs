@@ -268,10 +268,17 @@ impl<'d> Decision<'d> {
     fn must_stop(&self) -> bool {
         let is_refuted = match self.plan.until {
             Until::Refuted => self.known.has_violation() || self.known.outcome.fails(),
-            Until::Violated => self.known.has_violation(),
+            Until::Violated => self.known.has_violation() || self.known.outcome.fails() && self.has_only_keys_left(),
             Until::AllDecided | Until::AllContested => false,
         };
         is_refuted || matches!(self.known.cut, Some(StopReason::RuntimeError { .. } | StopReason::Bound(Bound::Facts)))
+    }
+
+    /// Returns whether some properties are open, and all of them are implicit keys of tables.
+    fn has_only_keys_left(&self) -> bool {
+        let program = &self.problem.program;
+        let open = self.agenda().properties;
+        !open.is_empty() && open.iter().all(|&index| program.is_implicit_key(&program.properties[index]))
     }
 
     /// Adds what a method or a search has found. A run counts only after its replay.

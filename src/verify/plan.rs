@@ -8,7 +8,7 @@ use crate::methods::{Technique, proof, run_axioms, sampling, short_search, theor
 pub enum Until {
     /// Some goal fails, or all goals are decided.
     Refuted,
-    /// Some property is violated, or all goals are decided.
+    /// Some property is violated, or all goals are decided. After a divergence, the implicit keys of tables may stay open.
     Violated,
     /// All goals are decided.
     AllDecided,

@@ -23,6 +23,7 @@ use engine::reduce::Reductions;
 use engine::sample::Sampler;
 use search::explore::Progress;
 use semantics::budget::Budget;
+use semantics::replay::replay;
 use semantics::simulate::Simulation;
 use semantics::violation::violation;
 use std::collections::{BTreeMap, BTreeSet};
@@ -199,6 +200,13 @@ impl Prober<'_> {
         *budget = budget.after(found.figures.states, found.figures.transitions);
         found
     }
+}
+
+/// Returns the index of the last step of a run in which the body of `rule` is true. It must not be an observer rule.
+pub fn last_step_with(program: &Program, rule: Rule, run: &Schedule) -> Option<usize> {
+    let probed = with_probes(program, &[rule], &[]);
+    let steps = replay(&probed, run, &Budget::default()).ok()?;
+    steps.iter().rposition(|step| step.derived.iter().any(|fact| fact.relation == probed.properties[0].relation))
 }
 
 /// Returns `body` with the condition that `variable` has none of these values.

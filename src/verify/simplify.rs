@@ -8,7 +8,7 @@ pub(crate) mod choice;
 mod invariants;
 mod needed_faults;
 pub(crate) mod relaxation;
-pub(crate) mod relevant;
+pub mod relevant;
 mod tables;
 
 use crate::instance::figures::SearchStatistics;

@@ -55,6 +55,8 @@ pub struct Key {
     pub relation: RelationId,
     /// The columns, without the location.
     pub columns: Vec<usize>,
+    /// Whether a `table` brings the key, so that the program does not state it.
+    pub is_implicit: bool,
 }
 
 impl Program {
@@ -72,6 +74,12 @@ impl Program {
     /// Returns whether `name` names a property: `never two`, or `two` for short.
     pub fn is_named(&self, property: &Property, name: &str) -> bool {
         name == self.show_property(property) || name == self.relation(property.about()).name
+    }
+
+    /// Returns whether a property is the key of a table for which the program declares no other key.
+    pub fn is_implicit_key(&self, property: &Property) -> bool {
+        let mut keys = self.keys.iter().filter(|key| key.relation == property.about());
+        matches!(property.promise, Some(Promise::Key(_))) && keys.all(|key| key.is_implicit)
     }
 
     /// Returns whether input facts break a declared key. Then the program is not about this instance.

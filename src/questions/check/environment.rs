@@ -4,11 +4,12 @@ use super::Case;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::environment::InputRule;
 use dedalus::program::{Program, RelationId, Rule, RuleKind};
+use dedalus::schedule::Schedule;
 use semantics::budget::Budget;
-use semantics::replay::{LassoError, check_lasso};
+use semantics::replay::check_lasso;
 use std::collections::BTreeSet;
-use verify::answer::ReplayedViolation;
-use verify::{Goal, Ruling};
+use verify::probe::SMALL;
+use verify::{Goal, Plan, Problem, Ruling, Verdict, decide};
 
 /// Returns the warnings about the environment that an answer makes relevant.
 pub fn warnings(case: &Case<'_>) -> Vec<Diagnostic> {
@@ -56,12 +57,20 @@ fn racing_input(program: &Program, input: &InputRule) -> Option<Diagnostic> {
     None
 }
 
-/// Returns whether a timer overtakes a message in the loop of a violation, so that `timely` would exclude the run.
-pub fn is_untimely(program: &Program, found: &ReplayedViolation) -> bool {
-    if program.environment.timers.is_empty() || program.environment.timely {
+/// Returns whether a violated property holds if the program declares `timely`. It is not enough that `timely` excludes
+/// the run at hand, because a similar run often remains. So this searches again, and gives up if that takes long.
+pub fn needs_timely(case: &Case<'_>, budget: &Budget) -> bool {
+    if case.program.environment.timers.is_empty() || case.program.environment.timely {
         return false;
     }
-    let mut timely = program.clone();
+    let mut timely = case.program.clone();
     timely.environment.timely = true;
-    matches!(check_lasso(&timely, &found.schedule, &Budget::default()), Err(LassoError::Untimely(_)))
+    let transitions = (case.answer.known.figures.transitions / 4).max(4 * SMALL);
+    let budget = Budget { max_transitions: transitions.min(budget.max_transitions), ..budget.half() };
+    let is_excluded = |run: &Schedule| !run.cycle.is_empty() && check_lasso(&timely, run, &budget).is_err();
+    case.answer.violations.iter().filter(|found| is_excluded(&found.schedule)).any(|found| {
+        let problem = Problem::new(&timely, case.analysis).without_outcome().with_properties(|one| *one == found.property);
+        let answer = decide(&problem, Plan::CHECK.without_theorems(), &budget, &mut |_| ());
+        answer.is_ok_and(|answer| answer.verdict == Verdict::Holds)
+    })
 }

@@ -18,7 +18,9 @@ use engine::reduce::Reductions;
 use logic::runs::instances::Generator;
 use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use verify::probe::{Probed, Prober, SMALL, Truth, Values};
+use verify::answer::ReplayedViolation;
+use verify::probe::{Probed, Prober, SMALL, Truth, Values, last_step_with};
+use verify::simplify::relevant::needed_for;
 use verify::{Answer, Goal, Ruling, Verdict};
 
 /// A comparison with more combinations of values is not examined.
@@ -394,6 +396,25 @@ fn way_to(program: &Program, goal: RelationId) -> Vec<&Rule> {
 
 /// Returns the comparisons that limit a counter, and that are the only false literal of their rule in some step.
 fn reached_limits(analysis: &Analysis, prober: &Prober<'_>) -> Vec<Span> {
+    let (spans, bodies): (Vec<Span>, Vec<Rule>) = at_limits(prober.program, analysis).into_iter().unzip();
+    let truths = spans.into_iter().zip(prober.probe(&bodies));
+    let reached = truths.filter(|(_, truth)| matches!(truth, Truth::Sometimes(_))).map(|(span, _)| span);
+    reached.collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// Returns the limit of a counter that last stops a rule in a run that violates `finally`, with the index of that step.
+/// Only rules on which the property depends count.
+pub fn limit_in_run(case: &Case<'_>, found: &ReplayedViolation) -> Option<(usize, Span)> {
+    found.schedule.cycle.first()?;
+    let needed = needed_for(case.program, std::iter::once(found.property.relation));
+    let mut limits = at_limits(case.program, case.analysis);
+    limits.retain(|(_, body)| needed.rules.iter().any(|rule| rule.span == body.span));
+    let reached = |(span, body)| Some((last_step_with(case.program, body, &found.schedule)?, span));
+    limits.into_iter().filter_map(reached).max()
+}
+
+/// Returns each comparison that limits a counter, with a body that is true if only this comparison stops its rule.
+fn at_limits(program: &Program, analysis: &Analysis) -> Vec<(Span, Rule)> {
     let stopped = |(rule, at): (&Rule, usize)| {
         let mut body = Rule { kind: RuleKind::Deductive, ..rule.clone() };
         let Condition::Compare { comparator, span, .. } = &mut body.conditions[at] else { return None };
@@ -407,9 +428,5 @@ fn reached_limits(analysis: &Analysis, prober: &Prober<'_>) -> Vec<Span> {
         };
         Some((*span, body))
     };
-    let (spans, bodies): (Vec<Span>, Vec<Rule>) =
-        limits(prober.program, &analysis.dependencies).into_iter().filter_map(stopped).unzip();
-    let truths = spans.into_iter().zip(prober.probe(&bodies));
-    let reached = truths.filter(|(_, truth)| matches!(truth, Truth::Sometimes(_))).map(|(span, _)| span);
-    reached.collect::<BTreeSet<_>>().into_iter().collect()
+    limits(program, &analysis.dependencies).into_iter().filter_map(stopped).collect()
 }

@@ -7,7 +7,6 @@ mod valuations;
 
 use crate::answer::Statistics;
 use crate::check::Case;
-use crate::check::environment::is_untimely;
 use crate::check::explained::Explained;
 use crate::view;
 use crate::view::{advice, classification, runs};
@@ -171,6 +170,10 @@ fn summary(case: &Case<'_>) -> Vec<Text> {
     let examples = case.answer.property_runs().iter().filter(|run| run.property.kind == PropertyKind::Reachable);
     let mut sentences = vacuous::all_unreached(case);
     sentences.extend(refutation_or_limit(case));
+    if case.answer.violations.iter().flat_map(|found| &found.schedule.cycle).any(|step| !step.waiting_loops.is_empty()) {
+        sentences.push("The system can stay busy forever, so `timely` does not hold its timers back.".into());
+    }
+    sentences.extend(vacuous::limit_of_violation(case));
     sentences.extend(examples.map(|found| format!("In some run, {}", last_step(case.program, found)).into()));
     sentences
 }
@@ -534,7 +537,7 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
         }
         _ => {}
     }
-    if answer.violations.iter().any(|found| is_untimely(program, found)) {
+    if case.needs_timely {
         steps.push(
             "a timer overtakes a message forever: if timeouts are eventually long enough, declare `timely;`"
                 .to_string(),
@@ -549,7 +552,8 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
         steps.push(format!("`--verbose` lists {} that may never apply", counted(unseen, "rule")));
     }
     let has_open = answer.goals.iter().any(|goal| answer.ruling(goal) == Ruling::Open);
-    if answer.verdict == Verdict::Violated && case.command == "check" && has_open && answer.known.bound().is_none() {
+    let is_refuted = matches!(answer.verdict, Verdict::Violated | Verdict::Diffluent);
+    if is_refuted && case.command == "check" && has_open && answer.known.bound().is_none() {
         steps.push("`--all` goes on with the open questions".to_string());
     }
     steps

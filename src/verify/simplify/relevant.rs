@@ -52,7 +52,7 @@ pub fn relevant(program: &Program) -> Option<Program> {
 
 /// Returns the part of `program` on which some relations depend, with all rules that can fail. Each run of the program,
 /// without the other messages, is a run of this part with the same facts of these relations.
-pub(super) fn needed_for(program: &Program, wanted: impl Iterator<Item = RelationId>) -> Program {
+pub fn needed_for(program: &Program, wanted: impl Iterator<Item = RelationId>) -> Program {
     let rules = || program.rules.iter().chain(&program.observers);
     let mut remains = vec![false; program.relations.len()];
     let can_fail = !is_faultless(program);

@@ -19,6 +19,7 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::program::gap;
 use questions::answer::{self, CheckObject};
+use questions::check::environment::needs_timely;
 use questions::check::explained::explained;
 use questions::check::points::{first_race, points, unsearched};
 use questions::check::vacuous::{doubtful, examine, unreached};
@@ -140,6 +141,7 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided, session: &mut Session) ->
         points: points.as_ref(),
         race: race.as_ref(),
         vacuity: vacuity.as_ref(),
+        needs_timely: is_read && needs_timely(&decided.case(command, &names), budget),
         ..decided.case(command, &names)
     };
     conclude(asking, &case, session)

@@ -53,7 +53,9 @@ impl Promises {
                 PromiseKind::Key(columns) => {
                     let skipped = usize::from(drafts.spelling == Spelling::FirstColumn);
                     let columns = columns.iter().filter_map(|column| column.checked_sub(skipped)).collect();
-                    keys.push(Key { relation: about, columns });
+                    // All parts of a generated declaration have the same position.
+                    let is_implicit = promise.rules.iter().all(|rule| rule.span == promise.about.span);
+                    keys.push(Key { relation: about, columns, is_implicit });
                     Promise::Key(about)
                 }
                 PromiseKind::Seal(right) => {

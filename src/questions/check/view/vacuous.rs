@@ -2,7 +2,7 @@
 
 use super::properties;
 use crate::check::Case;
-use crate::check::vacuous::{DeadRule, FalseLiteral, Vacuity, doubtful, unreached};
+use crate::check::vacuous::{DeadRule, FalseLiteral, Vacuity, doubtful, limit_in_run, unreached};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Property;
 use dedalus::source::{SourceMap, Span};
@@ -100,6 +100,14 @@ pub fn reached_limits(case: &Case<'_>) -> Option<Diagnostic> {
     Some(others.iter().fold(finding, |all, &limit| all.with(limit, LABEL)).help(
         "if the real system has no such limit, it may go on forever: model it without the counter to find a livelock",
     ))
+}
+
+/// Returns the sentence about a limit that the first violating run reaches.
+pub(super) fn limit_of_violation(case: &Case<'_>) -> Option<Text> {
+    let (step, limit) = limit_in_run(case, case.answer.violations.first()?)?;
+    let start = format!("In step {}, a counter has reached its limit {} at ", step + 1, quoted(case.sources, limit));
+    let end = ". If the real system has no such limit, it may recover from this run.";
+    Some(Text::from(start).and(Text::place(case.sources, limit)).and(end))
 }
 
 /// Returns how often each rule applies.
