@@ -31,6 +31,7 @@ fn name(feature: Feature) -> &'static str {
         Feature::Timers => "`timer`",
         Feature::Timely => "`timely`",
         Feature::Inputs => "`may`",
+        Feature::Must => "`must`",
         Feature::History => "`history`",
         Feature::SeenCrashes => "`crashed` in `never` or history",
         Feature::Reachable => "`reachable`",
@@ -75,9 +76,10 @@ fn the_interface_lists_each_gap_with_its_reason() {
 }
 
 /// Each construct, with rules that use it.
-const USES: [(Construct, &str); 8] = [
+const USES: [(Construct, &str); 9] = [
     (Construct::Word(Word::Timer), "timer t; t(#a)@async :- go(_); got(9) :- t();"),
     (Construct::Word(Word::May), "may 1 more(2) :- got(1); got(X) :- more(X);"),
+    (Construct::Word(Word::Must), "must more(2) :- got(1); got(X) :- more(X);"),
     (Construct::Word(Word::History), "history was; was(X) :- got(#b, X); never odd; odd() :- was(7);"),
     (Construct::Word(Word::Reachable), "reachable got;"),
     (Construct::Word(Word::Restarted), "got(8) :- restarted();"),

@@ -56,6 +56,7 @@ fn features(program: &Program, truth: &Truth) -> Vec<(&'static str, bool)> {
         ("timely", program.timely),
         ("history", program.has_storage(Storage::History)),
         ("may", program.has_may()),
+        ("must", program.rules.iter().any(|rule| program.is_must(rule))),
         ("reachable", program.properties().any(|(_, property)| *property == Property::Reachable)),
         ("omissions", program.faults.omissions > 0),
         ("crashes", program.faults.crashes > 0),
@@ -82,8 +83,8 @@ fn cases(program: &Program, truth: &Truth) -> Vec<(String, bool)> {
         ("verdict diffluent", verdict == "diffluent"),
         ("verdict confluent", verdict == "confluent"),
         ("verdict holds", verdict == "holds"),
-        ("timely leaves no run", verdict == "inconclusive" && !truth.is_cut),
-        ("may without a limit", rule(|kind| kind == RuleKind::May(None))),
+        ("timely timer in a busy system", truth.fires_while_busy),
+        ("may without a limit", program.rules.iter().any(|rule| rule.kind == RuleKind::May(None) && !program.is_must(rule))),
         ("may with confluence", program.has_may() && program.asks_confluence()),
         ("never holds", property(|property| *property == Property::Never, false)),
         ("never is violated", property(|property| *property == Property::Never, true)),
@@ -126,22 +127,21 @@ fn cases(program: &Program, truth: &Truth) -> Vec<(String, bool)> {
     cases
 }
 
-/// Returns whether the property of a relation holds. Returns `None` if `timely` or a cut leaves this open.
+/// Returns whether the property of a relation holds. Returns `None` if a cut leaves this open.
 fn holds(program: &Program, truth: &Truth, relation: RelationId) -> Option<bool> {
     let holds = !truth.violated.contains(&relation);
     let is_open = match program.relations[relation].property {
         Some(Property::Reachable) => !holds && truth.is_cut,
-        Some(Property::Finally | Property::FinallyNever) => holds && (truth.is_cut || truth.is_trapped),
         _ => holds && truth.is_cut,
     };
     (!is_open).then_some(holds)
 }
 
-/// Returns whether the program is confluent. Returns `None` if `timely` or a cut leaves this open.
+/// Returns whether the program is confluent. Returns `None` if a cut leaves this open.
 fn is_confluent(program: &Program, truth: &Truth) -> Option<bool> {
     // A run without faults that the cut removes may have the outcome of a run with faults.
     let may_be_explained = truth.is_cut && program.has_choice() && program.faults != Faults::default();
-    let is_open = if truth.diffluent { may_be_explained } else { truth.is_cut || truth.is_trapped };
+    let is_open = if truth.diffluent { may_be_explained } else { truth.is_cut };
     (!is_open).then_some(!truth.diffluent)
 }
 
@@ -168,13 +168,19 @@ fn has_undefined_rows(program: &Program, truth: &Truth) -> bool {
 fn compare(program: &Program, truth: &Truth, command: &[&str], answer: &Value) -> Result<bool, String> {
     let (given, expected) = (&answer["verdict"], verdict(program, truth));
     let is_certain = !truth.is_cut || expected == "violated" && given != "diffluent";
-    if is_certain && given != expected && given != "inconclusive" {
+    // A divergence ends `check` if only the keys of tables are open. An answer that calls such a key valid fails below.
+    let skips_keys = command[0] == "check"
+        && !command.contains(&"--all")
+        && given == "diffluent"
+        && answer["invariants"].as_array().is_some_and(|all| all.iter().any(|one| one["holds"].is_null()))
+        && truth.violated.iter().all(|&id| program.relations[id].storage == Storage::Table);
+    if is_certain && given != expected && given != "inconclusive" && !skips_keys {
         return Err(format!("the verdict is {given}, but must be {expected}"));
     }
     if has_undefined_rows(program, truth) {
         return Ok(given == "inconclusive");
     }
-    if answer["basis"] == "bound:timely" && !truth.is_trapped && !truth.is_cut {
+    if answer["basis"] == "bound:timely" && !truth.is_cut {
         return Err("every run has a timely continuation".to_string());
     }
     let invariants = answer["invariants"].as_array().ok_or("the answer has no invariants")?;

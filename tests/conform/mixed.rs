@@ -82,16 +82,17 @@ fn positions(
     let first = &log[explained(log, &from.0)];
     let has_messages = record.delivered.iter().any(|one| !program.is_timer(one.fact.relation));
     let has_timers = record.delivered.iter().any(|one| program.is_timer(one.fact.relation));
+    let needs_line = record.input.as_ref().is_some_and(|offer| !program.is_obligation(offer.relation));
     let fits = |line: &LoggedStep| {
         let has_input = record.input.iter().map(|offer| program.input_of(offer)).eq(line.input.iter().cloned());
         line.is_shown_by(record, program, options)
             && (!options.ordered || line.is_only_ending() || line.first_line() <= first.line())
             && !(options.complete && has_messages && line.received.is_none())
-            && (has_input || !options.has_inputs)
+            && (has_input || line.input.is_empty() && !needs_line || !options.has_inputs)
     };
     let is_free = !(options.complete && has_messages
         || options.has_timers && has_timers
-        || options.has_inputs && record.input.is_some());
+        || options.has_inputs && needs_line);
     let shows_ending = |line: &&LoggedStep| {
         line.is_only_ending()
             && line.ending.is_some_and(|ending| {

@@ -204,6 +204,7 @@ fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer
         points: None,
         race: None,
         vacuity: None,
+        needs_timely: false,
         instances: None,
         instance: None,
         valuations: None,

@@ -18,8 +18,8 @@ const MAX_WAITING: usize = 7;
 /// The addressee of messages. If they are ordered, also their sender and their connection.
 type Channel = (Node, Option<(Node, usize)>);
 
-/// A message or a timer that can arrive now.
-type Waiting = (Channel, usize);
+/// A message or a timer that can arrive now, or a fact that a `must` rule offers.
+pub type Waiting = (Channel, usize);
 
 /// The messages in flight: for each channel, a sequence of sorted multisets. An unordered channel has one multiset.
 type InFlight = BTreeMap<Channel, Vec<Vec<usize>>>;
@@ -37,6 +37,9 @@ pub struct Graph {
 /// What fairness, outcomes and `finally` need to know about a state.
 pub struct Summary {
     pub waiting: Vec<Waiting>,
+    pub timers: Vec<Waiting>,
+    /// The first state that differs from this one only in its snapshot.
+    pub representative: usize,
     pub crashed: Vec<Node>,
     /// The faults that can still happen.
     pub left: Faults,
@@ -45,6 +48,7 @@ pub struct Summary {
     pub seen: Option<Rc<Facts>>,
 }
 
+#[derive(Clone)]
 pub struct Transition {
     pub from: usize,
     pub to: usize,
@@ -67,6 +71,7 @@ impl Graph {
             messages: Numbering::default(),
             histories: Numbering::default(),
             states: Numbering::default(),
+            representatives: HashMap::new(),
             steps: HashMap::new(),
             memories: HashMap::new(),
             snapshots: HashMap::new(),
@@ -141,6 +146,7 @@ struct Enumeration<'p> {
     messages: Numbering<Fact>,
     histories: Numbering<Facts>,
     states: Numbering<State>,
+    representatives: HashMap<State, usize>,
     steps: HashMap<(usize, Vec<usize>), Rc<NumberedStep>>,
     /// The history after a step, by the step, the history before it and the crashed nodes.
     memories: HashMap<(usize, usize, Vec<Node>), usize>,
@@ -223,8 +229,11 @@ impl Enumeration<'_> {
         for (&channel, sequence) in &state.in_flight {
             waiting.extend(sequence[0].iter().map(|&message| (channel, message)));
         }
+        let timers = waiting.iter().copied().filter(|&(_, message)| self.is_timer(message)).collect();
+        waiting.extend(running(program, state).flat_map(|node| self.obligations(state, node)));
+        let representative = self.representative(state);
         let (crashed, inputs) = (state.crashed.clone(), state.inputs.clone());
-        self.graph.states.push(Summary { waiting, crashed, left: state.left, inputs, seen });
+        self.graph.states.push(Summary { waiting, timers, representative, crashed, left: state.left, inputs, seen });
     }
 
     /// Returns the global snapshot with the facts of these nodes.
@@ -255,9 +264,30 @@ impl Enumeration<'_> {
         timers.iter().map(|timer| ((node, None), self.messages.number(timer.clone()))).collect()
     }
 
-    /// Returns whether no message is in flight, and no idle step of a running node would change its state or send.
+    /// Returns the facts that the `must` rules of a node offer. Each rule has a channel of its own, without a sender.
+    fn obligations(&mut self, state: &State, node: Node) -> Vec<Waiting> {
+        let idle = self.step(state.locals[node], Vec::new());
+        let fair = idle.offers.iter().filter(|&&(rule, _)| self.program.is_must(&self.program.rules[rule]));
+        fair.map(|&(rule, fact)| ((node, Some((Node::MAX, rule))), fact)).collect()
+    }
+
+    /// See [`Summary::representative`]. Only `timely` needs it.
+    fn representative(&mut self, state: &State) -> usize {
+        if !self.program.timely {
+            return self.graph.states.len();
+        }
+        let locals = state.locals.map(|local| {
+            let mut local = self.locals.values[local].clone();
+            local.latest = None;
+            self.locals.number(local)
+        });
+        *self.representatives.entry(State { locals, ..state.clone() }).or_insert(self.graph.states.len())
+    }
+
+    /// Returns whether no message is in flight, no `must` step is possible, and no idle step would change a node or send.
     fn is_quiet(&mut self, state: &State) -> bool {
         state.in_flight.is_empty()
+            && running(self.program, state).all(|node| self.obligations(state, node).is_empty())
             && running(self.program, state).all(|node| {
                 let idle = self.step(state.locals[node], Vec::new());
                 idle.sent.is_empty() && self.locals.values[idle.next].acts_like(&self.locals.values[state.locals[node]])
@@ -281,7 +311,11 @@ impl Enumeration<'_> {
                 choices.push(Choice { arrived: [messages.clone(), fired].concat(), input: None, rest });
             }
         }
-        for &(rule, input) in &self.step(state.locals[node], Vec::new()).offers {
+        for obligation in self.obligations(state, node) {
+            choices.push(Choice { arrived: vec![obligation], input: None, rest: state.clone() });
+        }
+        let idle = self.step(state.locals[node], Vec::new());
+        for &(rule, input) in idle.offers.iter().filter(|&&(rule, _)| !program.is_must(&program.rules[rule])) {
             let mut rest = state.clone();
             if let RuleKind::May(Some(limit)) = program.rules[rule].kind {
                 if rest.applied.iter().filter(|&&applied| applied == rule).count() == usize::from(limit) {

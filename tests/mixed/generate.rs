@@ -4,6 +4,7 @@
 //! program is stratified.
 
 mod environment;
+mod fairness;
 mod questions;
 
 use super::program::{
@@ -31,6 +32,7 @@ pub enum Feature {
     Timely,
     History,
     May,
+    Must,
     Reachable,
     Omissions,
     Crashes,
@@ -39,9 +41,9 @@ pub enum Feature {
 }
 
 impl Feature {
-    pub const ALL: [Feature; 9] = {
+    pub const ALL: [Feature; 10] = {
         use Feature::*;
-        [Timers, Timely, History, May, Reachable, Omissions, Crashes, Restarts, Duplications]
+        [Timers, Timely, History, May, Must, Reachable, Omissions, Crashes, Restarts, Duplications]
     };
 }
 
@@ -186,7 +188,7 @@ impl Generator {
     /// Adds the operational rules. Timers and inputs multiply the states, so programs with them have fewer messages.
     fn add_protocol(&mut self) {
         let has_timers = self.has(Feature::Timers) || self.has(Feature::Timely);
-        let is_small = has_timers || self.has(Feature::May);
+        let is_small = has_timers || self.has(Feature::May) || self.has(Feature::Must);
         let values = if is_small && self.chance(65) { 1 } else { 2 };
         self.add_events(values);
         if self.has(Feature::Restarts) && self.chance(35) {
@@ -214,6 +216,7 @@ impl Generator {
         if has_timers && !has_rounds && self.chance(12) {
             self.add_brief_timer();
         }
+        self.add_fairness();
         for _ in 0..self.rng.random_range(1..=2) {
             self.add_state();
         }
@@ -221,7 +224,7 @@ impl Generator {
             self.add_message(0);
             self.add_state();
         }
-        // A node that never rests leaves no timely run.
+        // A node that never rests lets timers fire in a busy system.
         if self.chance(if self.has(Feature::Timely) { 25 } else { 10 }) {
             self.add_blinker();
         }
@@ -477,7 +480,7 @@ impl Generator {
         // Lattices §7: a program with tuples or columns that merge needs values for its unknown inputs. So does a
         // program with `?v` and one of the words for the environment.
         let program = &self.program;
-        let has_word = [Feature::Timers, Feature::Timely, Feature::History, Feature::May, Feature::Reachable]
+        let has_word = [Feature::Timers, Feature::Timely, Feature::History, Feature::May, Feature::Must, Feature::Reachable]
             .iter()
             .any(|&feature| self.has(feature))
             || [RESTARTED, CRASHED].iter().any(|&relation| program.reads(relation, |_| true));

@@ -1,11 +1,11 @@
 //! Answers the questions of a program from the graph of all its runs, by the definition (semantics §3).
 //!
 //! The transitions that a fair run takes infinitely often form a *fair part*: they are strongly connected, every
-//! running node takes a step, and every message or timer that waits in all their states arrives. Conversely, some fair
-//! run takes exactly the transitions of a fair part infinitely often. With `timely`, they fire timers in quiet states
-//! only.
+//! running node takes a step, and every message, timer or `must` step that waits in all their states arrives. Conversely, some fair
+//! run takes exactly the transitions of a fair part infinitely often. With `timely`, they fire timers only in quiet states,
+//! and where the system could wait for them forever.
 
-use super::enumerate::{Graph, Transition};
+use super::enumerate::{Graph, Transition, Waiting};
 use super::evaluate::{Facts, Instance, of};
 use super::program::{Fact, Node, Program, Property, RelationId, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,8 +21,8 @@ pub struct Truth {
     pub models: BTreeSet<Facts>,
     /// For each `reachable` property that holds, the number of steps of a shortest run.
     pub distances: BTreeMap<RelationId, usize>,
-    /// Whether `timely` removes all fair runs that continue some run without further faults and inputs.
-    pub is_trapped: bool,
+    /// Whether a timely run can fire timers in a busy system forever.
+    pub fires_while_busy: bool,
     /// Whether runs with many copies of a message are missing. Then only what some run shows is certain.
     pub is_cut: bool,
     /// Whether a fair run can go on sending, firing timers or taking inputs forever.
@@ -36,7 +36,7 @@ pub fn truth(program: &Program, mut transitions_left: usize) -> Option<Truth> {
         let instance = Instance::new(program, valuation);
         let graph = Graph::explore(&instance, transitions_left)?;
         transitions_left -= graph.transitions.len();
-        Judge { program, instance: &instance, graph: &graph }.add_to(&mut truth);
+        Judge { program, instance: &instance, graph: &graph, fires_timers: true }.add_to(&mut truth);
     }
     Some(truth)
 }
@@ -72,7 +72,7 @@ fn is_confluent(program: &Program, outcomes: &BTreeSet<Outcome>) -> bool {
         } else if faultless.peek().is_some() {
             faultless.any(|other| one.agrees_with(other))
         } else {
-            // Only a fault enables these inputs, or `timely` leaves no run without faults. In the second case, it takes
+            // Only a fault enables these inputs, or a cut leaves no run without faults. In the second case, it takes
             // two runs to refute confluence.
             program.has_may() || outcomes.iter().all(fits)
         }
@@ -85,13 +85,14 @@ struct Judge<'g> {
     program: &'g Program,
     instance: &'g Instance<'g>,
     graph: &'g Graph,
+    /// Whether a part is fair only if timers that stay set fire in it.
+    fires_timers: bool,
 }
 
 impl<'g> Judge<'g> {
     fn add_to(&self, truth: &mut Truth) {
         let (program, graph) = (self.program, self.graph);
-        let is_timely = |transition: &&Transition| !(program.timely && transition.is_early);
-        let timely: Part = graph.transitions.iter().filter(is_timely).collect();
+        let timely = if program.timely { self.timely_transitions() } else { graph.transitions.iter().collect() };
         let parts = self.fair_parts(&timely);
         let recurring = || parts.iter().flatten().filter_map(|transition| graph.states[transition.from].seen.as_ref());
         for (relation, property) in program.properties() {
@@ -108,13 +109,35 @@ impl<'g> Judge<'g> {
                 .extend(distance.filter(|_| *property == Property::Reachable).map(|&steps| (relation, steps)));
         }
         truth.is_cut |= graph.is_cut;
-        truth.is_trapped |= program.timely && !graph.is_cut && self.is_trapped(&timely);
+        let is_trapped = program.timely && !graph.is_cut && self.is_trapped(&timely);
+        assert!(!is_trapped, "with finitely many states, every run has a timely continuation:\n{}", program.text());
+        truth.fires_while_busy |= program.timely && parts.iter().flatten().any(|step| step.is_early);
         truth.is_lively |= parts.iter().flatten().any(|step| step.has_input || !step.arrived.is_empty());
         if program.asks_confluence() {
             let outcomes = self.outcomes(parts);
             truth.diffluent |= !is_confluent(program, &outcomes);
             truth.models.extend(outcomes.into_iter().map(|outcome| outcome.model));
         }
+    }
+
+    /// Returns the transitions that a timely run can take forever.
+    fn timely_transitions(&self) -> Part<'g> {
+        let Graph { states, transitions, .. } = self.graph;
+        let fired = |step: &'g Transition| step.arrived.iter().filter(|one| states[step.from].timers.contains(one));
+        let without_snapshots = |step: &Transition| Transition {
+            from: states[step.from].representative,
+            to: states[step.to].representative,
+            ..step.clone()
+        };
+        let others: Vec<_> = transitions.iter().filter(|step| fired(step).count() == 0).map(without_snapshots).collect();
+        let mut can_wait = BTreeSet::new();
+        for timer in states.iter().flat_map(|state| &state.timers).collect::<BTreeSet<&Waiting>>() {
+            let while_set = others.iter().filter(|step| states[step.to].timers.contains(timer)).collect();
+            let loops = Judge { fires_timers: false, ..*self }.fair_parts(&while_set);
+            can_wait.extend(loops.iter().flatten().map(|step| (step.from, timer)));
+        }
+        let waits = |step: &'g Transition| fired(step).all(|timer| can_wait.contains(&(states[step.from].representative, timer)));
+        transitions.iter().filter(|step| !step.is_early || waits(step)).collect()
     }
 
     /// Returns whether some state with a running node has no timely fair run without faults and inputs.
@@ -188,7 +211,8 @@ impl<'g> Judge<'g> {
         let ends = |waiting| {
             part.iter().any(|step| step.arrived.contains(waiting) || !states[step.to].waiting.contains(waiting))
         };
-        (0..self.program.nodes).all(takes_steps) && first.waiting.iter().all(ends)
+        let mut due = first.waiting.iter().filter(|waiting| self.fires_timers || !first.timers.contains(waiting));
+        (0..self.program.nodes).all(takes_steps) && due.all(ends)
     }
 }
 

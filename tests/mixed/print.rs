@@ -141,6 +141,7 @@ impl Program {
         let head = self.atom(&rule.head, located);
         let head = match rule.kind {
             RuleKind::Deductive | RuleKind::Observer | RuleKind::History => head,
+            RuleKind::May(None) if self.is_must(rule) => format!("must {head}"),
             RuleKind::May(None) => format!("may {head}"),
             RuleKind::May(Some(limit)) => format!("may {} {head}", self.term(&Term::Integer(limit.into()))),
             RuleKind::Next | RuleKind::Replace => format!("{head}@next"),

@@ -156,6 +156,8 @@ pub struct Relation {
     pub storage: Storage,
     pub kept: bool,
     pub durable: bool,
+    /// Whether its `may` rules without a limit are `must` rules.
+    pub must: bool,
     pub output: bool,
     pub choice: bool,
     pub property: Option<Property>,
@@ -236,7 +238,11 @@ impl Program {
     }
 
     pub fn has_may(&self) -> bool {
-        self.rules.iter().any(|rule| matches!(rule.kind, RuleKind::May(_)))
+        self.rules.iter().any(|rule| matches!(rule.kind, RuleKind::May(_)) && !self.is_must(rule))
+    }
+
+    pub fn is_must(&self, rule: &Rule) -> bool {
+        rule.kind == RuleKind::May(None) && self.relations[rule.head.relation].must
     }
 
     pub fn is_timer(&self, relation: RelationId) -> bool {

@@ -4,7 +4,7 @@ use super::{Feature, Generator, Readable, X, atom};
 use crate::mixed::program::{Atom, Literal, RESTARTED, RelationId, RuleKind, Storage, Term};
 use rand::RngExt;
 
-fn positive(relation: RelationId, term: Term) -> Literal {
+pub(super) fn positive(relation: RelationId, term: Term) -> Literal {
     Literal::Positive(atom(relation, vec![term]))
 }
 

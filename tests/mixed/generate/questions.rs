@@ -29,7 +29,7 @@ impl Generator {
         for index in 0..properties {
             let property = match self.rng.random_range(0..4) {
                 _ if index == 0 && self.has(Feature::Reachable) => Property::Reachable,
-                0 | 1 if !self.has(Feature::Timely) || self.chance(25) => Property::Never,
+                0 | 1 if !(self.has(Feature::Timely) || self.has(Feature::Must)) || self.chance(25) => Property::Never,
                 0 | 2 => Property::Finally,
                 _ => Property::FinallyNever,
             };
@@ -39,7 +39,8 @@ impl Generator {
         }
         if self.program.asks_confluence() {
             for index in 0..self.program.rules.len() {
-                if self.program.rules[index].kind == RuleKind::May(None) {
+                let rule = &self.program.rules[index];
+                if rule.kind == RuleKind::May(None) && !self.program.is_must(rule) {
                     self.program.rules[index].kind = RuleKind::May(Some(self.rng.random_range(1..=2)));
                 }
             }
