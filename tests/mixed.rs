@@ -84,7 +84,10 @@ fn cases(program: &Program, truth: &Truth) -> Vec<(String, bool)> {
         ("verdict confluent", verdict == "confluent"),
         ("verdict holds", verdict == "holds"),
         ("timely timer in a busy system", truth.fires_while_busy),
-        ("may without a limit", program.rules.iter().any(|rule| rule.kind == RuleKind::May(None) && !program.is_must(rule))),
+        (
+            "may without a limit",
+            program.rules.iter().any(|rule| rule.kind == RuleKind::May(None) && !program.is_must(rule)),
+        ),
         ("may with confluence", program.has_may() && program.asks_confluence()),
         ("never holds", property(|property| *property == Property::Never, false)),
         ("never is violated", property(|property| *property == Property::Never, true)),

@@ -53,8 +53,9 @@ impl Searcher for Workers {
         }
         let encode = |ground| postcard::to_stdvec(&(program, ground, counting, options.reductions)).ok();
         // Workers exchange neither history nor inputs, and with `timely` the answer needs more than their excerpt.
-        let is_portable =
-            [Feature::History, Feature::Inputs, Feature::Must, Feature::Timely].iter().all(|&feature| !program.has(feature));
+        let is_portable = [Feature::History, Feature::Inputs, Feature::Must, Feature::Timely]
+            .iter()
+            .all(|&feature| !program.has(feature));
         let Some(bytes) = ground.filter(|_| is_portable).and_then(encode) else {
             self.searched_alone = true;
             return explore_until(system, budget, None, supervisor);

@@ -313,7 +313,9 @@ impl<'p> Sampler<'p> {
 fn ending(run: &mut Run<'_>, stem: usize) -> Result<Ending, Stop> {
     let mut inputs = Vec::new();
     for events in run.log.split_inclusive(Event::is_step) {
-        if let [Event::Input { offer }, .., Event::Step { key: [node, ..], .. }] = *events && !run.system.program.is_obligation(run.fact(offer).relation) {
+        if let [Event::Input { offer }, .., Event::Step { key: [node, ..], .. }] = *events
+            && !run.system.program.is_obligation(run.fact(offer).relation)
+        {
             let input = run.system.program.input_of(run.fact(offer));
             inputs.push((node, run.system.steps.fact_id(&input)));
         }

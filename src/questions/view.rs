@@ -55,7 +55,10 @@ pub fn environment(program: &Program) -> Vec<Row> {
         rows.push(Row::new("drift", format!("no node takes more than {steps} more than another")));
     }
     if program.environment.timely {
-        rows.push(Row::new("timely", "from some point on, timers fire only if the system is quiet or could stay busy forever"));
+        rows.push(Row::new(
+            "timely",
+            "from some point on, timers fire only if the system is quiet or could stay busy forever",
+        ));
     }
     let inputs = program.may_rules().map(|rule| {
         let often = rule.limit.map_or("any number of times".to_string(), |limit| {

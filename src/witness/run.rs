@@ -239,7 +239,9 @@ impl<'p> Progress<'p> {
                     match check_lasso(program, &schedule, &self.budget) {
                         Ok(run) => return closed(schedule, run),
                         // Apart from limits, only an idle step can fail, which `must` evaluates although the run avoids it.
-                        Err(LassoError::Impossible(step)) => return self.end(step.why.bound().map_or(End::Left, End::Stopped)),
+                        Err(LassoError::Impossible(step)) => {
+                            return self.end(step.why.bound().map_or(End::Left, End::Stopped));
+                        }
                         Err(LassoError::MessageStarved(_)) => match self.fire_overdue(&mut timers, stem) {
                             Ok(()) => {}
                             Err(end) => return self.end(end),

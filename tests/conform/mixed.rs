@@ -90,9 +90,8 @@ fn positions(
             && !(options.complete && has_messages && line.received.is_none())
             && (has_input || line.input.is_empty() && !needs_line || !options.has_inputs)
     };
-    let is_free = !(options.complete && has_messages
-        || options.has_timers && has_timers
-        || options.has_inputs && needs_line);
+    let is_free =
+        !(options.complete && has_messages || options.has_timers && has_timers || options.has_inputs && needs_line);
     let shows_ending = |line: &&LoggedStep| {
         line.is_only_ending()
             && line.ending.is_some_and(|ending| {

@@ -480,10 +480,11 @@ impl Generator {
         // Lattices §7: a program with tuples or columns that merge needs values for its unknown inputs. So does a
         // program with `?v` and one of the words for the environment.
         let program = &self.program;
-        let has_word = [Feature::Timers, Feature::Timely, Feature::History, Feature::May, Feature::Must, Feature::Reachable]
-            .iter()
-            .any(|&feature| self.has(feature))
-            || [RESTARTED, CRASHED].iter().any(|&relation| program.reads(relation, |_| true));
+        let has_word =
+            [Feature::Timers, Feature::Timely, Feature::History, Feature::May, Feature::Must, Feature::Reachable]
+                .iter()
+                .any(|&feature| self.has(feature))
+                || [RESTARTED, CRASHED].iter().any(|&relation| program.reads(relation, |_| true));
         if program.has_lattice() || program.has_tuple() || constant && has_word {
             self.program.valuation = Some(self.pick(&self.program.valuations()));
         }

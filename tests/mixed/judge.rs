@@ -129,14 +129,17 @@ impl<'g> Judge<'g> {
             to: states[step.to].representative,
             ..step.clone()
         };
-        let others: Vec<_> = transitions.iter().filter(|step| fired(step).count() == 0).map(without_snapshots).collect();
+        let others: Vec<_> =
+            transitions.iter().filter(|step| fired(step).count() == 0).map(without_snapshots).collect();
         let mut can_wait = BTreeSet::new();
         for timer in states.iter().flat_map(|state| &state.timers).collect::<BTreeSet<&Waiting>>() {
             let while_set = others.iter().filter(|step| states[step.to].timers.contains(timer)).collect();
             let loops = Judge { fires_timers: false, ..*self }.fair_parts(&while_set);
             can_wait.extend(loops.iter().flatten().map(|step| (step.from, timer)));
         }
-        let waits = |step: &'g Transition| fired(step).all(|timer| can_wait.contains(&(states[step.from].representative, timer)));
+        let waits = |step: &'g Transition| {
+            fired(step).all(|timer| can_wait.contains(&(states[step.from].representative, timer)))
+        };
         transitions.iter().filter(|step| !step.is_early || waits(step)).collect()
     }
 

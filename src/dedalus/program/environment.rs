@@ -61,7 +61,8 @@ pub enum Word {
 
 impl Word {
     /// All words.
-    pub const ALL: &[Word] = &[Word::Timer, Word::May, Word::Must, Word::History, Word::Reachable, Word::Restarted, Word::Crashed];
+    pub const ALL: &[Word] =
+        &[Word::Timer, Word::May, Word::Must, Word::History, Word::Reachable, Word::Restarted, Word::Crashed];
 
     /// The word as a program writes it.
     pub fn name(self) -> &'static str {

@@ -90,7 +90,10 @@ pub const ROUNDS: Gap = Gap {
 /// `coordinate`.
 pub const COORDINATE: Gap = Gap {
     subject: "`coordinate`",
-    lacks: &[(&[MAY], "a plan is judged by one outcome, but each sequence of inputs has its own"), (&[MUST], "a plan cannot tell when a node has taken the last of these steps")],
+    lacks: &[
+        (&[MAY], "a plan is judged by one outcome, but each sequence of inputs has its own"),
+        (&[MUST], "a plan cannot tell when a node has taken the last of these steps"),
+    ],
     instead: "write the inputs as events, such as `put(#a, 1)@1;`",
 };
 
@@ -121,7 +124,10 @@ pub const FLOW: Gap = Gap {
 /// `run --semantics stratified`.
 pub const STRATIFIED: Gap = Gap {
     subject: "`run --semantics stratified`",
-    lacks: &[(&[TIMER, MAY, MUST], "the stratified model has no steps in which a timer could fire or an input could come")],
+    lacks: &[(
+        &[TIMER, MAY, MUST],
+        "the stratified model has no steps in which a timer could fire or an input could come",
+    )],
     instead: "run the program without `--semantics`",
 };
 
@@ -142,7 +148,10 @@ pub const UNKNOWN_INPUTS: Gap = Gap {
 /// A search for all values of unknown constants.
 pub const UNKNOWN_CONSTANTS: Gap = Gap {
     subject: "a search with unknown constants",
-    lacks: &[(&[TIMER, MAY, MUST, HISTORY, RESTARTED, CRASHED], "the cases of a constant are derived from plain rules only")],
+    lacks: &[(
+        &[TIMER, MAY, MUST, HISTORY, RESTARTED, CRASHED],
+        "the cases of a constant are derived from plain rules only",
+    )],
     instead: "give values with `--valuation`, or use `maybe`",
 };
 

@@ -275,7 +275,8 @@ impl<'a> LogGuide<'a> {
             for (step, others) in starts.clone().into_iter().filter(|(step, _)| step.offer.is_none()) {
                 // If the idle step fails, this is noticed when it is tried.
                 let mut offers = self.system.offers(&visit.state, &step).unwrap_or_default();
-                offers.retain(|&offer| !has_inputs || program.is_obligation(self.system.store.facts.get(offer).relation));
+                offers
+                    .retain(|&offer| !has_inputs || program.is_obligation(self.system.store.facts.get(offer).relation));
                 starts.extend(offers.into_iter().map(|offer| (Step { offer: Some(offer), ..step.clone() }, others)));
             }
         }

@@ -20,8 +20,7 @@ pub fn warnings(case: &Case<'_>) -> Vec<Diagnostic> {
 
 /// Returns the warning that names the rules which keep the system busy, if `timely` leaves no fair run because of them.
 fn busy_rules(case: &Case<'_>) -> Option<Diagnostic> {
-    let is_busy =
-        |rule: &&Rule| rule.kind == RuleKind::Async && case.answer.known.busy.contains(&rule.head.relation);
+    let is_busy = |rule: &&Rule| rule.kind == RuleKind::Async && case.answer.known.busy.contains(&rule.head.relation);
     let mut rules = case.program.rules.iter().filter(is_busy);
     let first = rules.next()?;
     let label = "its messages pile up";
@@ -69,7 +68,8 @@ pub fn needs_timely(case: &Case<'_>, budget: &Budget) -> bool {
     let budget = Budget { max_transitions: transitions.min(budget.max_transitions), ..budget.half() };
     let is_excluded = |run: &Schedule| !run.cycle.is_empty() && check_lasso(&timely, run, &budget).is_err();
     case.answer.violations.iter().filter(|found| is_excluded(&found.schedule)).any(|found| {
-        let problem = Problem::new(&timely, case.analysis).without_outcome().with_properties(|one| *one == found.property);
+        let problem =
+            Problem::new(&timely, case.analysis).without_outcome().with_properties(|one| *one == found.property);
         let answer = decide(&problem, Plan::CHECK.without_theorems(), &budget, &mut |_| ());
         answer.is_ok_and(|answer| answer.verdict == Verdict::Holds)
     })

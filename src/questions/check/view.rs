@@ -170,7 +170,8 @@ fn summary(case: &Case<'_>) -> Vec<Text> {
     let examples = case.answer.property_runs().iter().filter(|run| run.property.kind == PropertyKind::Reachable);
     let mut sentences = vacuous::all_unreached(case);
     sentences.extend(refutation_or_limit(case));
-    if case.answer.violations.iter().flat_map(|found| &found.schedule.cycle).any(|step| !step.waiting_loops.is_empty()) {
+    if case.answer.violations.iter().flat_map(|found| &found.schedule.cycle).any(|step| !step.waiting_loops.is_empty())
+    {
         sentences.push("The system can stay busy forever, so `timely` does not hold its timers back.".into());
     }
     sentences.extend(vacuous::limit_of_violation(case));

@@ -254,7 +254,9 @@ fn next_steps(proof: &Proof<'_>) -> Vec<String> {
     if !axioms::covers_fair_runs(proof.program)
         && proof.found.own.goals.iter().any(|goal| is_fair(goal) && proof.ruling(goal) == Ruling::Open)
     {
-        steps.push("with faults, `timely`, `must` or a `may` rule without a limit, only `never` can be proved".to_string());
+        steps.push(
+            "with faults, `timely`, `must` or a `may` rule without a limit, only `never` can be proved".to_string(),
+        );
     }
     steps
 }

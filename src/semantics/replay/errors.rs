@@ -41,7 +41,10 @@ impl ImpossibleStep {
                 format!("{place} does not name the sender of {fact}, but several nodes have sent this message")
             }
             Impossible::NotOffered { fact } => {
-                format!("{place} takes the input {}, but no `may` or `must` rule allows that", program.show_fact(self.node, fact))
+                format!(
+                    "{place} takes the input {}, but no `may` or `must` rule allows that",
+                    program.show_fact(self.node, fact)
+                )
             }
             Impossible::Crashed => format!("{place} is impossible, because the node has crashed"),
             Impossible::FaultBesideCrash => format!("{place} has a crash, so it cannot have another fault"),

@@ -118,7 +118,7 @@ impl Simulation<'_> {
                         && self.idle_step(node).is_ok_and(|(next, sent)| {
                             next == *self.carried(node)
                                 && sent.messages.is_empty()
-&& !sent.offers.iter().any(|offer| program.is_obligation(offer.relation))
+                                && !sent.offers.iter().any(|offer| program.is_obligation(offer.relation))
                                 && sent.timers_after(program, &timers, false) == timers
                         })
             })

@@ -29,7 +29,7 @@ use semantics::violation::{failing_step, violating_part};
 pub const SIMPLIFICATION: Simplification = Simplification { name: "tables", supports, solve };
 
 /// The features with which reductions on ground rules leave out little.
-pub(super) const UNREDUCED: [Feature; 7] = {
+pub(super) const UNREDUCED: [Feature; 8] = {
     use Feature::*;
     [Serial, Fifo, Drift, Restarts, Duplications, Inputs, Must, History]
 };

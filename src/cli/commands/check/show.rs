@@ -130,10 +130,9 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided, session: &mut Session) ->
     });
     let answer = &decided.answer;
     let is_read = matches!(question.page.format, Format::Text | Format::Html) && session.verbosity > Verbosity::Quiet;
-    let race =
-        (is_single && is_read && points.is_none() && gap::POINTS.refusal(program).is_none())
-            .then(|| first_race(program, analysis, answer, budget))
-            .flatten();
+    let race = (is_single && is_read && points.is_none() && gap::POINTS.refusal(program).is_none())
+        .then(|| first_race(program, analysis, answer, budget))
+        .flatten();
     let explained = question.explains().then(|| explained(program, answer, is_verbose, budget));
     let vacuity = examines.then(|| examine(&decided.case(command, &names), plan.search.reductions, is_verbose, budget));
     let case = Case {

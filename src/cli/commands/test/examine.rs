@@ -266,11 +266,11 @@ impl<'b> Checked<'b> {
         (verdict != Some(wanted)).then(|| format!("expected {}, found {found}{basis}", wanted.name()))
     }
 
-    /// Returns whether each property with this name holds. One that a violation has left open is checked by itself.
+    /// Returns whether each property with this name holds. One that a refutation has left open is checked by itself.
     fn rulings(&self, name: &str) -> Vec<Option<bool>> {
         let Some(((program, _), answer)) = self.program().zip(self.answer.as_ref()) else { return Vec::new() };
         let holds = |index| match answer.ruling(Goal::Property(index)) {
-            Ruling::Open if answer.verdict == Verdict::Violated => {
+            Ruling::Open if matches!(answer.verdict, Verdict::Violated | Verdict::Diffluent) => {
                 let (alone, _) = self.ask(Some(Goals { outcome: false, properties: vec![index] }), self.plan).ok()?;
                 alone.ruling(Goal::Property(index)).holds()
             }

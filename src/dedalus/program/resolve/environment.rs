@@ -97,7 +97,7 @@ fn add_helper(drafts: &Drafts<'_>, helper: &Helper, found: &mut Environment, dia
     let (Some(id), Some(relation)) = (drafts.named(&helper.name), drafts.named(&helper.about.text)) else { return };
     let (span, name) = (helper.span, &helper.about);
     match &helper.kind {
-        HelperKind::Offer(word, limit) => {
+        HelperKind::Offer(limit, is_fair) => {
             if found.history.contains(&relation) {
                 let message = format!("`{name}` is history, so it cannot be an input");
                 let finding = Diagnostic::at(codes::WRONG_HISTORY, name.span, message, "expected a relation of a node");
@@ -106,8 +106,8 @@ fn add_helper(drafts: &Drafts<'_>, helper: &Helper, found: &mut Environment, dia
             let limit = limit
                 .as_ref()
                 .map(|limit| input_limit(limit).map_err(|finding| diagnostics.push(*finding)).unwrap_or(0));
-            found.inputs.push(InputRule { offer: id, relation, limit, is_fair: *word == Word::Must, span });
-            found.words.push((*word, span));
+            found.inputs.push(InputRule { offer: id, relation, limit, is_fair: *is_fair, span });
+            found.words.push((if *is_fair { Word::Must } else { Word::May }, span));
         }
         HelperKind::Cancellation(named) => {
             let named = &named[usize::from(drafts.spelling == Spelling::FirstColumn).min(named.len())..];

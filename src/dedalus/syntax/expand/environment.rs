@@ -9,7 +9,6 @@
 //! at the node of their bodies. The resolver turns them into `@async` rules.
 
 use super::{numbered, plain_at, term};
-use crate::program::environment::Word;
 use crate::source::Span;
 use crate::syntax::ast::{Ast, Item, ItemKind, LiteralKind, Name, Rule, Shorthand, Term, TermKind, Time};
 
@@ -27,8 +26,8 @@ pub struct Helper {
 
 /// The kind of rule that has a helper relation.
 pub enum HelperKind {
-    /// A `may` or `must` rule, with its word and its limit.
-    Offer(Word, Option<Term>),
+    /// A `may` or `must` rule, with its limit, and whether it is a `must` rule.
+    Offer(Option<Term>, bool),
     /// A `delete` rule. For each argument of its head, whether the helper has it.
     Cancellation(Vec<bool>),
 }
@@ -59,8 +58,8 @@ pub fn with_helpers(trees: &[Ast]) -> Option<(Vec<Ast>, Vec<Helper>)> {
 fn rename(rule: &mut Rule, span: Span, first_column: bool, earlier: &[Helper]) -> Helper {
     let head = &mut rule.head;
     let (word, kind) = match rule.shorthand.take() {
-        Some(Shorthand::May(limit)) => ("may", HelperKind::Offer(Word::May, limit)),
-        Some(Shorthand::Must) => ("must", HelperKind::Offer(Word::Must, None)),
+        Some(Shorthand::May(limit)) => ("may", HelperKind::Offer(limit, false)),
+        Some(Shorthand::Must) => ("must", HelperKind::Offer(None, true)),
         _ => {
             let is_named = |(at, argument)| term(argument) != Some(&TermKind::Anonymous) || first_column && at == 0;
             let named: Vec<bool> = head.arguments.iter().enumerate().map(is_named).collect();

@@ -68,7 +68,8 @@ impl Outcomes for Asynchronous<'_> {
         let (traffic, reduced, steps) = (&self.traffic, &self.reduced, &self.steps);
         let messages = &mut self.messages;
         // Like an eager message, an obligation comes from no channel.
-        let is_eager = |fact| reduced.is_eager(node, fact) || self.program.is_obligation(steps.fact(FactId(fact)).relation);
+        let is_eager =
+            |fact| reduced.is_eager(node, fact) || self.program.is_obligation(steps.fact(FactId(fact)).relation);
         let note = |link, fact| effect.delivered.push(messages.intern((link, fact)));
         traffic.delivered(inbox, node, is_eager, note);
         effect.delivered.sort_unstable();

@@ -47,7 +47,8 @@ impl Asynchronous<'_> {
             }
             let idle = self.steps.moved(node, before, 0, &[])?;
             let mut sent = self.steps.sent(idle.sent).as_chunks().0.iter().map(|&[_, fact]| self.relation_of(fact));
-            if idle.next != before || sent.any(|sent| self.program.is_message(sent) || self.program.is_obligation(sent)) {
+            if idle.next != before || sent.any(|sent| self.program.is_message(sent) || self.program.is_obligation(sent))
+            {
                 return Ok(true);
             }
             let mut next = state.to_vec();
