@@ -5,7 +5,9 @@
 
 mod environment;
 mod fairness;
+mod helpers;
 mod questions;
+mod snapshots;
 
 use super::program::{
     Atom, CRASHED, Comparison, Faults, Given, HERE, LAST_EVENT, Literal, NODE, Node, Program, Property, RESTARTED,
@@ -38,17 +40,21 @@ pub enum Feature {
     Crashes,
     Restarts,
     Duplications,
+    Snapshots,
+    Helpers,
 }
 
 impl Feature {
-    pub const ALL: [Feature; 10] = {
+    pub const ALL: [Feature; 12] = {
         use Feature::*;
-        [Timers, Timely, History, May, Must, Reachable, Omissions, Crashes, Restarts, Duplications]
+        [Timers, Timely, History, May, Must, Reachable, Omissions, Crashes, Restarts, Duplications, Snapshots, Helpers]
     };
 }
 
 /// Features with a fault that affects them in a special way. Programs often have both.
-const PARTNERS: [(Feature, Feature); 4] = [
+const PARTNERS: [(Feature, Feature); 6] = [
+    (Feature::Snapshots, Feature::Restarts),
+    (Feature::Snapshots, Feature::Crashes),
     (Feature::Timers, Feature::Restarts),
     (Feature::Timely, Feature::Omissions),
     (Feature::History, Feature::Crashes),
@@ -76,6 +82,7 @@ pub fn program(seed: u64, focus: Option<Feature>) -> Program {
     }
     generator.add_protocol();
     generator.add_questions();
+    generator.program.resolve_helpers();
     generator.add_restrictions();
     generator.add_faults();
     generator.add_unknowns();
@@ -227,6 +234,11 @@ impl Generator {
         // A node that never rests lets timers fire in a busy system.
         if self.chance(if self.has(Feature::Timely) { 25 } else { 10 }) {
             self.add_blinker();
+        }
+        if self.has(Feature::Snapshots) || self.has(Feature::Helpers) {
+            for _ in 0..self.rng.random_range(1..=2) {
+                self.add_fleeting();
+            }
         }
         self.add_feedback();
     }
@@ -485,6 +497,7 @@ impl Generator {
                 .iter()
                 .any(|&feature| self.has(feature))
                 || [RESTARTED, CRASHED].iter().any(|&relation| program.reads(relation, |_| true));
+        let has_word = has_word || program.has_storage(Storage::History);
         if program.has_lattice() || program.has_tuple() || constant && has_word {
             self.program.valuation = Some(self.pick(&self.program.valuations()));
         }

@@ -160,6 +160,8 @@ pub struct Relation {
     pub must: bool,
     pub output: bool,
     pub choice: bool,
+    /// Whether its atoms are written without `#`, while the other atoms in its rules have one.
+    pub unmarked: bool,
     pub property: Option<Property>,
 }
 
