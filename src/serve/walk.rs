@@ -18,7 +18,7 @@ use semantics::eval::EvalError;
 use semantics::replay::ImpossibleStep;
 use semantics::{Simulation, StepRecord, check_lasso};
 use serde::{Deserialize, Serialize};
-use witness::run::{Choice, Chooser, End, NodeChoices, interact};
+use witness::run::{End, Rounds, interact};
 
 /// A state of a run, and what to do there.
 #[derive(Debug, Deserialize)]
@@ -189,7 +189,7 @@ impl Walker<'_> {
 
     fn finish(&mut self, stem: Vec<ScheduledStep>) -> Schedule {
         let budget = Budget { max_transitions: MAX_STEPS, ..self.budget.half() };
-        let mut run = interact(self.program, &mut ThenRounds(stem.into_iter()), &budget);
+        let mut run = interact(self.program, &mut Rounds(stem.into_iter()), &budget);
         match run.end {
             End::Closed(_) => {}
             // The replay of this step reports the error.
@@ -252,14 +252,5 @@ fn arrival(program: &Program, step: &ScheduledStep) -> Markup {
         (visible(&program.show_node(step.node)))
         @if let Some(offer) = &step.input { " takes the input " code { (visible(&show_input(program, step.node, offer))) } }
         @else if messages.is_empty() { " takes a step" } @else { " gets " code { (visible(&listed(&messages, MAX_LISTED))) } }
-    }
-}
-
-/// A chooser that takes the given steps, and then finishes the run in rounds.
-struct ThenRounds(std::vec::IntoIter<ScheduledStep>);
-
-impl Chooser for ThenRounds {
-    fn choose(&mut self, _: &Program, _: &[NodeChoices]) -> Choice {
-        self.0.next().map_or(Choice::Finish, Choice::Step)
     }
 }

@@ -134,7 +134,7 @@ pub trait Chooser {
 /// Simulates one fair run according to `policy`.
 pub fn run(program: &Program, policy: Policy, budget: &Budget) -> Run {
     match policy {
-        Policy::Fifo => interact(program, &mut Rounds, budget),
+        Policy::Fifo => interact(program, &mut Rounds::default(), budget),
         Policy::Seeded(seed) => interact(program, &mut Random::new(program, seed), budget),
     }
 }
@@ -217,9 +217,9 @@ impl<'p> Progress<'p> {
     }
 
     fn schedule(&self, stem: usize) -> Schedule {
-        let steps = |records: &[StepRecord]| records.iter().map(StepRecord::scheduled).collect();
         let (stem, cycle) = self.records.split_at(stem);
-        Schedule { stem: steps(stem), cycle: steps(cycle) }
+        let stem = stem.iter().map(|record| record.scheduled().with_waiting_loops(Vec::new())).collect();
+        Schedule { stem, cycle: cycle.iter().map(StepRecord::scheduled).collect() }
     }
 
     fn end(self, end: End) -> Run {
@@ -354,13 +354,13 @@ fn closed(schedule: Schedule, run: LassoRun) -> Run {
     Run { schedule, records: run.records.clone(), end: End::Closed(run) }
 }
 
-/// A chooser that selects no steps, so that the run consists of rounds.
-#[derive(Debug)]
-pub struct Rounds;
+/// A chooser that takes the given steps, and then finishes the run in rounds.
+#[derive(Debug, Default)]
+pub struct Rounds(pub std::vec::IntoIter<ScheduledStep>);
 
 impl Chooser for Rounds {
     fn choose(&mut self, _: &Program, _: &[NodeChoices]) -> Choice {
-        Choice::Finish
+        self.0.next().map_or(Choice::Finish, Choice::Step)
     }
 }
 

@@ -4,12 +4,16 @@ use super::Case;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::environment::InputRule;
 use dedalus::program::{Program, RelationId, Rule, RuleKind};
-use dedalus::schedule::Schedule;
 use semantics::budget::Budget;
-use semantics::replay::check_lasso;
+use semantics::violation::check_violation;
 use std::collections::BTreeSet;
+use verify::answer::ReplayedViolation;
 use verify::probe::SMALL;
 use verify::{Goal, Plan, Problem, Ruling, Verdict, decide};
+use witness::run::{Rounds, interact};
+
+/// The maximum number of steps in which [`needs_timely`] ends a run.
+const MAX_END: usize = 256;
 
 /// Returns the warnings about the environment that an answer makes relevant.
 pub fn warnings(case: &Case<'_>) -> Vec<Diagnostic> {
@@ -64,10 +68,15 @@ pub fn needs_timely(case: &Case<'_>, budget: &Budget) -> bool {
     }
     let mut timely = case.program.clone();
     timely.environment.timely = true;
-    let transitions = (case.answer.known.figures.transitions / 4).max(4 * SMALL);
+    let transitions = (case.answer.known.figures.transitions / 4).max(SMALL);
     let budget = Budget { max_transitions: transitions.min(budget.max_transitions), ..budget.half() };
-    let is_excluded = |run: &Schedule| !run.cycle.is_empty() && check_lasso(&timely, run, &budget).is_err();
-    case.answer.violations.iter().filter(|found| is_excluded(&found.schedule)).any(|found| {
+    // Often the damage is done before the loop, so that the same run with a timely end settles the question.
+    let survives = |found: &ReplayedViolation| {
+        let short = Budget { max_transitions: found.schedule.stem.len() + MAX_END, ..budget.clone() };
+        let ended = interact(&timely, &mut Rounds(found.schedule.stem.clone().into_iter()), &short).schedule;
+        [&found.schedule, &ended].iter().any(|run| check_violation(&timely, run, &found.property, &budget).is_ok())
+    };
+    case.answer.violations.iter().filter(|found| found.property.kind.is_eventual() && !survives(found)).any(|found| {
         let problem =
             Problem::new(&timely, case.analysis).without_outcome().with_properties(|one| *one == found.property);
         let answer = decide(&problem, Plan::CHECK.without_theorems(), &budget, &mut |_| ());

@@ -252,7 +252,7 @@ impl LassoError {
                 format!("the run is not fair: `must` offers {} forever, but the loop does not take it", show(fact))
             }
             LassoError::Untimely(timer) => format!(
-                "the run is not `timely`: in the loop, {} fires in a busy system, and has no `waiting` loop",
+                "the run is not `timely`: in the loop, {} fires in a busy system, and no `waiting` loop leaves it set",
                 show(timer)
             ),
             LassoError::Waiting(error) => format!("in a `waiting` loop, {}", error.describe(program)),

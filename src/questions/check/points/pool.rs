@@ -57,8 +57,8 @@ pub fn pool(program: &Program, known: &[LassoRun], budget: &Budget) -> Vec<Lasso
         }
         steps
     };
-    let rounds = take(&mut Rounds, Some(&mut sent)) / program.nodes.len().max(1) + 2;
-    take(&mut Apart(Rounds), Some(&mut sent));
+    let rounds = take(&mut Rounds::default(), Some(&mut sent)) / program.nodes.len().max(1) + 2;
+    take(&mut Apart(Rounds::default()), Some(&mut sent));
     for message in sent.into_iter().take(MESSAGES) {
         for held in [Held::This(message.clone()), Held::Others(message)] {
             take(&mut Holding::new(program, &held, rounds), None);
