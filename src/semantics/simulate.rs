@@ -53,6 +53,8 @@ pub struct StepRecord {
     pub recorded: BTreeSet<Fact>,
     /// The faults of the step.
     pub faults: Vec<Fault>,
+    /// See [`ScheduledStep::waiting_loops`].
+    pub waiting_loops: Vec<Vec<ScheduledStep>>,
 }
 
 impl StepRecord {
@@ -63,6 +65,7 @@ impl StepRecord {
             deliver: self.delivered.clone(),
             input: self.input.clone(),
             faults: self.faults.clone(),
+            waiting_loops: self.waiting_loops.clone(),
         }
     }
 
@@ -334,6 +337,7 @@ impl<'p> Simulation<'p> {
             waiting: waiting.iter().cloned().collect(),
             recorded: history.iter().flat_map(|history| history.difference(self.history())).cloned().collect(),
             faults: step.faults.clone(),
+            waiting_loops: step.waiting_loops.clone(),
             ..StepRecord::default()
         };
         record.sent.extend(timers.difference(&waiting).map(|timer| LocatedFact { node, fact: timer.clone() }));

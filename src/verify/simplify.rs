@@ -9,7 +9,7 @@ mod initial;
 mod invariants;
 mod needed_faults;
 pub(crate) mod relaxation;
-pub(crate) mod relevant;
+pub mod relevant;
 mod tables;
 
 use crate::instance::figures::SearchStatistics;

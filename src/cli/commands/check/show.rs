@@ -17,8 +17,9 @@ use crate::session::progress::Watch;
 use crate::session::{Loaded, Session};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
-use dedalus::program::Feature;
+use dedalus::program::gap;
 use questions::answer::{self, CheckObject};
+use questions::check::environment::needs_timely;
 use questions::check::explained::explained;
 use questions::check::points::{first_race, points, unsearched};
 use questions::check::vacuous::{doubtful, examine, unreached};
@@ -129,10 +130,9 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided, session: &mut Session) ->
     });
     let answer = &decided.answer;
     let is_read = matches!(question.page.format, Format::Text | Format::Html) && session.verbosity > Verbosity::Quiet;
-    let race =
-        (is_single && is_read && points.is_none() && !program.has(Feature::Timers) && !program.has(Feature::Inputs))
-            .then(|| first_race(program, analysis, answer, budget))
-            .flatten();
+    let race = (is_single && is_read && points.is_none() && gap::POINTS.refusal(program).is_none())
+        .then(|| first_race(program, analysis, answer, budget))
+        .flatten();
     let explained = question.explains().then(|| explained(program, answer, is_verbose, budget));
     let vacuity = examines.then(|| examine(&decided.case(command, &names), plan.search.reductions, is_verbose, budget));
     let case = Case {
@@ -140,6 +140,7 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided, session: &mut Session) ->
         points: points.as_ref(),
         race: race.as_ref(),
         vacuity: vacuity.as_ref(),
+        needs_timely: is_read && needs_timely(&decided.case(command, &names), budget),
         ..decided.case(command, &names)
     };
     conclude(asking, &case, session)
