@@ -24,6 +24,7 @@ mod visibility;
 
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
+pub use crate::syntax::expand::Convergence;
 pub use crate::value::{Constant, SymbolId, Symbols, Value};
 pub use delivery::Delivery;
 pub use environment::Environment;
@@ -32,7 +33,7 @@ pub use faults::{Affected, Fault, FaultKind, FaultLimits};
 pub use feature::Feature;
 pub use order::Order;
 pub use premises::{Premise, Premises, WrittenFact};
-pub use property::{Key, Promise, Property, PropertyKind};
+pub use property::{Difference, Key, Promise, Property, PropertyKind};
 pub use relation::{Kind, Relation, RelationId};
 pub use rule::{
     Aggregate, Atom, Comparator, Condition, Destination, Expr, Head, HeadTerm, NegatedAtom, NegatedTerm, Pattern, Rule,
@@ -114,6 +115,8 @@ pub struct Program {
     pub premises: Premises,
     /// The declared keys.
     pub keys: Vec<Key>,
+    /// The `converge` declarations. Each is among the properties, as `finally never` of a generated relation.
+    pub convergences: Vec<Convergence>,
     /// The stratum of each relation for the operational deductive rules, indexed by [`RelationId`]. The lowest stratum
     /// is 0.
     pub strata: Vec<usize>,

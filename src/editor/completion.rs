@@ -50,7 +50,7 @@ pub fn items(files: &[Arc<Document>], document: &Document, offset: usize) -> Vec
         Place::Literal => {
             let functions = Function::names().map(|name| item(name, CompletionItemKind::Function));
             let variables = variables.iter().map(|name| item(name, CompletionItemKind::Variable));
-            [relations(files), keywords(&["notin", "exact"]), functions.chain(variables).collect()].concat()
+            [relations(files), keywords(&["notin", "exact", "forall"]), functions.chain(variables).collect()].concat()
         }
         Place::Argument => {
             let aggregates = AggregateFunction::ALL.map(|function| item(function.name(), CompletionItemKind::Function));
@@ -81,12 +81,14 @@ fn place(text: &str) -> Place {
     let mut place = Place::Item;
     for token in tokens {
         match token.kind {
+            // The parentheses of `forall` contain literals, and not arguments.
+            TokenKind::LeftParen if text[..token.start as usize].trim_end().ends_with("forall") => {}
             TokenKind::LeftParen | TokenKind::LeftBrace => depth += 1,
-            TokenKind::RightParen | TokenKind::RightBrace => depth -= 1,
+            TokenKind::RightParen | TokenKind::RightBrace if depth > 0 => depth -= 1,
             _ => {}
         }
         place = match token.kind {
-            TokenKind::Semicolon | TokenKind::Dot if depth <= 0 => Place::Item,
+            TokenKind::Semicolon | TokenKind::Dot if depth == 0 => Place::Item,
             TokenKind::At => Place::Suffix,
             _ if depth > 0 => Place::Argument,
             _ => Place::Literal,

@@ -125,6 +125,9 @@ impl Names<'_> {
             LiteralKind::Comparison(left, _, right) => {
                 [left, right].into_iter().for_each(|side| self.expr(side, Role::Used))
             }
+            LiteralKind::Forall(left, right) => {
+                for inner in left.iter().chain(right) { self.literal(inner); }
+            }
             LiteralKind::Member(pattern, set) => {
                 self.expr(pattern, Role::Declared);
                 self.expr(set, Role::Used);
@@ -158,6 +161,7 @@ impl Names<'_> {
                 body.iter().for_each(|literal| self.literal(literal));
             }
             Declaration::Premise(Premise::Ring(ring)) => self.add(Kind::Relation, Used, ring.span),
+            Declaration::Converge(relations, role) => self.all(Kind::Relation, Used, &[relations, role.as_slice()].concat()),
             Declaration::Timely(_) => {}
             Declaration::Event(relations) | Declaration::Timer(relations) | Declaration::History(relations) => {
                 self.all(Kind::Relation, Declared, relations)

@@ -72,9 +72,10 @@ pub fn read_given(inputs: &[Input], options: &resolve::Options, instance: &str) 
     Read { diagnostics: read.diagnostics, ..given }
 }
 
-/// Replaces the facts that have a body by plain facts. The resolver accepts only these.
+/// Replaces the facts that have a body by plain facts, and each `forall` by plain rules. The resolver accepts only these.
 pub fn with_facts(mut loaded: Loaded, options: &resolve::Options) -> Loaded {
     initial::write_out(&loaded.sources, &mut loaded.trees, options, &mut loaded.diagnostics);
+    resolve::forall::write_out(&loaded.sources, &mut loaded.trees, options, &mut loaded.diagnostics);
     loaded
 }
 

@@ -33,6 +33,11 @@ impl Program {
 
     /// Formats a fact of a global snapshot. Its first value is its location.
     pub fn show_global_fact(&self, fact: &Fact) -> String {
+        if let Some(about) = self.convergence(fact.relation).and_then(|one| self.relation_named(&one.relation))
+            && let [has, lacks, row @ ..] = &fact.values[..]
+        {
+            return format!("{} without {}", self.show_at(about, *has, row), self.show_at(about, *lacks, row));
+        }
         match fact.values.split_first() {
             Some((_, rest)) if self.environment.unlocated.contains(&fact.relation) => {
                 let values: Vec<String> = rest.iter().map(|&value| self.show_value(value)).collect();
@@ -43,7 +48,7 @@ impl Program {
         }
     }
 
-    fn show_at(&self, relation: RelationId, location: Value, values: &[Value]) -> String {
+    pub(super) fn show_at(&self, relation: RelationId, location: Value, values: &[Value]) -> String {
         let mark = match self.spelling {
             Spelling::Hash => "#",
             Spelling::FirstColumn => "",

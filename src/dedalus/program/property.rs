@@ -1,6 +1,6 @@
 //! Properties: what a program claims about all of its runs (semantics §3).
 
-use super::{Fact, NodeId, Program, RelationId, Value, When};
+use super::{Convergence, Fact, NodeId, Program, RelationId, Value, When};
 use crate::source::Span;
 pub use crate::syntax::ast::PropertyKind;
 use serde::{Deserialize, Serialize};
@@ -57,9 +57,31 @@ pub struct Key {
     pub columns: Vec<usize>,
 }
 
+/// Two replicas that disagree. Each has its name, and the facts that it has and the other lacks, as the program spells them.
+pub type Difference = [(String, Vec<String>); 2];
+
 impl Program {
+    /// Returns the `converge` declaration for which a relation was generated.
+    pub fn convergence(&self, relation: RelationId) -> Option<&Convergence> {
+        self.convergences.iter().find(|one| one.differences == self.relation(relation).name)
+    }
+
+    /// Returns the first two replicas that disagree, given the facts that violate a property. `None` unless it is `converge`.
+    pub fn difference(&self, facts: &[Fact]) -> Option<Difference> {
+        let first = facts.first()?;
+        let relation = self.relation_named(&self.convergence(first.relation)?.relation)?;
+        Some([[first.values[0], first.values[1]], [first.values[1], first.values[0]]].map(|pair| {
+            let rows = facts.iter().filter_map(|fact| fact.values.strip_prefix(&pair));
+            (self.show_value(pair[0]), rows.map(|row| self.show_at(relation, pair[0], row)).collect())
+        }))
+    }
+
     /// Formats a property like its declaration, without columns: `finally never stale`, `key log`, `lemma 2`.
     pub fn show_property(&self, property: &Property) -> String {
+        if let Some(Convergence { relation, role, .. }) = self.convergence(property.relation) {
+            let among = role.as_ref().map(|role| format!(" among {role}")).unwrap_or_default();
+            return format!("converge {relation}{among}");
+        }
         let words = match property.promise {
             None => property.kind.name(),
             Some(Promise::Key(_)) => "key",
@@ -71,7 +93,11 @@ impl Program {
 
     /// Returns whether `name` names a property: `never two`, or `two` for short.
     pub fn is_named(&self, property: &Property, name: &str) -> bool {
-        name == self.show_property(property) || name == self.relation(property.about()).name
+        let is_short = match self.convergence(property.relation) {
+            Some(convergence) => name.strip_prefix("converge ").unwrap_or(name) == convergence.relation,
+            None => name == self.relation(property.about()).name,
+        };
+        is_short || name == self.show_property(property)
     }
 
     /// Returns whether input facts break a declared key. Then the program is not about this instance.

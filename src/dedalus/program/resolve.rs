@@ -23,6 +23,7 @@ mod deliveries;
 mod derivable;
 mod environment;
 mod facts;
+pub mod forall;
 mod head;
 mod integers;
 mod lattices;
@@ -121,6 +122,8 @@ pub fn resolve(sources: &SourceMap, trees: &[Ast], options: &Options) -> (Option
         None => checked(sources, (trees, &[]), implied, options, &mut diagnostics),
     };
     diagnostics.sort_by_key(|d| d.primary.as_ref().map(|label| (label.span.file, label.span.start)));
+    // Shorthands repeat literals, and with them their mistakes.
+    diagnostics.dedup();
     let program = if any_error(&diagnostics) { None } else { Some(program) };
     (program, diagnostics)
 }
@@ -198,6 +201,7 @@ fn checked(
         properties: declared.properties,
         premises: Premises { facts: written, seen, ..Premises::default() },
         keys,
+        convergences: trees.iter().flat_map(|tree| tree.convergences.clone()).collect(),
         strata,
         observer_strata,
         integers: integers.columns(),

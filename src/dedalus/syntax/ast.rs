@@ -3,7 +3,7 @@
 //! Semantics §1 defines the grammar. A comment belongs to the item or literal that follows it, or to the item on whose
 //! last line it stands. So the printer can write all comments back.
 
-use super::expand::Definitions;
+use super::expand::{Convergence, Definitions};
 use crate::aggregate::AggregateFunction;
 use crate::source::Span;
 use crate::value::Constant;
@@ -51,6 +51,8 @@ pub struct Ast {
     pub definitions: Definitions,
     /// The facts with a body, after they were replaced by plain facts.
     pub computed: Vec<Rule>,
+    /// The `converge` declarations of the program, after they were written out. Only its first tree has them.
+    pub convergences: Vec<Convergence>,
 }
 
 /// An item of a program, with its comments.
@@ -69,10 +71,10 @@ pub struct Item {
 }
 
 impl Item {
-    /// Returns the item as a rule, if it is a fact with `@1` and a body.
+    /// Returns the item as a rule, if it is a fact with a body. Such a fact has `@1` or `maybe`.
     pub fn fact_with_body(&self) -> Option<&Rule> {
         let ItemKind::Rule(rule) = &self.kind else { return None };
-        (rule.shorthand.is_none() && matches!(rule.head.time, Some((Time::At(1), _)))).then_some(rule)
+        matches!((&rule.shorthand, &rule.head.time), (None, Some((Time::At(1), _))) | (Some(Shorthand::Maybe), _)).then_some(rule)
     }
 }
 
@@ -124,6 +126,8 @@ pub enum Declaration {
     Choice(Vec<Name>),
     /// `never r, s;`, `finally r;` or `finally never r;`: properties of all runs.
     Property(PropertyKind, Vec<Name>),
+    /// `converge r, s among replica;`: the nodes of the role, or all nodes, end up with the same facts.
+    Converge(Vec<Name>, Option<Name>),
     /// `durable r, s;`: relations whose facts survive a restart.
     Durable(Vec<Name>),
     /// `serial;` or `serial n1, n2;`: all nodes, or these nodes, receive at most one message in each step.
@@ -337,6 +341,8 @@ pub enum Shorthand {
     May(Option<Term>),
     /// `r(K, column: X)@next :- …`: changes the named columns of a row.
     Change(Vec<(Name, Argument)>),
+    /// `maybe r(X)@1 :- …`: facts that are present or absent, independently of each other.
+    Maybe,
 }
 
 /// A rule `head :- body`.
@@ -363,6 +369,26 @@ pub struct Literal {
     pub leading: Vec<Comment>,
 }
 
+impl Literal {
+    /// Returns the atom of the literal, or all atoms inside a `forall`.
+    pub fn atoms(&self) -> Vec<&Atom> {
+        match &self.kind {
+            LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => vec![atom],
+            LiteralKind::Comparison(..) | LiteralKind::Member(..) => Vec::new(),
+            LiteralKind::Forall(left, right) => left.iter().chain(right).flat_map(Literal::atoms).collect(),
+        }
+    }
+
+    /// Like [`Literal::atoms`], but the atoms can be changed.
+    pub fn atoms_mut(&mut self) -> Vec<&mut Atom> {
+        match &mut self.kind {
+            LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => vec![atom],
+            LiteralKind::Comparison(..) | LiteralKind::Member(..) => Vec::new(),
+            LiteralKind::Forall(left, right) => left.iter_mut().chain(right).flat_map(Literal::atoms_mut).collect(),
+        }
+    }
+}
+
 /// The kinds of literal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LiteralKind {
@@ -374,6 +400,8 @@ pub enum LiteralKind {
     Comparison(Expr, Comparator, Expr),
     /// `X in S`: binds the variables of the pattern to each element of a set, or to each key of a map.
     Member(Expr, Expr),
+    /// `forall (peer(M) => acked(M))`: every match of the left side extends to a match of the right side.
+    Forall(Vec<Literal>, Vec<Literal>),
 }
 
 /// The comparison operators. `=` is read as `==`.

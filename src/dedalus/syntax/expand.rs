@@ -1,4 +1,4 @@
-//! Writes out the shorthands `const`, `keep`, `once`, `table` and roles (semantics §1, *Shorthands*).
+//! Writes out the shorthands `const`, `keep`, `once`, `table`, `converge` and roles (semantics §1, *Shorthands*).
 //!
 //! The loader does this before anything else reads a program. So the rest of the tool knows only plain rules, and its
 //! theorems, proofs and searches apply to them. Generated rules have the position of the shorthand.
@@ -7,6 +7,7 @@
 //! write anywhere, so nothing in the program can capture it or refer to it.
 
 mod constants;
+mod converge;
 pub(crate) mod environment;
 mod once;
 pub(crate) mod premises;
@@ -15,13 +16,14 @@ mod roles;
 mod table;
 
 use super::ast::{
-    Argument, Ast, Declaration, ExprKind, Item, ItemKind, LiteralKind, Name, Rule, Shorthand, TermKind, Time,
+    Argument, Ast, Declaration, ExprKind, Item, ItemKind, Literal, Name, Rule, Shorthand, TermKind, Time,
 };
 use super::parser;
 use super::visit::read::{Part, parts};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::{SourceMap, Span};
 pub use constants::Definitions;
+pub use converge::Convergence;
 pub use roles::Role;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -44,6 +46,7 @@ pub fn expand(trees: &mut [Ast], ranks: &[Rank], given: &[&str]) -> Vec<Diagnost
     let mut relations = Relations::of(trees);
     let mut tables = Tables::declared(trees, &mut relations, &mut diagnostics);
     let timers = timers(trees);
+    let mut convergences = Vec::new();
     // Rules are read before tables are written, because a table's rules depend on how it is changed.
     for tree in trees.iter_mut() {
         let items = std::mem::take(&mut tree.items);
@@ -67,6 +70,10 @@ pub fn expand(trees: &mut [Ast], ranks: &[Rank], given: &[&str]) -> Vec<Diagnost
                 }
                 ItemKind::Declaration(Declaration::Keep(names)) => {
                     names.iter().flat_map(|name| reported(keep(name, &relations, &tables), &mut diagnostics)).collect()
+                }
+                ItemKind::Declaration(Declaration::Converge(names, role)) => {
+                    let items = |name| converge::items((name, role.as_ref()), &definitions.roles, &mut relations, &mut convergences);
+                    names.iter().map(items).flat_map(|items| reported(items, &mut diagnostics)).collect()
                 }
                 ItemKind::Declaration(Declaration::Const(_)) => Vec::new(),
                 _ => {
@@ -92,7 +99,9 @@ pub fn expand(trees: &mut [Ast], ranks: &[Rank], given: &[&str]) -> Vec<Diagnost
         }
     }
     if let Some(first) = trees.first_mut() {
-        (first.helpers, first.definitions) = (relations.added, definitions);
+        first.helpers = relations.added;
+first.definitions = definitions;
+first.convergences = convergences;
     }
     diagnostics
 }
@@ -125,7 +134,7 @@ fn is_shorthand(item: &Item) -> bool {
         ItemKind::Declaration(declaration) => {
             matches!(
                 declaration,
-                Declaration::Const(_) | Declaration::Keep(_) | Declaration::Roles(_) | Declaration::Table(_)
+                Declaration::Const(_) | Declaration::Keep(_) | Declaration::Roles(_) | Declaration::Table(_) | Declaration::Converge(..)
             )
         }
         ItemKind::Include(_) | ItemKind::Fact(_) => false,
@@ -157,7 +166,7 @@ fn replace(items: &mut Vec<Item>, item: Item, generated: Vec<Item>) {
 }
 
 /// Parses generated text, and gives all of it the position `span`.
-fn plain_at(text: &str, span: Span) -> Vec<Item> {
+pub(crate) fn plain_at(text: &str, span: Span) -> Vec<Item> {
     let mut sources = SourceMap::new();
     let file = sources.add("<generated>", text);
     let (tree, findings) = parser::parse(&sources, file);
@@ -173,11 +182,13 @@ pub struct Relations {
     /// The relations whose last column merges.
     merging: BTreeSet<String>,
     /// Whether the first column of each relation is its location.
-    first_column: bool,
+    pub(crate) first_column: bool,
     /// All names of relations that the program writes, also in declarations, and those that were added.
     taken: BTreeSet<String>,
     /// The names that [`Relations::fresh`] returned.
-    added: Vec<String>,
+    pub(crate) added: Vec<String>,
+    /// The result of [`Relations::running`].
+    running: Option<String>,
 }
 
 impl Relations {
@@ -195,12 +206,7 @@ impl Relations {
                     if !is_change(rule) {
                         relations.see(&rule.head.name, rule.head.arguments.len());
                     }
-                    for literal in &rule.body {
-                        if let LiteralKind::Positive(atom) | LiteralKind::Negative(atom) = &literal.kind {
-                            relations.see(&atom.name, atom.arguments.len());
-                        }
-                    }
-                }
+for atom in rule.body.iter().flat_map(Literal::atoms) { relations.see(&atom.name, atom.arguments.len()); } }
                 ItemKind::Declaration(Declaration::Input(inputs)) => {
                     inputs.iter().for_each(|(name, columns)| relations.see(name, columns.len()));
                 }
@@ -238,6 +244,21 @@ impl Relations {
         if self.merges(name) { "exact " } else { "" }
     }
 
+    /// Returns the text before the location of an atom.
+    pub(crate) fn location_mark(&self) -> &'static str {
+        if self.first_column { "" } else { "#" }
+    }
+
+    /// Returns a relation without columns that is true at every node. The first call adds its rule to `items`.
+    pub(crate) fn running(&mut self, span: Span, items: &mut Vec<Item>) -> String {
+        let name = self.running.take().unwrap_or_else(|| {
+            let name = self.fresh("running");
+            items.extend(plain_at(&format!("{name}({}N) :- N == N;", self.location_mark()), span));
+            name
+        });
+        self.running.insert(name).clone()
+    }
+
     /// Returns a name for a new relation: `wanted`, or `wanted` with a number if it is taken.
     pub fn fresh(&mut self, wanted: &str) -> String {
         let name = fresh(wanted, "", &mut self.taken);
@@ -248,15 +269,15 @@ impl Relations {
 
 /// The names of the variables of an item.
 #[derive(Default)]
-struct Variables(BTreeSet<String>);
+pub(crate) struct Variables(BTreeSet<String>);
 
 impl Variables {
-    fn see(&mut self, part: &Part<'_>) {
+    pub(crate) fn see(&mut self, part: &Part<'_>) {
         self.0.extend(part.variable().map(str::to_string));
     }
 
     /// Returns a name for a new variable.
-    fn fresh(&mut self, wanted: &str) -> String {
+    pub(crate) fn fresh(&mut self, wanted: &str) -> String {
         fresh(wanted, "_", &mut self.0)
     }
 }
@@ -291,12 +312,12 @@ pub fn numbered(letter: &str, count: usize) -> Vec<String> {
     if count == 1 { vec![letter.to_string()] } else { (1..=count).map(|i| format!("{letter}{i}")).collect() }
 }
 
-fn item(kind: ItemKind, span: Span) -> Item {
+pub(crate) fn item(kind: ItemKind, span: Span) -> Item {
     Item { kind, span, leading: Vec::new(), trailing: Vec::new(), spaced: false }
 }
 
 /// Returns the term if an argument is nothing else.
-fn term(argument: &Argument) -> Option<&TermKind> {
+pub(crate) fn term(argument: &Argument) -> Option<&TermKind> {
     match argument {
         Argument::Expr(expr) => match &expr.kind {
             ExprKind::Term(kind) => Some(kind),

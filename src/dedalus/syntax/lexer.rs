@@ -150,6 +150,7 @@ impl Lexer<'_> {
             (b':', b'-') => self.token(Arrow, 2),
             (b'<', b'-') => self.token(LeftArrow, 2),
             (b'=', b'=') => self.token(Equal, 2),
+            (b'=', b'>') => self.token(Implies, 2),
             (b'!', b'=') => self.token(NotEqual, 2),
             (b'<', b'=') => self.token(LessEqual, 2),
             (b'>', b'=') => self.token(GreaterEqual, 2),

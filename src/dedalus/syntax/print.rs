@@ -142,9 +142,10 @@ impl Display for Declaration {
                 separated(f, names)
             }
             Declaration::Drift(steps) => write!(f, "drift {steps}"),
-            Declaration::Property(kind, names) => {
-                write!(f, "{} ", kind.name())?;
-                separated(f, names)
+            Declaration::Property(kind, names) => declared(f, kind.name(), names),
+            Declaration::Converge(names, role) => {
+                declared(f, "converge", names)?;
+                role.as_ref().map_or(Ok(()), |role| write!(f, " among {role}"))
             }
             Declaration::Assume(assumptions) => declared(f, "assume", assumptions),
             Declaration::Input(relations) => {
@@ -268,6 +269,7 @@ impl Display for RuleHead<'_> {
         let head = &self.0.head;
         match &self.0.shorthand {
             None => write!(f, "{head}"),
+            Some(Shorthand::Maybe) => write!(f, "maybe {head}"),
             Some(Shorthand::Once) => write!(f, "once {head}"),
             Some(Shorthand::Delete) => write!(f, "delete {head}"),
             Some(Shorthand::May(None)) => write!(f, "may {head}"),
@@ -304,6 +306,12 @@ impl Display for LiteralKind {
             LiteralKind::Negative(atom) => write!(f, "notin {atom}"),
             LiteralKind::Comparison(left, comparator, right) => write!(f, "{left} {comparator} {right}"),
             LiteralKind::Member(pattern, all) => write!(f, "{pattern} in {all}"),
+            LiteralKind::Forall(left, right) => {
+                f.write_str("forall (")?;
+                separated(f, left)?;
+                declared(f, " =>", right)?;
+                f.write_str(")")
+            }
         }
     }
 }

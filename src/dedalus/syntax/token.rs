@@ -42,6 +42,8 @@ pub enum TokenKind {
     Arrow,
     /// `<-`: an arrow after a head, or `<` and a minus sign in a body
     LeftArrow,
+    /// `=>`
+    Implies,
     /// `!` or `¬`
     Bang,
     /// `==` or `=`

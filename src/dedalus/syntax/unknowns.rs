@@ -6,7 +6,7 @@
 
 use super::ast::{
     Argument, Assumption, Ast, Atom, BinaryOperator, Comparator, Declaration, Expr, ExprKind, Item, ItemKind,
-    LiteralKind, TermKind, Time,
+    Literal, LiteralKind, TermKind, Time,
 };
 use super::visit::{change, read};
 use crate::diagnostic::{Diagnostic, codes};
@@ -149,7 +149,7 @@ impl Unknowns {
                     }
                     continue;
                 }
-                LiteralKind::Comparison(..) | LiteralKind::Member(..) => {
+                LiteralKind::Comparison(..) | LiteralKind::Member(..) | LiteralKind::Forall(..) => {
                     return Err(format!("expected `?v == value` or a fact, found `{literal}`"));
                 }
                 LiteralKind::Positive(atom) => (atom, true),
@@ -271,10 +271,7 @@ impl Item {
             ItemKind::Fact(fact) => fact.atom.location.is_some(),
             ItemKind::Rule(rule) => {
                 rule.head.location.is_some()
-                    || rule.body.iter().any(|literal| match &literal.kind {
-                        LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => atom.location.is_some(),
-                        LiteralKind::Comparison(..) | LiteralKind::Member(..) => false,
-                    })
+|| rule.body.iter().flat_map(Literal::atoms).any(|atom| atom.location.is_some())
             }
             ItemKind::Include(_) | ItemKind::Declaration(_) => false,
         }

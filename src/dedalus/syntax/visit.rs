@@ -54,7 +54,7 @@ macro_rules! traversal {
                 pub fn rule(&mut self, Rule { shorthand, head, body, closing_comments }: &'a $($mutable)? Rule) {
                     self.atom(head);
                     match shorthand {
-                        None | Some(Shorthand::Once | Shorthand::Delete) => {}
+                        None | Some(Shorthand::Once | Shorthand::Delete | Shorthand::Maybe) => {}
                         Some(Shorthand::May(limit)) => self.each(limit, Self::term),
                         Some(Shorthand::Change(changes)) => {
                             for (column, value) in changes {
@@ -80,6 +80,10 @@ macro_rules! traversal {
                 pub fn literal(&mut self, literal: &'a $($mutable)? LiteralKind) {
                     match literal {
                         LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => self.atom(atom),
+                        LiteralKind::Forall(left, right) => {
+                            self.literals(left);
+                            self.literals(right);
+                        }
                         LiteralKind::Comparison(left, _, right) | LiteralKind::Member(left, right) => {
                             self.expr(left);
                             self.expr(right);
@@ -138,6 +142,9 @@ macro_rules! traversal {
                         | Declaration::History(relations)
                         | Declaration::Premise(Premise::Shared(relations) | Premise::Once(relations))
                         | Declaration::Property(_, relations) => self.each(relations, Self::relation),
+                        Declaration::Converge(relations, role) => {
+                            self.each(IntoIterator::into_iter(relations).chain(role), Self::relation);
+                        }
                         Declaration::Input(relations) => {
                             for (relation, columns) in relations {
                                 self.relation(relation);

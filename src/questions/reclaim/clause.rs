@@ -252,6 +252,7 @@ impl Clause {
                     can_fail: !is_total,
                 })
             }
+            LiteralKind::Forall(..) => unreachable!("internal error: a `forall` is not written out"),
             LiteralKind::Member(left, right) => Literal::Test(Test {
                 text: literal.to_string(),
                 names: [variables(left), variables(right)].concat(),

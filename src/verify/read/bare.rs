@@ -183,6 +183,7 @@ impl Bare {
             trees.push(parser::parse(&sources, file).0);
         }
         initial::write_out(&sources, &mut trees, &self.options, &mut diagnostics);
+        resolve::forall::write_out(&sources, &mut trees, &self.options, &mut diagnostics);
         let (unknowns, misplaced) = Unknowns::collect(&trees);
         let (program, resolving) = resolve::resolve(&sources, &unknowns.stand_ins(&trees).apply(&trees), &self.options);
         diagnostics.extend(misplaced);

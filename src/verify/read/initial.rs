@@ -1,11 +1,12 @@
-//! Writes out facts with `@1` that have a body: `term(#R, 0)@1 :- replica(R);` (semantics §1, *Facts*).
+//! Writes out facts with `@1` or `maybe` that have a body: `term(#R, 0)@1 :- replica(R);` (semantics §1, *Facts*).
 //!
 //! Each such item is read as a deductive rule, in a small program that has only the network and the static facts of its
 //! body. The reference evaluator takes one step of each node, and the item is replaced by the facts that it derives.
 //! The resolver then sees written facts, so no later stage can treat them differently.
 //!
 //! In another instance, the same item gives other facts. So [`Program::computed_facts`] switches off the theorems,
-//! which take the facts of derived relations as fixed. Proofs about runs read the item itself.
+//! which take the facts of derived relations as fixed. Proofs about runs read the item itself. With `maybe`, it stands
+//! for the unknown facts of this instance, and no proof covers unknown facts of a derived relation.
 
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{Program, RelationId, Value, resolve};
@@ -38,17 +39,20 @@ pub fn write_out(
     let is_broken = any_error(diagnostics);
     let mut written = Vec::new();
     for (item, rule) in all().filter_map(|item| Some((item, item.fact_with_body()?))) {
+        let maybe = rule.shorthand.is_some();
         let mut found = Vec::new();
         let facts = if is_broken { None } else { context.facts(rule, item.span, &mut found) };
         if facts.as_ref().is_some_and(Vec::is_empty) {
             let message = format!("this item gives no fact of `{}`", rule.head.name);
-            let finding = Diagnostic::at(codes::NO_INITIAL_FACTS, item.span, message, "true at no node");
+            // Without an unknown fact, nothing would keep a proof from overlooking those of other instances.
+            let code = if maybe && context.is_derived(&rule.head) { codes::MISPLACED_SHORTHAND } else { codes::NO_INITIAL_FACTS };
+            let finding = Diagnostic::at(code, item.span, message, "true at no node");
             found.push(finding.help("the body must be true at the node of the head"));
         }
         found.retain(|finding| !diagnostics.contains(finding));
         diagnostics.extend(found);
         written.push(match facts.filter(|facts| !facts.is_empty()) {
-            Some(facts) => facts.into_iter().map(fact).collect(),
+            Some(facts) => facts.into_iter().map(|atom| ItemKind::Fact(Fact { maybe, atom })).collect(),
             None => context.without_facts(&rule.head),
         });
     }
@@ -59,7 +63,7 @@ pub fn write_out(
                 tree.items.push(item);
                 continue;
             };
-            tree.computed.push(rule.clone());
+            tree.computed.extend(rule.shorthand.is_none().then(|| rule.clone()));
             for kind in written.next().unwrap_or_default() {
                 let (leading, trailing) = (std::mem::take(&mut item.leading), std::mem::take(&mut item.trailing));
                 tree.items.push(Item { kind, span: item.span, leading, trailing, spaced: item.spaced });
@@ -80,6 +84,11 @@ struct Context<'a> {
 impl Context<'_> {
     fn items(&self) -> impl Iterator<Item = &Item> {
         self.trees.iter().flat_map(|tree| &tree.items)
+    }
+
+    fn is_derived(&self, head: &Atom) -> bool {
+        let mut plain = self.items().filter(|item| item.fact_with_body().is_none());
+        plain.any(|item| matches!(&item.kind, ItemKind::Rule(rule) if rule.head.name.text == head.name.text))
     }
 
     /// Returns the facts that a rule gives, or `None` after an error.
@@ -172,6 +181,7 @@ impl Context<'_> {
                 ItemKind::Rule(rule) if item.fact_with_body().is_none() => {
                     (std::slice::from_ref(&rule.head.name), "derived here")
                 }
+                ItemKind::Rule(rule) if rule.head.time.is_none() => (std::slice::from_ref(&rule.head.name), "unknown here"),
                 ItemKind::Rule(rule) => (std::slice::from_ref(&rule.head.name), "given at one step here"),
                 ItemKind::Fact(fact) if fact.atom.time.is_some() => {
                     (std::slice::from_ref(&fact.atom.name), "given at one step here")
@@ -204,7 +214,7 @@ impl Context<'_> {
                 inputs.retain(|(name, _)| is_among(&read, name));
             }
         }
-        let mut rule = rule.clone();
+        let mut rule = Rule { shorthand: None, ..rule.clone() };
         rule.head.time = None;
         let mut added = Vec::new();
         if self.has_marks && atoms(&rule).all(|atom| atom.location.is_none()) {
@@ -250,16 +260,16 @@ impl Context<'_> {
         Ok(facts)
     }
 
-    /// Returns items for what facts of `head` would have said: that there is such an event relation, and how the program
+    /// Returns items for what facts of `head` would have said: that there is such an input, and how the program
     /// writes locations.
     fn without_facts(&self, head: &Atom) -> Vec<ItemKind> {
         let plain = || self.items().filter(|item| item.fact_with_body().is_none());
         let mut items = Vec::new();
-        if !plain().any(|item| matches!(&item.kind, ItemKind::Rule(rule) if rule.head.name.text == head.name.text)) {
+        if !self.is_derived(head) {
             let column = |number| Name { text: format!("c{number}"), span: head.span };
             let columns = (0..head.arguments.len()).map(column).collect();
             items.push(ItemKind::Declaration(Declaration::Input(vec![(head.name.clone(), columns)])));
-            items.push(ItemKind::Declaration(Declaration::Event(vec![head.name.clone()])));
+            items.extend(head.time.is_some().then(|| ItemKind::Declaration(Declaration::Event(vec![head.name.clone()]))));
         }
         if self.has_marks && !plain().any(Item::marks_locations) {
             let declared = plain().find_map(|item| match &item.kind {
@@ -273,10 +283,7 @@ impl Context<'_> {
 }
 
 fn atoms(rule: &Rule) -> impl Iterator<Item = &Atom> {
-    rule.body.iter().filter_map(|literal| match &literal.kind {
-        LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => Some(atom),
-        LiteralKind::Comparison(..) | LiteralKind::Member(..) => None,
-    })
+    rule.body.iter().flat_map(Literal::atoms)
 }
 
 fn is_among(relations: &BTreeSet<&str>, name: &Name) -> bool {

@@ -4,8 +4,8 @@ use super::{Code, Entry};
 
 table! {
     NOT_DECLARED = "E1801", "a shorthand for a relation that the program does not have",
-        "`key`, `seal` and `keep` name relations of the program. `delete` and heads that name columns change the rows\n\
-         of a `table`.\n\n\
+        "`key`, `seal`, `keep` and `converge` name relations of the program, and `among` names a role. `delete` and heads\n\
+         that name columns change the rows of a `table`.\n\n\
          wrong: delete account(A)@next :- closed(A);\n\
          right: table account(owner -> balance); delete account(A)@next :- closed(A);";
     WRONG_COLUMNS = "E1802", "columns that do not fit",
@@ -41,4 +41,16 @@ table! {
         "The value of a `const` can be the name of another one. Such a chain must end with a value.\n\n\
          wrong: const low = high, high = low;\n\
          right: const low = high, high = 3;";
+    MISPLACED_FORALL = "E1808", "a `forall` that is not possible here",
+        "`forall` stands in the body of a rule, but not in a lemma, an assumption or a fact. Only the rules of properties\n\
+         can range over locations, history and `crashed`, because a node sees nothing but its own facts. In a recursive\n\
+         rule, each variable that the `forall` shares with the body needs an atom outside the recursion.\n\n\
+         wrong: peer(#a, b); acked(#b); done()@next :- forall (peer(M) => acked(#M));\n\
+         right: peer(#a, b); acked(#a, b); done()@next :- forall (peer(M) => acked(M));";
+    REPLICAS_DIFFER = "W1809", "a confluent program whose replicas do not converge",
+        "Confluence compares runs with each other, and not replicas, so replicas that disagree in the same way in every run\n\
+         are confluent. Here, nodes of one role send each other the values of an output, and still end up with different\n\
+         facts of it. If they are meant to agree, `converge` checks that and shows a counterexample.\n\n\
+         unsure: output value;\n\
+         sure:   converge value among replica;";
 }

@@ -406,13 +406,16 @@ impl<'a> Body<'_, '_, 'a> {
         // In two cases, a positive atom or an equation must bind the location, as it must bind any other variable. The
         // first is a location that no atom of the body has. The second is the first-column spelling if the body has no
         // positive atom. During evaluation the location is already bound to the node, so such an equation is only
-        // compared.
+        // compared. The body `N == N` is an exception, which is how the first-column spelling says "at every node N".
         let mut unbound_location = None;
         if let Some(Term::Variable(own)) = location {
             let free = self.place.own_literal.is_none()
                 || (self.context.spelling == Spelling::FirstColumn
                     && !draft.body.iter().any(|literal| matches!(literal, Literal::Positive(_))));
-            if free && !Order::of(&self.bound, &pending).binds(own) {
+            let is_own = |side: &Expr| matches!(side, Expr::Variable(variable) if *variable == own);
+            let is_everywhere = matches!(&pending[..], [Pending::Compare { comparator: Comparator::Eq, left, right, .. }]
+                if is_own(left) && is_own(right));
+            if free && !is_everywhere && !Order::of(&self.bound, &pending).binds(own) {
                 unbound_location = Some(own);
             } else {
                 self.bound[own.0 as usize] = true;

@@ -82,6 +82,7 @@ pub fn read(
             | Declaration::Key(_)
             | Declaration::Seal(..)
             | Declaration::Const(_)
+            | Declaration::Converge(..)
             | Declaration::Keep(_)
             | Declaration::Table(_)
             | Declaration::Lattice(_)

@@ -287,6 +287,13 @@ impl<'a> Drafts<'a> {
                     Literal::Comparison(left, *comparator, right, literal.span)
                 }
                 LiteralKind::Member(pattern, all) => Literal::Member(pattern, all, literal.span),
+                LiteralKind::Forall(..) => {
+                    let message = "a lemma, an assumption or the body of a fact cannot have a `forall`";
+                    let finding = Diagnostic::at(codes::MISPLACED_FORALL, literal.span, message, "only for rules");
+                    diagnostics.push(finding.help("derive a relation by a rule with this `forall`, and use that"));
+                    sound = false;
+                    continue;
+                }
             });
         }
         self.rules.push(Draft { kind, head, body, span, sound });

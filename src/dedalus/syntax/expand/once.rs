@@ -78,7 +78,7 @@ fn is_bound(destination: &Term, rule: &Rule) -> bool {
 fn sender(rule: &mut Rule, variables: &mut Variables) -> Result<Argument, Box<Diagnostic>> {
     let first = rule.body.iter_mut().find_map(|literal| match &mut literal.kind {
         LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => atom.arguments.first_mut(),
-        LiteralKind::Comparison(..) | LiteralKind::Member(..) => None,
+        LiteralKind::Comparison(..) | LiteralKind::Member(..) | LiteralKind::Forall(..) => None,
     });
     let Some(first) = first else {
         let message = "`once` needs to know which node sends, but no atom of this body has a location";

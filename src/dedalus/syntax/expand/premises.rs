@@ -87,10 +87,7 @@ pub fn generate(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> Option<Gene
 }
 
 fn atoms(body: &[Literal]) -> impl Iterator<Item = &Atom> {
-    body.iter().filter_map(|literal| match &literal.kind {
-        LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => Some(atom),
-        LiteralKind::Comparison(..) | LiteralKind::Member(..) => None,
-    })
+    body.iter().flat_map(Literal::atoms)
 }
 
 fn argument(kind: TermKind, span: Span) -> Argument {

@@ -2,7 +2,7 @@
 
 use super::foreign_syntax::declaration_like;
 use super::item::DECLARATIONS;
-use super::{Parsed, Parser, Reported};
+use super::{MAX_NESTING, Parsed, Parser, Reported};
 use crate::aggregate::AggregateFunction;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::Function;
@@ -12,6 +12,7 @@ use crate::syntax::token::{Token, TokenKind};
 
 const ATOM_HELP: &str = "an atom is a name with its arguments: `p(X, a)`, or `p()` without any";
 const NEGATION_HELP: &str = "only atoms can be negated: `notin p(X)`; to negate a comparison, write `X != Y`";
+const FORALL_HELP: &str = "write what to range over, and what must hold for it: `forall (peer(M) => acked(M))`";
 const TIME_HELP: &str = "a head takes `@next` or `@async`, a fact `@k` with a local step k";
 const AGGREGATE_HELP: &str = "an aggregate has variables only, such as `count<X>` or `sum<X; K>`";
 
@@ -257,6 +258,8 @@ impl Parser<'_> {
         let kind = if self.kind() == TokenKind::Bang || self.is_negation_word() {
             self.advance();
             self.negated()?
+        } else if self.is_forall() {
+            self.forall()?
         } else if self.is_exact() {
             self.advance();
             LiteralKind::Positive(Atom { exact: true, ..self.atom()? })
@@ -269,6 +272,47 @@ impl Parser<'_> {
             self.comparison()?
         };
         Ok(Literal { kind, span: start.to(self.previous_span()), leading })
+    }
+
+    /// Whether a quantifier follows. `forall` is the name of a relation in `forall(X)`, and a symbol in `forall == X`.
+    fn is_forall(&self) -> bool {
+        if self.word() != "forall" {
+            return false;
+        }
+        let mut depth = 0;
+        for pair in self.tokens[self.at + 1..].windows(2) {
+            let word = self.text_of(pair[0]);
+            let is_relation = !Function::is_name(word) && !self.functions.contains(word);
+            match pair[0].kind {
+                TokenKind::LeftParen => depth += 1,
+                kind if depth == 0 => return kind == TokenKind::Identifier && word != "in",
+                TokenKind::Implies => return true,
+                TokenKind::Identifier if is_relation && pair[1].kind == TokenKind::LeftParen => return true,
+                TokenKind::RightParen if depth > 1 => depth -= 1,
+                TokenKind::RightParen | TokenKind::Semicolon | TokenKind::Dot => break,
+                _ => {}
+            }
+        }
+        false
+    }
+
+    /// Parses `forall (… => …)`. Like those inside an atom, its comments are left to what follows.
+    fn forall(&mut self) -> Parsed<LiteralKind> {
+        let start = self.advance().span(self.file);
+        self.nesting += 1;
+        if self.nesting > MAX_NESTING {
+            return Err(self.too_deep(start));
+        }
+        let first_comment = self.next_comment;
+        let uncommented = |parser: &mut Self| Ok(Literal { leading: Vec::new(), ..parser.literal()? });
+        self.expect(TokenKind::LeftParen, "`(`", FORALL_HELP)?;
+        let left = self.list(uncommented)?;
+        self.expect(TokenKind::Implies, "`,` or `=>`", FORALL_HELP)?;
+        let right = self.list(uncommented)?;
+        self.expect(TokenKind::RightParen, "`,` or `)`", FORALL_HELP)?;
+        self.next_comment = first_comment;
+        self.nesting -= 1;
+        Ok(LiteralKind::Forall(left, right))
     }
 
     /// Whether the name at the cursor is that of a function. Programs can declare functions in the file that uses them.
@@ -285,6 +329,10 @@ impl Parser<'_> {
     }
 
     fn negated(&mut self) -> Parsed<LiteralKind> {
+        if self.is_forall() {
+            let help = "`forall` cannot be negated: ask for a counterexample, such as `peer(M), notin acked(M)`";
+            return Err(self.wrong(codes::NEGATED_NO_ATOM, "an atom after the negation", help));
+        }
         // `notin X in S` and `notin (X, Y) in S`.
         let pattern = match self.kind() {
             TokenKind::LeftParen => (1..).find(|&at| self.kind_ahead(at) == TokenKind::RightParen || self.ends_at(at)),

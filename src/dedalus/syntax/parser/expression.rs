@@ -218,7 +218,7 @@ impl Parser<'_> {
         )
     }
 
-    fn too_deep(&mut self, span: Span) -> Reported {
+    pub(super) fn too_deep(&mut self, span: Span) -> Reported {
         self.report(
             Diagnostic::at(
                 codes::NESTING_TOO_DEEP,

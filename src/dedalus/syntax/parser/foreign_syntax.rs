@@ -25,6 +25,7 @@ impl Parser<'_> {
             TokenKind::Identifier if before == "not" && self.word() == "in" => Some(NEGATION),
             TokenKind::Colon if rest.starts_with(":=") => Some(EQUATION),
             TokenKind::Less | TokenKind::Greater if before == "=" => Some(AT_MOST),
+            TokenKind::Implies if self.nesting == 0 => Some(AT_MOST),
             _ => None,
         }
     }

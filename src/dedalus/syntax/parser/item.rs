@@ -5,14 +5,14 @@ use super::{MAX_NESTING, Parsed, Parser};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{
     Argument, Assumption, Atom, Clause, ClauseKind, Declaration, Fact, ItemKind, Lattice, Member, MergeType, Name,
-    PropertyKind, Rule, Shorthand, StringLiteral, Table, Term, TermKind,
+    PropertyKind, Rule, Shorthand, StringLiteral, Table, Term, TermKind, Time,
 };
 use crate::syntax::lexer::unescape;
 use crate::syntax::token::TokenKind;
 
 const ITEM: &str = "an include, a declaration, a fact or a rule";
 /// The words that start an item other than a fact or a rule.
-pub const DECLARATIONS: [&str; 32] = [
+pub const DECLARATIONS: [&str; 33] = [
     "include",
     "nodes",
     "output",
@@ -21,6 +21,7 @@ pub const DECLARATIONS: [&str; 32] = [
     "choice",
     "never",
     "finally",
+    "converge",
     "durable",
     "serial",
     "fifo",
@@ -84,7 +85,8 @@ impl Parser<'_> {
                 "join" | "function" | "monotone" | "morphism" => self.clause().map(ItemKind::Declaration),
                 "once" => self.marked_rule(Shorthand::Once),
                 "delete" => self.marked_rule(Shorthand::Delete),
-                "maybe" => self.possible_fact().map(ItemKind::Fact),
+                "maybe" => self.possible_fact(),
+                "converge" => self.convergence().map(ItemKind::Declaration),
                 _ => self.inputs().map(ItemKind::Declaration),
             };
         }
@@ -464,14 +466,29 @@ impl Parser<'_> {
         .map(Declaration::Assume)
     }
 
-    fn possible_fact(&mut self) -> Parsed<Fact> {
+    fn possible_fact(&mut self) -> Parsed<ItemKind> {
         self.advance();
-        let atom = self.atom()?;
-        if matches!(self.kind(), TokenKind::Arrow | TokenKind::LeftArrow) {
-            return Err(self
-                .unexpected("`;` or `@` after a fact that may be given", "`maybe` is only for facts, not for rules"));
+        let head = self.atom()?;
+        if !matches!(self.kind(), TokenKind::Arrow | TokenKind::LeftArrow) {
+            return Ok(ItemKind::Fact(Fact { maybe: true, atom: head }));
         }
-        Ok(Fact { maybe: true, atom })
+        if !matches!(head.time, None | Some((Time::At(1), _))) {
+            let help = "`maybe` with a body takes `@1` or no suffix; for an input that can come in any step, use `may`";
+            return Err(self.unexpected("`;` after a fact that may be given", help));
+        }
+        self.advance();
+        let (body, closing_comments) = self.body()?;
+        Ok(ItemKind::Rule(Box::new(Rule { shorthand: Some(Shorthand::Maybe), head, body, closing_comments })))
+    }
+
+    fn convergence(&mut self) -> Parsed<Declaration> {
+        let relations = self.names()?;
+        if self.word() != "among" {
+            return Ok(Declaration::Converge(relations, None));
+        }
+        self.advance();
+        let role = self.name("the name of a role", "say which nodes must agree: `converge value among replica;`")?;
+        Ok(Declaration::Converge(relations, Some(role)))
     }
 
     pub(super) fn name(&mut self, expected: &str, help: &str) -> Parsed<Name> {
