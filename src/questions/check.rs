@@ -3,6 +3,7 @@
 mod environment;
 pub mod explained;
 pub mod points;
+mod replicas;
 pub mod vacuous;
 pub mod view;
 pub mod warnings;

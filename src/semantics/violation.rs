@@ -3,7 +3,7 @@
 use super::replay::{ClaimError, ImpossibleStep, LassoRun, lasso, take};
 use super::simulate::{Impossible, Simulation, StepRecord};
 use crate::budget::Budget;
-use dedalus::program::{Program, Property, PropertyKind};
+use dedalus::program::{Difference, Program, Property, PropertyKind};
 use dedalus::schedule::Schedule;
 
 /// A run that violates a property.
@@ -19,6 +19,8 @@ pub struct Violation {
     /// The facts of the relation in that step or in the global snapshot after it, as the program spells them. Empty for
     /// `finally r`, because there `r` has no fact.
     pub facts: Vec<String>,
+    /// For `converge`, two replicas that disagree in that snapshot.
+    pub difference: Option<Difference>,
 }
 
 /// Checks that a schedule violates a property.
@@ -129,7 +131,7 @@ pub fn violation(
         return Err(ClaimError::NotViolated(*property));
     }
     let (stem, at) = (records.len(), records.len() - 1);
-    Ok(Violation { records, stem, at, facts })
+    Ok(Violation { records, stem, at, facts, difference: None })
 }
 
 /// Checks a fair run against a `finally` property.
@@ -144,12 +146,15 @@ fn eventual_violation(
 ) -> Result<Violation, ClaimError> {
     let LassoRun { mut records, stem, .. } = lasso(simulation, schedule).map_err(ClaimError::Lasso)?;
     let first = records.len();
+    let mut difference = None;
     let mut contradicted: Option<(usize, Vec<String>)> = None;
     for (index, step) in schedule.cycle.iter().enumerate() {
         records.extend(take(simulation, std::iter::once(step), first + index).map_err(ClaimError::Impossible)?);
         let facts = observed(simulation, property, records.last(), first + index + 1)?.unwrap_or_default();
         if contradicted.is_none() && facts.is_empty() == (property.kind == PropertyKind::Finally) {
             contradicted = Some((index, facts));
+            let violating = simulation.snapshot(property.relation, true).ok().flatten();
+            difference = violating.and_then(|facts| simulation.program().difference(&facts));
         }
     }
     let Some((index, facts)) = contradicted else { return Err(ClaimError::NotViolated(*property)) };
@@ -159,9 +164,9 @@ fn eventual_violation(
     let earlier = observed(simulation, property, before.last(), before.len())?;
     if earlier.is_some_and(|earlier| earlier == facts) {
         records.truncate(first);
-        return Ok(Violation { records, stem, at: stem + index, facts });
+        return Ok(Violation { records, stem, at: stem + index, facts, difference });
     }
-    Ok(Violation { records, stem: first, at: first + index, facts })
+    Ok(Violation { records, stem: first, at: first + index, facts, difference })
 }
 
 /// Returns the facts of a property in the current global snapshot, or `None` if there is no snapshot yet. `last`

@@ -20,6 +20,7 @@ use semantics::divergence::{check_divergence, check_faults};
 use semantics::replay::{ClaimError, LassoRun, check_claim};
 use semantics::simulate::StepRecord;
 use semantics::violation::{Violation, check_violation};
+use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 /// A witness file. `--witness` writes it and `replay` reads it.
@@ -90,8 +91,14 @@ pub struct InvariantObject {
     /// The name of the relation.
     pub name: String,
     /// The words of the declaration.
-    #[schemars(extend("enum" = ["never", "finally", "finally never", "reachable"]))]
+    #[schemars(extend("enum" = ["never", "finally", "finally never", "reachable", "converge"]))]
     pub kind: &'static str,
+    /// The role that `converge` names, if there is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub among: Option<String>,
+    /// If the run violates `converge`: two replicas by name, each with the facts that it has and the other lacks.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub difference: Option<BTreeMap<String, Vec<String>>>,
     /// Whether the property holds in every run. `null` if this is unknown.
     pub holds: Option<bool>,
     /// A run that violates the property: for `never`, a finite run whose last step violates it, and otherwise the steps
@@ -185,8 +192,11 @@ impl WitnessObject {
 impl InvariantObject {
     /// Describes a property without a violation. `holds` is `None` if no answer was found.
     pub fn new(program: &Program, property: &Property, holds: Option<bool>) -> Self {
-        let name = program.relation(property.relation).name.clone();
-        InvariantObject { name, kind: property.kind.name(), holds, schedule: Vec::new(), cycle: Vec::new(), case: None }
+        let (name, kind, among) = match program.convergence(property.relation) {
+            Some(convergence) => (convergence.relation.clone(), "converge", convergence.role.clone()),
+            None => (program.relation(property.relation).name.clone(), property.kind.name(), None),
+        };
+        InvariantObject { name, kind, among, difference: None, holds, schedule: Vec::new(), cycle: Vec::new(), case: None }
     }
 
     /// Describes a property with a checked violation, or a `reachable` property with a run that shows it.
@@ -194,7 +204,8 @@ impl InvariantObject {
         let steps = |records: &[StepRecord]| records.iter().map(|record| StepObject::new(program, record)).collect();
         let (stem, cycle) = violation.records.split_at(violation.stem);
         let object = InvariantObject::new(program, property, Some(property.kind == PropertyKind::Reachable));
-        InvariantObject { schedule: steps(stem), cycle: steps(cycle), ..object }
+        let difference = violation.difference.clone().map(BTreeMap::from);
+InvariantObject { schedule: steps(stem), cycle: steps(cycle), difference, ..object }
     }
 }
 

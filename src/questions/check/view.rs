@@ -223,6 +223,13 @@ fn refutation_or_limit(case: &Case<'_>) -> Vec<Text> {
 /// Returns the sentences that say where a run violates a property.
 pub fn violated(program: &Program, found: &ReplayedViolation) -> Vec<Text> {
     let records = &found.violation.records;
+    if let Some(replicas @ [(one, _), (other, _)]) = &found.violation.difference {
+        let at = found.violation.at + 1;
+        let first = format!("In a fair run, {one} and {other} differ after step {at}, and again in each repetition of the loop.");
+        let having = replicas.iter().filter(|(_, facts)| !facts.is_empty());
+        let details = having.map(|(node, facts)| format!("Of the two, only {node} has {}.", listed(facts, MAX_FACTS)));
+        return std::iter::once(first).chain(details).map(Text::from).collect();
+    }
     if found.property.kind.is_eventual() {
         let facts = listed(&found.violation.facts, MAX_FACTS);
         let what = match &found.violation.facts[..] {
@@ -510,6 +517,7 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
         Verdict::Violated if case.explained.is_none() => {
             if let Some(found) = answer.violations.first() {
                 let what = match found.violation.facts.first() {
+                    Some(_) if found.violation.difference.is_some() => "the replicas differ".to_string(),
                     Some(fact) => format!("{fact} is true"),
                     None => format!("`{}` has no fact", program.relation(found.property.relation).name),
                 };

@@ -1,7 +1,7 @@
 //! The warnings that an answer makes relevant. `check`, `test` and the library all report these.
 
 use super::view::vacuous;
-use super::{Case, environment};
+use super::{Case, environment, replicas};
 use crate::view::advice;
 use analysis::classify::persistence_rule;
 use analysis::infinite;
@@ -27,6 +27,7 @@ pub fn warnings(case: &Case<'_>, reported: &[Code]) -> Vec<Diagnostic> {
         (Verdict::Inconclusive, _) => case.analysis.warnings(case.program),
         (Verdict::Diffluent | Verdict::Violated, _) => distributive::warnings(case.program),
     };
+    warnings.extend(replicas::warning(case));
     warnings.extend(case.answer.withdrawal());
     warnings.extend(environment::warnings(case));
     if !reported.iter().any(|&code| code.questions_answer() && code != codes::NEVER_DERIVED) {

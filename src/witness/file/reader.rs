@@ -45,6 +45,7 @@ struct RawInvariant<'a> {
     name: Raw<'a>,
     #[serde(borrow, default)]
     kind: Option<Raw<'a>>,
+    among: Option<String>,
     holds: Option<bool>,
     #[serde(default)]
     case: Option<String>,
@@ -162,7 +163,7 @@ impl<'a> Reader<'a> {
 
     /// Reads a violated property. Files of earlier versions have no `kind`, and `never` only.
     fn invariant(&mut self, raw: &RawInvariant<'a>) -> Option<(Property, Schedule)> {
-        let name: Option<String> = self.value(raw.name, "the name of a relation");
+        let mut name: Option<String> = self.value(raw.name, "the name of a relation");
         let schedule = Schedule { stem: self.steps(&raw.schedule), cycle: self.steps(&raw.cycle) };
         let kind = match raw.kind {
             None => PropertyKind::Never,
@@ -170,6 +171,14 @@ impl<'a> Reader<'a> {
                 let words: String = self.value(kind, "`never`, `finally`, `finally never` or `reachable`")?;
                 match PropertyKind::ALL.into_iter().find(|kind| kind.name() == words) {
                     Some(kind) => kind,
+                    None if words == "converge" => {
+                        let mut declared = self.program.convergences.iter();
+                        let Some(found) = declared.find(|one| Some(&one.relation) == name.as_ref() && one.role == raw.among) else {
+                            return self.fail(codes::UNKNOWN_FACT_IN_SCHEDULE, raw.name, "the program does not declare this `converge`");
+                        };
+                        name = Some(found.differences.clone());
+                        PropertyKind::FinallyNever
+                    }
                     None => return self.fail(codes::WITNESS_NO_JSON, kind, "there is no such kind of property"),
                 }
             }

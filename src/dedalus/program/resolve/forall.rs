@@ -19,7 +19,7 @@ use super::{Options, resolve};
 use crate::diagnostic::Diagnostic;
 use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{Argument, Ast, Atom, Comparator, Expr, ExprKind, Item, ItemKind, Literal, LiteralKind, Rule, TermKind};
-use crate::syntax::expand::{Relations, plain_at, term};
+use crate::syntax::expand::{Relations, numbered, plain_at, term};
 use crate::syntax::unknowns::Unknowns;
 use crate::syntax::visit::read::{Part, Visitor};
 use std::collections::BTreeSet;
@@ -61,7 +61,7 @@ fn outline(trees: &[Ast]) -> Vec<Ast> {
     let first_column = relations.first_column;
     let everywhere = relations.fresh("everywhere");
     let mut trees = trees.to_vec();
-    let mut fact = Vec::new();
+    let mut added = Vec::new();
     for rule in trees.iter_mut().flat_map(|tree| &mut tree.items).filter_map(quantified) {
         let bound = bound_variables(&rule.body);
         let (quantifiers, others): (Vec<_>, Vec<_>) = rule.body.drain(..).partition(is_forall);
@@ -82,10 +82,15 @@ fn outline(trees: &[Ast]) -> Vec<Ast> {
         }
         if !first_column {
             rule.body.extend(parsed(&format!("{everywhere}()"), rule.head.span));
-            fact = plain_at(&format!("{everywhere}();"), rule.head.span);
+            added.extend(plain_at(&format!("{everywhere}();"), rule.head.span));
+            if rule.head.location.is_none() && rule.head.time.is_none() && rule.shorthand.is_none() {
+                // A helper that no rule reads may be left at its nodes, which would hide that it is about the whole network.
+                let head = format!("{}({})", rule.head.name, numbered("X", rule.head.arguments.len()).join(", "));
+                added.extend(plain_at(&format!("{head} :- {head};"), rule.head.span));
+            }
         }
     }
-    trees[0].items.extend(fact);
+    trees[0].items.extend(added);
     trees
 }
 

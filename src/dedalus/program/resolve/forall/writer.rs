@@ -81,6 +81,11 @@ impl<'p> Writer<'p> {
         let span = rule.body.iter().find(|literal| is_forall(literal)).map_or(rule.head.span, |first| first.span);
         let outermost = self.place(rule, span)?;
         let mut scope = self.enter(&outermost, &mut rule.body);
+        let (inside, outside): (Vec<_>, Vec<_>) = rule.body.iter().partition(|literal| is_forall(literal));
+        if let Some(name) = (&variables(inside) & &variables(outside)).difference(&scope.variables).next() {
+            let message = format!("this `forall` shares `{name}` with a negated atom, which does not bind it");
+            return Err(refusal(span, message, "bind the variable with a positive atom, or use two names"));
+        }
         // A helper that read what depends on the head would not be stratified, and a node cannot read history.
         let recursive = self.depending_on_head(rule);
         let is_readable = |literal: &Literal| {
