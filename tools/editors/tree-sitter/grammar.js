@@ -10,7 +10,7 @@ const declarations = [
 // All words that start an item. They are also names of relations and symbols.
 const words = [
   ...declarations, "include", "table", "lattice", "join", "function", "monotone", "morphism", "seal", "maybe", "once",
-  "delete", "may", "shared", "ring",
+  "delete", "may", "must", "converge", "shared", "ring", "forall",
 ];
 
 module.exports = grammar({
@@ -20,12 +20,13 @@ module.exports = grammar({
 
   word: ($) => $.identifier,
 
-  conflicts: ($) => [[$.declaration, $._name], [$._kind, $._name]],
+  conflicts: ($) => [[$.declaration, $._name], [$._kind, $._name], [$.forall, $._name]],
 
   rules: {
     program: ($) => repeat(seq($._item, choice(";", "."))),
 
-    _item: ($) => choice($.include, $.declaration, $.table, $.lattice, $.clause, $.seal, $.may, $.rule, $.fact),
+    _item: ($) =>
+      choice($.include, $.declaration, $.converge, $.table, $.lattice, $.clause, $.seal, $.may, $.must, $.rule, $.fact),
 
     include: ($) => seq("include", $.string),
 
@@ -35,6 +36,8 @@ module.exports = grammar({
     _kind: () => choice("never", "shared", "once", "ring", "nodes"),
 
     _declared: ($) => choice($._expression, $.comparison, $.role, $.negation, $.member),
+
+    converge: ($) => seq("converge", list($._name), optional(seq("among", field("role", $._name)))),
 
     role: ($) => seq(field("name", $._name), "[", field("size", $._constant), "]"),
 
@@ -72,11 +75,17 @@ module.exports = grammar({
 
     fact: ($) => seq(optional("maybe"), $.atom),
 
-    rule: ($) => seq(optional(choice("once", "delete")), field("head", $.atom), $._body),
+    rule: ($) => seq(optional(choice("once", "delete", "maybe")), field("head", $.atom), $._body),
 
     may: ($) => seq("may", optional(field("limit", choice($.integer, $._name))), field("head", $.atom), optional($._body)),
 
-    _body: ($) => seq($._arrow, list(choice($.atom, $.negation, $.exact, $.comparison, $.member))),
+    must: ($) => seq("must", field("head", $.atom), optional($._body)),
+
+    _body: ($) => seq($._arrow, $._literals),
+
+    _literals: ($) => list(choice($.atom, $.negation, $.exact, $.comparison, $.member, $.forall)),
+
+    forall: ($) => seq("forall", "(", $._literals, "=>", $._literals, ")"),
 
     _arrow: ($) => choice(":-", "<-", "←"),
 

@@ -17,7 +17,9 @@
 (seal "seal" @keyword)
 (fact "maybe" @keyword)
 (may "may" @keyword)
-(rule ["once" "delete"] @keyword)
+(must "must" @keyword)
+(converge ["converge" "among"] @keyword)
+(rule ["once" "delete" "maybe"] @keyword)
 (clause ["join" "function" "monotone" "morphism"] @keyword)
 (declaration
   [
@@ -25,6 +27,7 @@
     "const" "keep" "timer" "timely" "history" "reachable" "lemma" "shared" "once" "ring"
   ] @keyword)
 (negation ["notin" "not"] @keyword.operator)
+(forall "forall" @keyword.operator)
 (exact "exact" @keyword.operator)
 (member "in" @keyword.operator)
 
@@ -33,6 +36,6 @@
 (atom name: (identifier) @function)
 (role name: (identifier) @function)
 
-[":-" "<-" "←" "==" "=" "!=" "<" "<=" ">" ">=" "+" "-" "*" "/" "%" "|" "!" "¬"] @operator
+[":-" "<-" "←" "=>" "==" "=" "!=" "<" "<=" ">" ">=" "+" "-" "*" "/" "%" "|" "!" "¬"] @operator
 ["," ";" "." ":"] @punctuation.delimiter
 ["(" ")" "{" "}" "[" "]"] @punctuation.bracket
