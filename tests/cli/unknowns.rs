@@ -94,7 +94,7 @@ fn mistakes_with_unknowns_are_named() {
         ("q(#a, ?x); assume X > 1;", "E1201", "an assumption about a variable"),
         ("q(#a, ?x); assume 1 < 2;", "E1201", "an assumption without an unknown constant"),
         ("q(#a, ?x); assume ?x;", "E0102", "expected a comparison"),
-        ("maybe p(X) :- q(X);", "E0102", "expected `;` or `@` after a fact that may be given"),
+        ("maybe p(X)@next :- q(X);", "E0102", "expected `;` after a fact that may be given"),
         ("q(#a, ?x); assume ?x < ?x;", "E1206", "no values of the unknown constants"),
         ("q(#a, ?);", "E0101", "expected a token, found `?`"),
     ] {

@@ -119,6 +119,10 @@ fn literal() -> impl Strategy<Value = Literal> {
         1 => atom().prop_map(LiteralKind::Negative),
         1 => (expr(), comparator(), expr()).prop_map(|(l, c, r)| LiteralKind::Comparison(l, c, r)),
     ];
+    let kind = kind.prop_recursive(2, 4, 2, |inner| {
+        let side = vec(inner.prop_map(|kind| Literal { kind, span: NOWHERE, leading: Vec::new() }), 1..3);
+        (side.clone(), side).prop_map(|(left, right)| LiteralKind::Forall(left, right))
+    });
     (kind, prop_oneof![3 => Just(Vec::new()).boxed(), 1 => comments(3).boxed()]).prop_map(|(kind, leading)| Literal {
         kind,
         span: NOWHERE,
@@ -172,6 +176,7 @@ fn environment() -> impl Strategy<Value = ItemKind> {
         vec(relation(), 1..4).prop_map(Declaration::Timer),
         vec(relation(), 1..4).prop_map(Declaration::History),
         Just(Declaration::Timely(NOWHERE)),
+        (vec(relation(), 1..3), prop::option::of(relation())).prop_map(|(names, role)| Declaration::Converge(names, role)),
         premise(),
     ];
     let input = (prop::option::of(term(constant())), atom(), vec(literal(), 0..3)).prop_map(|(limit, head, body)| {

@@ -22,9 +22,12 @@ fn quoted(sources: &SourceMap, span: Span) -> String {
     format!("`{}`", one_line(sources, span))
 }
 
-/// Returns whether the literal is a negated atom, whose position leaves out the negation.
-fn is_negated(dead: &DeadRule<'_>) -> bool {
-    dead.rule.negative.iter().any(|atom| atom.span == dead.literal)
+/// Returns whether the literal is a negated atom, whose position leaves out the negation. The atom that stands for a `forall` has
+/// the position of all of it.
+fn is_negated(sources: &SourceMap, dead: &DeadRule<'_>) -> bool {
+    let text = sources.text(dead.literal);
+    let is_forall = text.starts_with("forall") && text.contains("=>");
+    !is_forall && dead.rule.negative.iter().any(|atom| atom.span == dead.literal)
 }
 
 /// Returns a clause that says why a rule never applies.
@@ -32,7 +35,7 @@ fn reason(sources: &SourceMap, dead: &DeadRule<'_>) -> String {
     let DeadRule { rule, literal, lacking } = *dead;
     let is_alone = lacking.is_some() || rule.positive.len() + rule.conditions.len() + rule.negative.len() <= 1;
     let together = if is_alone { "" } else { " together with the rest of the body" };
-    let negation = if is_negated(dead) { "notin " } else { "" };
+    let negation = if is_negated(sources, dead) { "notin " } else { "" };
     format!("`{negation}{}` is never true{together}", one_line(sources, literal))
 }
 
@@ -45,7 +48,7 @@ pub fn dead_rules(case: &Case<'_>) -> Option<Diagnostic> {
     let (first, others) = case.vacuity?.dead.split_first()?;
     let label = |dead: &DeadRule<'_>| match dead.lacking {
         Some(_) => "never true",
-        None if is_negated(dead) => "true whenever the rest of the body is",
+        None if is_negated(case.sources, dead) => "true whenever the rest of the body is",
         None => "never true together with the rest of the body",
     };
     let mut message = format!("the rule {}", never_applies(case.sources, first));
