@@ -126,7 +126,9 @@ impl Names<'_> {
                 [left, right].into_iter().for_each(|side| self.expr(side, Role::Used))
             }
             LiteralKind::Forall(left, right) => {
-                for inner in left.iter().chain(right) { self.literal(inner); }
+                for inner in left.iter().chain(right) {
+                    self.literal(inner);
+                }
             }
             LiteralKind::Member(pattern, set) => {
                 self.expr(pattern, Role::Declared);
@@ -161,7 +163,9 @@ impl Names<'_> {
                 body.iter().for_each(|literal| self.literal(literal));
             }
             Declaration::Premise(Premise::Ring(ring)) => self.add(Kind::Relation, Used, ring.span),
-            Declaration::Converge(relations, role) => self.all(Kind::Relation, Used, &[relations, role.as_slice()].concat()),
+            Declaration::Converge(relations, role) => {
+                self.all(Kind::Relation, Used, &[relations, role.as_slice()].concat())
+            }
             Declaration::Timely(_) => {}
             Declaration::Event(relations) | Declaration::Timer(relations) | Declaration::History(relations) => {
                 self.all(Kind::Relation, Declared, relations)

@@ -20,8 +20,8 @@ use semantics::divergence::{check_divergence, check_faults};
 use semantics::replay::{ClaimError, LassoRun, check_claim};
 use semantics::simulate::StepRecord;
 use semantics::violation::{Violation, check_violation};
-use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// A witness file. `--witness` writes it and `replay` reads it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -196,7 +196,16 @@ impl InvariantObject {
             Some(convergence) => (convergence.relation.clone(), "converge", convergence.role.clone()),
             None => (program.relation(property.relation).name.clone(), property.kind.name(), None),
         };
-        InvariantObject { name, kind, among, difference: None, holds, schedule: Vec::new(), cycle: Vec::new(), case: None }
+        InvariantObject {
+            name,
+            kind,
+            among,
+            difference: None,
+            holds,
+            schedule: Vec::new(),
+            cycle: Vec::new(),
+            case: None,
+        }
     }
 
     /// Describes a property with a checked violation, or a `reachable` property with a run that shows it.
@@ -205,7 +214,7 @@ impl InvariantObject {
         let (stem, cycle) = violation.records.split_at(violation.stem);
         let object = InvariantObject::new(program, property, Some(property.kind == PropertyKind::Reachable));
         let difference = violation.difference.clone().map(BTreeMap::from);
-InvariantObject { schedule: steps(stem), cycle: steps(cycle), difference, ..object }
+        InvariantObject { schedule: steps(stem), cycle: steps(cycle), difference, ..object }
     }
 }
 

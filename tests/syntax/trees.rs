@@ -176,7 +176,8 @@ fn environment() -> impl Strategy<Value = ItemKind> {
         vec(relation(), 1..4).prop_map(Declaration::Timer),
         vec(relation(), 1..4).prop_map(Declaration::History),
         Just(Declaration::Timely(NOWHERE)),
-        (vec(relation(), 1..3), prop::option::of(relation())).prop_map(|(names, role)| Declaration::Converge(names, role)),
+        (vec(relation(), 1..3), prop::option::of(relation()))
+            .prop_map(|(names, role)| Declaration::Converge(names, role)),
         premise(),
     ];
     let input = (prop::option::of(term(constant())), atom(), vec(literal(), 0..3)).prop_map(|(limit, head, body)| {

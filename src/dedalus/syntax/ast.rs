@@ -74,7 +74,8 @@ impl Item {
     /// Returns the item as a rule, if it is a fact with a body. Such a fact has `@1` or `maybe`.
     pub fn fact_with_body(&self) -> Option<&Rule> {
         let ItemKind::Rule(rule) = &self.kind else { return None };
-        matches!((&rule.shorthand, &rule.head.time), (None, Some((Time::At(1), _))) | (Some(Shorthand::Maybe), _)).then_some(rule)
+        matches!((&rule.shorthand, &rule.head.time), (None, Some((Time::At(1), _))) | (Some(Shorthand::Maybe), _))
+            .then_some(rule)
     }
 }
 

@@ -72,7 +72,9 @@ pub fn expand(trees: &mut [Ast], ranks: &[Rank], given: &[&str]) -> Vec<Diagnost
                     names.iter().flat_map(|name| reported(keep(name, &relations, &tables), &mut diagnostics)).collect()
                 }
                 ItemKind::Declaration(Declaration::Converge(names, role)) => {
-                    let items = |name| converge::items((name, role.as_ref()), &definitions.roles, &mut relations, &mut convergences);
+                    let items = |name| {
+                        converge::items((name, role.as_ref()), &definitions.roles, &mut relations, &mut convergences)
+                    };
                     names.iter().map(items).flat_map(|items| reported(items, &mut diagnostics)).collect()
                 }
                 ItemKind::Declaration(Declaration::Const(_)) => Vec::new(),
@@ -100,8 +102,8 @@ pub fn expand(trees: &mut [Ast], ranks: &[Rank], given: &[&str]) -> Vec<Diagnost
     }
     if let Some(first) = trees.first_mut() {
         first.helpers = relations.added;
-first.definitions = definitions;
-first.convergences = convergences;
+        first.definitions = definitions;
+        first.convergences = convergences;
     }
     diagnostics
 }
@@ -134,7 +136,11 @@ fn is_shorthand(item: &Item) -> bool {
         ItemKind::Declaration(declaration) => {
             matches!(
                 declaration,
-                Declaration::Const(_) | Declaration::Keep(_) | Declaration::Roles(_) | Declaration::Table(_) | Declaration::Converge(..)
+                Declaration::Const(_)
+                    | Declaration::Keep(_)
+                    | Declaration::Roles(_)
+                    | Declaration::Table(_)
+                    | Declaration::Converge(..)
             )
         }
         ItemKind::Include(_) | ItemKind::Fact(_) => false,
@@ -206,7 +212,10 @@ impl Relations {
                     if !is_change(rule) {
                         relations.see(&rule.head.name, rule.head.arguments.len());
                     }
-for atom in rule.body.iter().flat_map(Literal::atoms) { relations.see(&atom.name, atom.arguments.len()); } }
+                    for atom in rule.body.iter().flat_map(Literal::atoms) {
+                        relations.see(&atom.name, atom.arguments.len());
+                    }
+                }
                 ItemKind::Declaration(Declaration::Input(inputs)) => {
                     inputs.iter().for_each(|(name, columns)| relations.see(name, columns.len()));
                 }

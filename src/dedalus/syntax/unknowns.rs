@@ -5,8 +5,8 @@
 //! facts are present.
 
 use super::ast::{
-    Argument, Assumption, Ast, Atom, BinaryOperator, Comparator, Declaration, Expr, ExprKind, Item, ItemKind,
-    Literal, LiteralKind, TermKind, Time,
+    Argument, Assumption, Ast, Atom, BinaryOperator, Comparator, Declaration, Expr, ExprKind, Item, ItemKind, Literal,
+    LiteralKind, TermKind, Time,
 };
 use super::visit::{change, read};
 use crate::diagnostic::{Diagnostic, codes};
@@ -271,7 +271,7 @@ impl Item {
             ItemKind::Fact(fact) => fact.atom.location.is_some(),
             ItemKind::Rule(rule) => {
                 rule.head.location.is_some()
-|| rule.body.iter().flat_map(Literal::atoms).any(|atom| atom.location.is_some())
+                    || rule.body.iter().flat_map(Literal::atoms).any(|atom| atom.location.is_some())
             }
             ItemKind::Include(_) | ItemKind::Declaration(_) => false,
         }

@@ -22,7 +22,8 @@ pub fn warning(case: &Case<'_>) -> Option<Diagnostic> {
     let outcome = answer.known.certain.as_ref().filter(|_| answer.verdict == Verdict::Confluent)?;
     let budget = Budget { max_transitions: MAX_STEPS, ..Budget::default() };
     let steps = LazyCell::new(|| run(program, Policy::Fifo, &budget).records);
-    let mut pairs = program.outputs.iter().flat_map(|&output| program.premises.roles.iter().map(move |&role| (output, role)));
+    let mut pairs =
+        program.outputs.iter().flat_map(|&output| program.premises.roles.iter().map(move |&role| (output, role)));
     pairs.find_map(|(output, role)| {
         let facts: Vec<&LocatedFact> = outcome.iter().filter(|one| one.fact.relation == output).collect();
         let difference = |nodes: &BTreeSet<NodeId>| {
@@ -40,9 +41,11 @@ pub fn warning(case: &Case<'_>) -> Option<Diagnostic> {
         let sources = case.analysis.dependencies.read_by([output]);
         let (has, lacks) = difference(&replicas(program, &steps, &members, &facts, &sources))?;
         let [name, role] = [output, role].map(|id| &program.relation(id).name);
-        let message = format!("all runs have the same outcome, but in it the replicas have different facts of `{name}`");
+        let message =
+            format!("all runs have the same outcome, but in it the replicas have different facts of `{name}`");
         let label = format!("{} is missing at {}", program.show_fact(has.node, &has.fact), program.show_node(lacks));
-        let help = format!("confluence compares runs; to compare the replicas, declare `converge {name} among {role};`");
+        let help =
+            format!("confluence compares runs; to compare the replicas, declare `converge {name} among {role};`");
         let warning = Diagnostic::at(codes::REPLICAS_DIFFER, program.relation(output).span, message, label).help(help);
         (!case.sources.silences(&warning)).then_some(warning)
     })
@@ -64,10 +67,15 @@ fn replicas(
     for step in steps.iter().filter(|step| members.contains(&step.node)) {
         let own = || outcome.iter().filter(|one| one.node == step.node).map(|one| &one.fact);
         // A row whose key the sender gives up is handed over, and not replicated.
-        let stays = |row: &&Fact| key.is_none_or(|key| own().any(|last| key.columns.iter().all(|&at| last.values[at] == row.values[at])));
-        let rows: Vec<&Fact> = step.derived.iter().filter(|fact| fact.relation == output).filter(stays).chain(own()).collect();
+        let stays = |row: &&Fact| {
+            key.is_none_or(|key| own().any(|last| key.columns.iter().all(|&at| last.values[at] == row.values[at])))
+        };
+        let rows: Vec<&Fact> =
+            step.derived.iter().filter(|fact| fact.relation == output).filter(stays).chain(own()).collect();
         for message in step.sent.iter().filter(|message| message.node != step.node && members.contains(&message.node)) {
-            let is_carried = |row: &&Fact| !row.values.is_empty() && row.values.iter().all(|value| message.fact.values.contains(value));
+            let is_carried = |row: &&Fact| {
+                !row.values.is_empty() && row.values.iter().all(|value| message.fact.values.contains(value))
+            };
             if sources[message.fact.relation.0 as usize] && rows.iter().any(is_carried) {
                 senders.insert(step.node);
                 receivers.insert(message.node);

@@ -225,7 +225,9 @@ pub fn violated(program: &Program, found: &ReplayedViolation) -> Vec<Text> {
     let records = &found.violation.records;
     if let Some(replicas @ [(one, _), (other, _)]) = &found.violation.difference {
         let at = found.violation.at + 1;
-        let first = format!("In a fair run, {one} and {other} differ after step {at}, and again in each repetition of the loop.");
+        let first = format!(
+            "In a fair run, {one} and {other} differ after step {at}, and again in each repetition of the loop."
+        );
         let having = replicas.iter().filter(|(_, facts)| !facts.is_empty());
         let details = having.map(|(node, facts)| format!("Of the two, only {node} has {}.", listed(facts, MAX_FACTS)));
         return std::iter::once(first).chain(details).map(Text::from).collect();

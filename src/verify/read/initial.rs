@@ -45,7 +45,11 @@ pub fn write_out(
         if facts.as_ref().is_some_and(Vec::is_empty) {
             let message = format!("this item gives no fact of `{}`", rule.head.name);
             // Without an unknown fact, nothing would keep a proof from overlooking those of other instances.
-            let code = if maybe && context.is_derived(&rule.head) { codes::MISPLACED_SHORTHAND } else { codes::NO_INITIAL_FACTS };
+            let code = if maybe && context.is_derived(&rule.head) {
+                codes::MISPLACED_SHORTHAND
+            } else {
+                codes::NO_INITIAL_FACTS
+            };
             let finding = Diagnostic::at(code, item.span, message, "true at no node");
             found.push(finding.help("the body must be true at the node of the head"));
         }
@@ -181,7 +185,9 @@ impl Context<'_> {
                 ItemKind::Rule(rule) if item.fact_with_body().is_none() => {
                     (std::slice::from_ref(&rule.head.name), "derived here")
                 }
-                ItemKind::Rule(rule) if rule.head.time.is_none() => (std::slice::from_ref(&rule.head.name), "unknown here"),
+                ItemKind::Rule(rule) if rule.head.time.is_none() => {
+                    (std::slice::from_ref(&rule.head.name), "unknown here")
+                }
                 ItemKind::Rule(rule) => (std::slice::from_ref(&rule.head.name), "given at one step here"),
                 ItemKind::Fact(fact) if fact.atom.time.is_some() => {
                     (std::slice::from_ref(&fact.atom.name), "given at one step here")
@@ -269,7 +275,9 @@ impl Context<'_> {
             let column = |number| Name { text: format!("c{number}"), span: head.span };
             let columns = (0..head.arguments.len()).map(column).collect();
             items.push(ItemKind::Declaration(Declaration::Input(vec![(head.name.clone(), columns)])));
-            items.extend(head.time.is_some().then(|| ItemKind::Declaration(Declaration::Event(vec![head.name.clone()]))));
+            items.extend(
+                head.time.is_some().then(|| ItemKind::Declaration(Declaration::Event(vec![head.name.clone()]))),
+            );
         }
         if self.has_marks && !plain().any(Item::marks_locations) {
             let declared = plain().find_map(|item| match &item.kind {

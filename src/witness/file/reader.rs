@@ -173,8 +173,14 @@ impl<'a> Reader<'a> {
                     Some(kind) => kind,
                     None if words == "converge" => {
                         let mut declared = self.program.convergences.iter();
-                        let Some(found) = declared.find(|one| Some(&one.relation) == name.as_ref() && one.role == raw.among) else {
-                            return self.fail(codes::UNKNOWN_FACT_IN_SCHEDULE, raw.name, "the program does not declare this `converge`");
+                        let Some(found) =
+                            declared.find(|one| Some(&one.relation) == name.as_ref() && one.role == raw.among)
+                        else {
+                            return self.fail(
+                                codes::UNKNOWN_FACT_IN_SCHEDULE,
+                                raw.name,
+                                "the program does not declare this `converge`",
+                            );
                         };
                         name = Some(found.differences.clone());
                         PropertyKind::FinallyNever

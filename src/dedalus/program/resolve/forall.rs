@@ -18,7 +18,9 @@ mod writer;
 use super::{Options, resolve};
 use crate::diagnostic::Diagnostic;
 use crate::source::{SourceMap, Span};
-use crate::syntax::ast::{Argument, Ast, Atom, Comparator, Expr, ExprKind, Item, ItemKind, Literal, LiteralKind, Rule, TermKind};
+use crate::syntax::ast::{
+    Argument, Ast, Atom, Comparator, Expr, ExprKind, Item, ItemKind, Literal, LiteralKind, Rule, TermKind,
+};
 use crate::syntax::expand::{Relations, numbered, plain_at, term};
 use crate::syntax::unknowns::Unknowns;
 use crate::syntax::visit::read::{Part, Visitor};

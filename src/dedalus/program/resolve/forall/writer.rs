@@ -293,7 +293,8 @@ impl<'p> Writer<'p> {
 
     /// Returns whether an atom reads something that no step of a node has.
     fn is_global(&self, atom: &Atom) -> bool {
-        matches!(atom.time, Some((Time::At(_), _))) || self.id(atom).is_some_and(|id| self.outline.relation(id).observer)
+        matches!(atom.time, Some((Time::At(_), _)))
+            || self.id(atom).is_some_and(|id| self.outline.relation(id).observer)
     }
 
     /// Returns whether an atom is at a node that it does not name.
@@ -346,7 +347,9 @@ fn matched_variables(body: &[Literal]) -> BTreeSet<String> {
 /// Returns whether a literal does more with its values than test them for equality.
 fn computes(literal: &Literal) -> bool {
     match &literal.kind {
-        LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => atom.arguments.iter().any(|one| term(one).is_none()),
+        LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => {
+            atom.arguments.iter().any(|one| term(one).is_none())
+        }
         LiteralKind::Comparison(left, Comparator::Eq | Comparator::Ne, right) => {
             !matches!((&left.kind, &right.kind), (ExprKind::Term(_), ExprKind::Term(_)))
         }
