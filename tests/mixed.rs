@@ -18,7 +18,7 @@ use crate::cli::invocation::{strings, with_input};
 use crate::seeds;
 use generate::Feature;
 use judge::Truth;
-use program::{CRASHED, Faults, NOWHERE, Program, Property, RESTARTED, RelationId, RuleKind, Storage, Term};
+use program::{CRASHED, Faults, Literal, NOWHERE, Program, Property, RESTARTED, RelationId, RuleKind, Storage, Term};
 use rayon::prelude::*;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -58,6 +58,9 @@ fn features(program: &Program, truth: &Truth) -> Vec<(&'static str, bool)> {
         ("history", program.has_storage(Storage::History)),
         ("may", program.has_may()),
         ("reachable", program.properties().any(|(_, property)| *property == Property::Reachable)),
+        ("forall", program.rules.iter().flat_map(|rule| &rule.body).any(|one| matches!(one, Literal::Forall(..)))),
+        ("maybe with a body", program.maybe_rule.is_some() || !cfg!(feature = "z3")),
+        ("converge", program.properties().any(|(_, property)| *property == Property::Converge)),
         ("omissions", program.faults.omissions > 0),
         ("crashes", program.faults.crashes > 0),
         ("restarts", program.faults.restarts > 0),
@@ -132,7 +135,9 @@ fn holds(program: &Program, truth: &Truth, relation: RelationId) -> Option<bool>
     let holds = !truth.violated.contains(&relation);
     let is_open = match program.relations[relation].property {
         Some(Property::Reachable) => !holds && truth.is_cut,
-        Some(Property::Finally | Property::FinallyNever) => holds && (truth.is_cut || truth.is_trapped),
+        Some(Property::Finally | Property::FinallyNever | Property::Converge) => {
+            holds && (truth.is_cut || truth.is_trapped)
+        }
         _ => holds && truth.is_cut,
     };
     (!is_open).then_some(holds)

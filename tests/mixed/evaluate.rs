@@ -1,12 +1,14 @@
 //! Evaluates one local step by the definition (semantics §1 and §2, lattices §3), to check Watershed against it.
 //! Shorthands get their meaning directly. They are never expanded.
 
+mod shorthands;
 mod snapshot;
 
 use super::program::{
     Atom, Comparison, Fact, HERE, LAST_EVENT, Literal, NODE, NOWHERE, Node, Program, Property, RESTARTED, RelationId,
     Rule, RuleKind, Storage, Term, VARIABLES, Valuation, Value,
 };
+use shorthands::extensions;
 use snapshot::Observers;
 use std::collections::BTreeSet;
 
@@ -67,8 +69,10 @@ impl Local {
 
 impl<'p> Instance<'p> {
     pub fn new(program: &'p Program, valuation: Valuation) -> Self {
-        let mut facts = Vec::new();
-        for given in program.facts.iter().filter(|given| valuation.present || !given.maybe) {
+        let possible = program.possible_facts().into_iter().enumerate();
+        let mut facts =
+            Vec::from_iter(possible.filter(|(bit, _)| valuation.present >> bit & 1 == 1).map(|(_, fact)| fact));
+        for given in program.facts.iter().filter(|given| valuation.present == 1 || !given.maybe) {
             let known =
                 |term: &Term| if *term == Term::Unknown { Term::Integer(valuation.value) } else { term.clone() };
             let atom = Atom { terms: given.atom.terms.iter().map(known).collect(), ..given.atom.clone() };
@@ -261,7 +265,7 @@ fn with(row: &Fact, column: usize, value: &Value) -> Fact {
 fn witnesses(relation: RelationId, property: &Property, derived: &Facts, past: &Facts) -> bool {
     let mut facts = of(derived, relation);
     match *property {
-        Property::Finally | Property::FinallyNever => false,
+        Property::Finally | Property::FinallyNever | Property::Converge => false,
         Property::Never | Property::Reachable => facts.next().is_some(),
         Property::Key(column) => facts
             .any(|one| of(derived, relation).any(|other| one != other && one.values[column] == other.values[column])),
@@ -280,11 +284,7 @@ fn bindings(rule: &Rule, facts: &Facts) -> Vec<Binding> {
         let itself = Atom { relation: NODE, location: HERE, terms: vec![HERE] };
         return satisfy(&Literal::Positive(itself), Binding::default(), facts);
     }
-    let mut bindings = vec![Binding::default()];
-    for literal in &rule.body {
-        bindings = bindings.into_iter().flat_map(|binding| satisfy(literal, binding, facts)).collect();
-    }
-    bindings
+    extensions(&rule.body, Binding::default(), facts)
 }
 
 /// Returns the heads that a rule derives from these facts.
@@ -324,6 +324,9 @@ fn satisfy(literal: &Literal, binding: Binding, facts: &Facts) -> Vec<Binding> {
                 bind(element, value, &mut binding).then_some(binding)
             };
             return elements.iter().filter_map(extend).collect();
+        }
+        Literal::Forall(left, right) => {
+            extensions(left, binding.clone(), facts).into_iter().all(|one| !extensions(right, one, facts).is_empty())
         }
         Literal::Negated(atom) => matches(atom).is_empty(),
         Literal::Compare(left, comparison, right) => {

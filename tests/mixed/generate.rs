@@ -6,6 +6,7 @@
 mod environment;
 mod helpers;
 mod questions;
+mod shorthands;
 mod snapshots;
 
 use super::program::{
@@ -40,17 +41,38 @@ pub enum Feature {
     Duplications,
     Snapshots,
     Helpers,
+    Forall,
+    Maybe,
+    Converge,
 }
 
 impl Feature {
-    pub const ALL: [Feature; 11] = {
+    pub const ALL: [Feature; 14] = {
         use Feature::*;
-        [Timers, Timely, History, May, Reachable, Omissions, Crashes, Restarts, Duplications, Snapshots, Helpers]
+        [
+            Timers,
+            Timely,
+            History,
+            May,
+            Reachable,
+            Omissions,
+            Crashes,
+            Restarts,
+            Duplications,
+            Snapshots,
+            Helpers,
+            Forall,
+            Maybe,
+            Converge,
+        ]
     };
 }
 
-/// Features with a fault that affects them in a special way. Programs often have both.
-const PARTNERS: [(Feature, Feature); 6] = [
+/// Features with another one that affects them in a special way. Programs often have both.
+const PARTNERS: [(Feature, Feature); 9] = [
+    (Feature::Forall, Feature::Snapshots),
+    (Feature::Forall, Feature::History),
+    (Feature::Converge, Feature::Crashes),
     (Feature::Snapshots, Feature::Restarts),
     (Feature::Snapshots, Feature::Crashes),
     (Feature::Timers, Feature::Restarts),
@@ -81,9 +103,19 @@ pub fn program(seed: u64, focus: Option<Feature>) -> Program {
     generator.add_protocol();
     generator.add_questions();
     generator.program.resolve_helpers();
+    if generator.has(Feature::Forall) {
+        generator.add_foralls();
+    }
+    if generator.has(Feature::Converge) {
+        generator.add_convergence();
+    }
     generator.add_restrictions();
     generator.add_faults();
-    generator.add_unknowns();
+    if generator.has(Feature::Maybe) && cfg!(feature = "z3") {
+        generator.add_maybe_with_body();
+    } else {
+        generator.add_unknowns();
+    }
     generator.choose_spelling();
     generator.program
 }
@@ -194,7 +226,7 @@ impl Generator {
     fn add_protocol(&mut self) {
         let has_timers = self.has(Feature::Timers) || self.has(Feature::Timely);
         let is_small = has_timers || self.has(Feature::May);
-        let values = if is_small && self.chance(65) { 1 } else { 2 };
+        let values = if (is_small || self.has(Feature::Maybe)) && self.chance(65) { 1 } else { 2 };
         self.add_events(values);
         if self.has(Feature::Restarts) && self.chance(35) {
             self.add_recovery();
@@ -210,7 +242,11 @@ impl Generator {
             if is_early {
                 self.add_timer();
             }
-            self.add_message(1);
+            if self.has(Feature::Converge) && self.chance(80) {
+                self.add_broadcast();
+            } else {
+                self.add_message(1);
+            }
             if !is_small && self.chance(25) {
                 self.add_message(1);
             }
@@ -500,8 +536,11 @@ impl Generator {
     }
 
     fn choose_spelling(&mut self) {
-        let mut variables =
-            if self.chance(60) { HOSTILE.to_vec() } else { vec!["Me", "This", "That", "Peer", "Value"] };
+        let mut variables = if self.chance(60) {
+            HOSTILE.to_vec()
+        } else {
+            vec!["Me", "This", "That", "Peer", "Value", "Node", "N", "Each", "Some", "Any", "Other"]
+        };
         variables.shuffle(&mut self.rng);
         variables.truncate(VARIABLES);
         self.program.spelling.variables = variables;

@@ -98,6 +98,7 @@ impl<'g> Judge<'g> {
             let distance = graph.witnessed.get(&relation);
             let violated = match property {
                 Property::Never | Property::Key(_) | Property::Seal(..) => distance.is_some(),
+                Property::Converge => recurring().any(|snapshot| !program.replicas_agree(snapshot, relation)),
                 Property::Reachable => distance.is_none(),
                 Property::Finally => recurring().any(|snapshot| of(snapshot, relation).next().is_none()),
                 Property::FinallyNever => recurring().any(|snapshot| of(snapshot, relation).next().is_some()),

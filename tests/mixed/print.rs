@@ -5,7 +5,7 @@ use super::program::{
     Term, Value,
 };
 
-const NODES: [&str; 3] = ["a", "b", "c"];
+const NODES: [&str; 3] = ["n1", "n2", "n3"];
 const COLUMNS: [&str; 3] = ["k", "v", "w"];
 
 fn list(items: impl IntoIterator<Item = impl AsRef<str>>) -> String {
@@ -14,6 +14,10 @@ fn list(items: impl IntoIterator<Item = impl AsRef<str>>) -> String {
 
 fn nodes(nodes: impl IntoIterator<Item = Node>) -> String {
     list(nodes.into_iter().map(|node| NODES[node]))
+}
+
+fn suffix(step: Option<u8>) -> String {
+    step.map(|step| format!("@{step}")).unwrap_or_default()
 }
 
 fn value(shown: &Value) -> String {
@@ -28,15 +32,19 @@ fn value(shown: &Value) -> String {
 impl Program {
     /// Returns the text of the program.
     pub fn text(&self) -> String {
-        let mut items = vec![format!("nodes {}", nodes(0..self.nodes))];
+        let network = format!("nodes {}", nodes(0..self.nodes));
+        let mut items = vec![if self.has_role { network.replace("n1, n2", "n[2]") } else { network }];
         if self.spelling.constants {
-            items.push("const one = 1, boss = b".to_string());
+            items.push("const one = 1, boss = n2".to_string());
         }
         items.extend(self.restrictions().0);
         items.extend(self.timely.then(|| "timely".to_string()));
         items.extend(self.least.map(|least| format!("assume ?v >= {}", self.term(&Term::Integer(least)))));
         items.extend(self.relations.iter().flat_map(|relation| self.declarations(relation)));
         items.extend(self.facts.iter().map(|given| self.given(given)));
+        if let Some((rule, step)) = &self.maybe_rule {
+            items.push(format!("maybe {}", self.rule(rule).replace(" :-", &format!("{} :-", suffix(*step)))));
+        }
         // The order of rules must not matter, so Watershed does not get the order of evaluation.
         items.extend(self.rules.iter().rev().map(|rule| self.rule(rule)));
         items.iter().map(|item| format!("{item};\n")).collect()
@@ -55,10 +63,13 @@ impl Program {
         options.extend(self.faulty.map(|node| format!("--faulty={}", NODES[node])));
         if let Some(valuation) = self.valuation {
             let constant = self.has_unknown_constant().then(|| format!("?v == {}", valuation.value));
-            let sign = if valuation.present { "" } else { "notin " };
-            let fact =
-                self.maybe().map(|given| format!("{sign}{}", self.given(&Given { maybe: false, ..given.clone() })));
-            options.push(format!("--valuation={}", list(constant.into_iter().chain(fact))));
+            let written = self.maybe().map(|given| self.given(&Given { maybe: false, ..given.clone() }));
+            let derived = self.possible_facts().into_iter().map(|(fact, step)| self.fact(&fact) + &suffix(step));
+            let signed = |(bit, fact): (usize, String)| {
+                if valuation.present >> bit & 1 == 1 { fact } else { format!("notin {fact}") }
+            };
+            let facts = written.into_iter().chain(derived).enumerate().map(signed);
+            options.push(format!("--valuation={}", list(constant.into_iter().chain(facts))));
         }
         options
     }
@@ -117,6 +128,7 @@ impl Program {
             Property::Never => format!("never {name}"),
             Property::Finally => format!("finally {name}"),
             Property::FinallyNever => format!("finally never {name}"),
+            Property::Converge => format!("converge {name}{}", if self.has_role { " among n" } else { "" }),
             Property::Reachable => format!("reachable {name}"),
             Property::Key(column) => format!("key {name}({})", pattern(column, &Term::Variable(1))),
             Property::Seal(by, constant) => {
@@ -129,7 +141,7 @@ impl Program {
 
     fn given(&self, given: &Given) -> String {
         let maybe = if given.maybe { "maybe " } else { "" };
-        let step = given.step.map(|step| format!("@{step}")).unwrap_or_default();
+        let step = suffix(given.step);
         format!("{maybe}{}{step}", self.atom(&given.atom, true))
     }
 
@@ -163,6 +175,11 @@ impl Program {
             Literal::Positive(atom) => self.atom(atom, located),
             Literal::Exact(atom) => format!("exact {}", self.atom(atom, located)),
             Literal::Negated(atom) => format!("notin {}", self.atom(atom, located)),
+            Literal::Forall(left, right) => {
+                let [left, right] =
+                    [left, right].map(|side| list(side.iter().map(|inner| self.literal(inner, located))));
+                format!("forall ({left} => {right})")
+            }
             Literal::Element(element, set) => format!("{} in {}", self.term(element), self.term(set)),
             Literal::Compare(left, comparison, right) => {
                 let sign = match comparison {

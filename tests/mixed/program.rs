@@ -59,7 +59,7 @@ pub enum Term {
 pub const HERE: Term = Term::Variable(0);
 
 /// The number of different variables that a rule can have.
-pub const VARIABLES: usize = 5;
+pub const VARIABLES: usize = 11;
 
 #[derive(Debug, Clone)]
 pub struct Atom {
@@ -83,6 +83,7 @@ pub enum Literal {
     Negated(Atom),
     Compare(Term, Comparison, Term),
     Element(Term, Term),
+    Forall(Vec<Literal>, Vec<Literal>),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -142,6 +143,8 @@ pub enum Property {
     Finally,
     FinallyNever,
     Reachable,
+    /// `converge`, among the role if the program has one.
+    Converge,
     /// The column with this index is a key.
     Key(usize),
     /// This relation seals the first column: all its values, or only the constant.
@@ -176,7 +179,7 @@ pub struct Faults {
 #[derive(Debug, Clone, Default)]
 pub struct Spelling {
     pub variables: Vec<&'static str>,
-    /// Whether `const` names the integer 1 and the node `b`.
+    /// Whether `const` names the integer 1 and the node `n2`.
     pub constants: bool,
     /// Whether options give the restrictions, where an option can.
     pub by_option: bool,
@@ -189,6 +192,10 @@ pub struct Program {
     pub relations: Vec<Relation>,
     pub facts: Vec<Given>,
     pub rules: Vec<Rule>,
+    /// A `maybe` with a body, and the step of its facts.
+    pub maybe_rule: Option<(Rule, Option<u8>)>,
+    /// Whether the first two nodes are declared as a role.
+    pub has_role: bool,
     pub serial: Vec<Node>,
     /// The relations of each ordered connection. An empty list stands for all relations.
     pub connections: Vec<Vec<RelationId>>,
@@ -203,11 +210,12 @@ pub struct Program {
     pub spelling: Spelling,
 }
 
-/// Values for the unknown inputs. A program has at most one `?v` and one `maybe` fact.
+/// Values for the unknown inputs. A program has at most one `?v` and one `maybe`.
 #[derive(Debug, Clone, Copy)]
 pub struct Valuation {
     pub value: i64,
-    pub present: bool,
+    /// One bit for each fact of the `maybe`.
+    pub present: u8,
 }
 
 impl Program {
@@ -227,10 +235,7 @@ impl Program {
 
     /// Returns whether a rule of a kind that `wanted` accepts has the relation in its body.
     pub fn reads(&self, relation: RelationId, wanted: fn(RuleKind) -> bool) -> bool {
-        let mut literals = self.rules.iter().filter(|rule| wanted(rule.kind)).flat_map(|rule| &rule.body);
-        literals.any(
-            |literal| matches!(literal, Literal::Positive(atom) | Literal::Negated(atom) if atom.relation == relation),
-        )
+        self.rules.iter().filter(|rule| wanted(rule.kind)).flat_map(Rule::atoms).any(|atom| atom.relation == relation)
     }
 
     pub fn has_storage(&self, storage: Storage) -> bool {
@@ -286,7 +291,7 @@ impl Program {
             return vec![valuation];
         }
         let values = if self.has_unknown_constant() { self.least.unwrap_or(0)..=3 } else { 0..=0 };
-        let presence: &[bool] = if self.maybe().is_some() { &[false, true] } else { &[true] };
-        values.flat_map(|value| presence.iter().map(move |&present| Valuation { value, present })).collect()
+        let facts = usize::from(self.maybe().is_some()) + self.possible_facts().len();
+        values.flat_map(|value| (0..1 << facts).map(move |present| Valuation { value, present })).collect()
     }
 }

@@ -52,7 +52,7 @@ fn replay_outcomes(program: &Program, seed: u64) {
 /// Returns for each goal that some run refutes or shows whether random runs find one.
 fn check(seed: u64) -> Option<Vec<bool>> {
     let generated = generate::program(seed, None);
-    if generated.has_unknown_constant() || generated.maybe().is_some() {
+    if generated.has_unknown_constant() || generated.maybe().is_some() || generated.maybe_rule.is_some() {
         return None;
     }
     let input = Input::Text { name: "test.ded".to_string(), text: generated.text() };

@@ -28,7 +28,7 @@ impl Literal {
 
 impl Rule {
     pub fn atoms(&self) -> impl Iterator<Item = &Atom> {
-        self.body.iter().filter_map(Literal::atom)
+        self.body.iter().flat_map(Literal::atoms)
     }
 }
 
@@ -58,7 +58,7 @@ impl Program {
 
     /// Returns the location of a body whose atoms are all at one node.
     pub fn only_node<'r>(&self, rule: &'r Rule) -> Option<&'r Term> {
-        let location = &rule.atoms().next()?.location;
+        let location = &rule.body.iter().find_map(Literal::atom)?.location;
         let is_there = |atom: &Atom| atom.location == *location && !self.is_global(atom.relation);
         (*location != Term::Anonymous && rule.atoms().all(is_there)).then_some(location)
     }
@@ -86,7 +86,7 @@ impl Observers {
                 body = vec![Literal::Positive(head.clone())];
                 observers.views.push(Rule { head, ..rule.clone() });
             } else {
-                for atom in body.iter_mut().filter_map(Literal::atom_mut) {
+                for atom in body.iter_mut().flat_map(Literal::atoms_mut) {
                     let has_event =
                         rule.atoms().any(|one| one.location == atom.location && program.is_event(one.relation));
                     if has_event && atom.location != Term::Anonymous && !program.is_global(atom.relation) {
@@ -123,7 +123,7 @@ impl Instance<'_> {
 
     fn is_observed(&self, relation: RelationId) -> bool {
         let property = self.program.relations.get(relation).and_then(|declared| declared.property.as_ref());
-        matches!(property, Some(Property::Finally | Property::FinallyNever))
+        matches!(property, Some(Property::Finally | Property::FinallyNever | Property::Converge))
             || self.observers.rules.iter().flat_map(Rule::atoms).any(|atom| atom.relation == relation)
     }
 }

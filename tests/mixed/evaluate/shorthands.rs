@@ -1,0 +1,47 @@
+//! The meaning of `forall`, `maybe` with a body, and `converge`, by their definitions (semantics §1).
+
+use super::{Binding, Facts, apply, instantiate, of, satisfy};
+use crate::mixed::program::{Atom, CRASHED, Fact, Literal, Program, RelationId};
+
+impl Literal {
+    /// Returns the atom of the literal, or all atoms inside a `forall`.
+    pub fn atoms(&self) -> Vec<&Atom> {
+        let Literal::Forall(left, right) = self else { return Vec::from_iter(self.atom()) };
+        left.iter().chain(right).flat_map(Literal::atoms).collect()
+    }
+
+    pub fn atoms_mut(&mut self) -> Vec<&mut Atom> {
+        match self {
+            Literal::Forall(left, right) => left.iter_mut().chain(right).flat_map(Literal::atoms_mut).collect(),
+            other => Vec::from_iter(other.atom_mut()),
+        }
+    }
+}
+
+/// Returns the extensions of a binding that satisfy all literals.
+pub fn extensions(literals: &[Literal], binding: Binding, facts: &Facts) -> Vec<Binding> {
+    let mut bindings = vec![binding];
+    for literal in literals {
+        bindings = bindings.into_iter().flat_map(|binding| satisfy(literal, binding, facts)).collect();
+    }
+    bindings
+}
+
+impl Program {
+    /// Returns the facts that the body of the `maybe` rule derives, each with its step if it is an event.
+    pub fn possible_facts(&self) -> Vec<(Fact, Option<u8>)> {
+        let Some((rule, step)) = &self.maybe_rule else { return Vec::new() };
+        let given = self.facts.iter().filter(|given| given.step.is_none());
+        let given = given.map(|given| instantiate(&given.atom, &Binding::default())).collect();
+        Facts::from_iter(apply(rule, &given)).into_iter().map(|fact| (fact, *step)).collect()
+    }
+
+    /// Returns whether all running replicas have the same facts of a relation in a snapshot.
+    pub fn replicas_agree(&self, snapshot: &Facts, relation: RelationId) -> bool {
+        let replicas = 0..if self.has_role { 2 } else { self.nodes };
+        let running = replicas.filter(|&node| of(snapshot, CRASHED).all(|crash| crash.node != node));
+        let rows =
+            |node| Vec::from_iter(of(snapshot, relation).filter(|fact| fact.node == node).map(|fact| &fact.values));
+        Vec::from_iter(running.map(rows)).windows(2).all(|pair| pair[0] == pair[1])
+    }
+}
