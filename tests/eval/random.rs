@@ -107,6 +107,7 @@ pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
         choices: Vec::new(),
         properties: Vec::new(),
         keys: Vec::new(),
+        convergences: Vec::new(),
         premises: Default::default(),
         strata: RELATIONS.iter().map(|&(_, _, stratum)| stratum).collect(),
         observer_strata: vec![0; RELATIONS.len()],

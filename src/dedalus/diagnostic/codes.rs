@@ -47,6 +47,7 @@ impl Code {
             OBSERVED_OUTPUT,
             NO_ZERO,
             NOTHING_LEAVES,
+            REPLICAS_DIFFER,
             NO_RECEIVER,
             STATIC_STATE,
             RULE_OUTSIDE,

@@ -173,7 +173,10 @@ fn bodies<'p>(rules: impl Iterator<Item = &'p Rule>) -> Vec<Rule> {
 /// table counts once.
 fn written<'p>(rules: impl Iterator<Item = &'p Rule>) -> Vec<&'p Rule> {
     let mut seen = BTreeSet::new();
-    let is_generated = |rule: &Rule| rule.positive.first().is_some_and(|atom| atom.span.start <= rule.head.span.start);
+    let is_generated = |rule: &Rule| {
+        let mut atoms = rule.positive.iter().map(|atom| atom.span).chain(rule.negative.iter().map(|atom| atom.span));
+        atoms.any(|span| span.start <= rule.head.span.start || span.end <= rule.head.span.end)
+    };
     rules.filter(|rule| !is_generated(rule) && !rule.is_exact_persistence() && seen.insert(rule.span)).collect()
 }
 

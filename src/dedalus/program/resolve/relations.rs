@@ -290,7 +290,9 @@ impl<'a> Drafts<'a> {
                 LiteralKind::Forall(..) => {
                     let message = "a lemma, an assumption or the body of a fact cannot have a `forall`";
                     let finding = Diagnostic::at(codes::MISPLACED_FORALL, literal.span, message, "only for rules");
-                    diagnostics.push(finding.help("derive a relation by a rule with this `forall`, and use that"));
+                    diagnostics.push(
+                        finding.help("move the `forall` into a rule, whose head a lemma or an assumption can read"),
+                    );
                     sound = false;
                     continue;
                 }
