@@ -18,7 +18,7 @@ use crate::cli::invocation::{strings, with_input};
 use crate::seeds;
 use generate::Feature;
 use judge::Truth;
-use program::{CRASHED, Faults, NOWHERE, Program, Property, RESTARTED, RelationId, RuleKind, Storage, Term};
+use program::{CRASHED, Faults, Literal, NOWHERE, Program, Property, RESTARTED, RelationId, RuleKind, Storage, Term};
 use rayon::prelude::*;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -59,6 +59,9 @@ fn features(program: &Program, truth: &Truth) -> Vec<(&'static str, bool)> {
         ("may", program.has_may()),
         ("must", program.rules.iter().any(|rule| program.is_must(rule))),
         ("reachable", program.properties().any(|(_, property)| *property == Property::Reachable)),
+        ("forall", program.rules.iter().flat_map(|rule| &rule.body).any(|one| matches!(one, Literal::Forall(..)))),
+        ("maybe with a body", program.maybe_rule.is_some() || !cfg!(feature = "z3")),
+        ("converge", program.properties().any(|(_, property)| *property == Property::Converge)),
         ("omissions", program.faults.omissions > 0),
         ("crashes", program.faults.crashes > 0),
         ("restarts", program.faults.restarts > 0),
