@@ -40,13 +40,16 @@ impl Why {
                     | (Claim::Lost(fact, _) | Claim::Instead(fact, _), _) => is_helper(fact.relation),
                     _ => false,
                 };
-                // The last atom of a hidden copy is its original. The event before it is already part of the explanation.
-                let is_copy =
-                    matches!(&reason.claim, Claim::Holds(fact, _) if program.original(fact.relation) != fact.relation);
+                // The event that guards a hidden copy is already part of the explanation.
+                let is_guard = |cause: usize| match (&reason.claim, &self.reasons[cause].claim) {
+                    (Claim::Holds(copy, _), Claim::Holds(cause, _)) => {
+                        program.original(copy.relation) != copy.relation && program.is_event(cause.relation)
+                    }
+                    _ => false,
+                };
                 match (seen.insert(part), is_hidden) {
                     (false, _) => {}
-                    (true, true) if is_copy => open.extend(reason.parts.last()),
-                    (true, true) => open.extend(reason.parts.iter().rev()),
+                    (true, true) => open.extend(reason.parts.iter().rev().filter(|&&cause| !is_guard(cause))),
                     (true, false) => parts.push(part),
                 }
             }
