@@ -8,8 +8,8 @@
 mod enumerate;
 mod evaluate;
 mod generate;
-mod helpers;
 mod judge;
+mod network_wide;
 mod print;
 mod program;
 mod sampled;

@@ -4,7 +4,7 @@
 //! program is stratified.
 
 mod environment;
-mod helpers;
+mod network_wide;
 mod questions;
 mod snapshots;
 

@@ -4,7 +4,7 @@
 //! which an earlier stage found errors, so that one mistake is reported once:
 //!
 //! 1. `constants` and `relations` number symbols and relations, and separate locations from columns.
-//! 2. `environment` reads timers, inputs and history. `location`, `helpers`, `observers` and `unlocated` find the
+//! 2. `environment` reads timers, inputs and history. `location`, `network_wide`, `observers` and `unlocated` find the
 //!    location of each body, and distinguish rules of nodes from observer rules.
 //! 3. `body`, `occurrences`, `safety` and `head` number the variables, and check that each is bound before its use.
 //! 4. `persistence` removes repeated rules, and finds relations that only keep their first facts and so are static.
@@ -25,7 +25,6 @@ mod derivable;
 mod environment;
 mod facts;
 mod head;
-mod helpers;
 mod integers;
 mod lattices;
 mod laws;
@@ -34,6 +33,7 @@ mod location;
 mod moments;
 mod names;
 mod network;
+mod network_wide;
 mod observers;
 mod occurrences;
 mod persistence;
@@ -123,6 +123,9 @@ pub fn resolve(sources: &SourceMap, trees: &[Ast], options: &Options) -> (Option
         Some((trees, helpers)) => checked(sources, (&trees, &helpers), implied, options, &mut diagnostics),
         None => checked(sources, (trees, &[]), implied, options, &mut diagnostics),
     };
+    program.environment.events = program.find_events();
+    // Lemmas are about the steps that a run has taken, and a crashed node never takes its next one.
+    program.environment.events.extend(program.premises.seen.iter().map(|&(helper, _)| helper));
     if !options.synchronous && !any_error(&diagnostics) {
         moments::align(&mut program, &mut diagnostics);
     }
@@ -209,9 +212,6 @@ fn checked(
         integers: integers.columns(),
     };
     premises::read(&mut program, &drafts, (generated, &definitions.roles), &constants, diagnostics);
-    program.environment.events = program.find_events();
-    // Lemmas are about the steps that a run has taken, and a crashed node never takes its next one.
-    program.environment.events.extend(program.premises.seen.iter().map(|&(helper, _)| helper));
     check_whole(&program, &drafts, options, diagnostics);
     program
 }

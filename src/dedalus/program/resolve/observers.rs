@@ -4,7 +4,7 @@
 //! What a node keeps or sends depends on needed relations only.
 //!
 //! A rule across nodes is an observer rule if it is deductive and its head is not needed; otherwise it is an error.
-//! The rules of helpers that are about the whole network ([`super::helpers`]) are observer rules as well.
+//! The rules of helpers that are about the whole network ([`super::network_wide`]) are observer rules as well.
 //! Then these deductive rules become observer rules, too:
 //!
 //! - rules that read a relation derived by an observer rule,
@@ -14,8 +14,8 @@
 //! because in most cases its `@async` was forgotten. Synchronous rounds (semantics §5) allow all of this, except that
 //! operational rules must not read `crash`. The time is linear in the size of the program.
 
-use super::helpers::Helpers;
 use super::location::{Across, BodyLocation, FIRST_COLUMN, show};
+use super::network_wide::Helpers;
 use super::relations::{Draft, Drafts, Place};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Environment, Program, Property, RelationId, RuleKind, Spelling, Symbols};
