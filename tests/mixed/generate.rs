@@ -5,7 +5,7 @@
 
 mod environment;
 mod fairness;
-mod helpers;
+mod network_wide;
 mod questions;
 mod shorthands;
 mod snapshots;
