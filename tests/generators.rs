@@ -20,7 +20,9 @@ fn resolved(text: &str) -> Program {
     let mut sources = SourceMap::new();
     let file = sources.add("generated.ded", text);
     let (tree, mut diagnostics) = parser::parse(&sources, file);
-    let (program, more) = resolve::resolve(&sources, &[tree], &resolve::Options::default());
+    let mut trees = vec![tree];
+    resolve::forall::write_out(&sources, &mut trees, &resolve::Options::default(), &mut diagnostics);
+    let (program, more) = resolve::resolve(&sources, &trees, &resolve::Options::default());
     diagnostics.extend(more);
     assert!(diagnostics.is_empty(), "{}\n{text}", render(&sources, &diagnostics, false));
     program.expect("a program comes out unless there are diagnostics")

@@ -112,8 +112,9 @@ fn classified(text: &str, trail: &mut Trail) -> Option<(SourceMap, Program, Anal
         assert_eq!(print::print(&again), printed, "printing is not idempotent");
         assert_eq!(again.without_spans(), tree.clone().without_spans(), "printing changed the tree:\n{printed}");
     }
-    let mut trees = [tree];
-    let expansion = expand(&mut trees, &[(0, Reverse(0))], &[]);
+    let mut trees = vec![tree];
+    let mut expansion = expand(&mut trees, &[(0, Reverse(0))], &[]);
+    resolve::forall::write_out(&sources, &mut trees, &resolve::Options::default(), &mut expansion);
     codes(&sources, &expansion, trail);
     let sound = sound && !any_error(&expansion);
     let (program, diagnostics) = resolve::resolve(&sources, &trees, &resolve::Options::default());

@@ -8,10 +8,11 @@ use dedalus::syntax::load::{Input, Loaded, load};
 
 /// Resolves a text, which must have no syntax errors.
 pub fn read_with(text: &str, options: &Options) -> (SourceMap, Option<Program>, Vec<Diagnostic>) {
-    let Loaded { sources, trees, diagnostics: mistakes } =
+    let Loaded { sources, mut trees, diagnostics: mut mistakes } =
         load(&[Input::Text { name: "test.ded".to_string(), text: text.to_string() }]);
     let of_syntax = |mistake: &Diagnostic| mistake.code.0.starts_with("E01");
     assert!(!mistakes.iter().any(of_syntax), "{text}\n{mistakes:#?}");
+    dedalus::program::resolve::forall::write_out(&sources, &mut trees, options, &mut mistakes);
     let (program, mut diagnostics) = resolve(&sources, &trees, options);
     let program = program.filter(|_| !mistakes.iter().any(Diagnostic::is_error));
     diagnostics.extend(mistakes);

@@ -80,6 +80,12 @@ table! {
          atom is usually meant to be false.\n\n\
          unsure: never two;   two() :- leader(#A), leader(#B), A != A;\n\
          sure:   never two;   two() :- leader(#A), leader(#B), A != B;";
+    REPLICAS_DIFFER = "W0710", "a confluent program whose replicas do not converge",
+        "Confluence compares runs with each other, and not replicas, so replicas that disagree in the same way in every run\n\
+         are confluent. Here, nodes of one role send each other the values of an output, and still end up with different\n\
+         facts of it. If they are meant to agree, `converge` checks that and shows a counterexample.\n\n\
+         unsure: output value;\n\
+         sure:   converge value among replica;";
     ORDERS_SETS = "W0211", "a comparison that sorts sets, and does not test inclusion",
         "`>=` means \"contains\" only for a column that merges. Other sets and maps are sorted like words, so `{c} >= {a, b}`.\n\n\
          wrong:  got(#n, {c});   all() :- got(S), S >= {a, b};\n\

@@ -47,10 +47,4 @@ table! {
          rule, each variable that the `forall` shares with the body needs an atom outside the recursion.\n\n\
          wrong: peer(#a, b); acked(#b); done()@next :- forall (peer(M) => acked(#M));\n\
          right: peer(#a, b); acked(#a, b); done()@next :- forall (peer(M) => acked(M));";
-    REPLICAS_DIFFER = "W1809", "a confluent program whose replicas do not converge",
-        "Confluence compares runs with each other, and not replicas, so replicas that disagree in the same way in every run\n\
-         are confluent. Here, nodes of one role send each other the values of an output, and still end up with different\n\
-         facts of it. If they are meant to agree, `converge` checks that and shows a counterexample.\n\n\
-         unsure: output value;\n\
-         sure:   converge value among replica;";
 }
