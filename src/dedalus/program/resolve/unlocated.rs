@@ -25,6 +25,7 @@ pub fn assign<'a>(
     }
     let names: Vec<&str> = drafts.relations.iter().map(|entry| entry.name).collect();
     let rules = Rules { environment, roles, names: &names, symbols };
+    let is_open = |atom: &&mut Located<'_>| matches!(atom.place, Place::Unwritten) && !rules.is_unlocated(atom);
     let mut anywhere = Vec::new();
     for ((draft, place), role) in drafts.rules.iter_mut().zip(places).zip(&roles.rules) {
         let errors = diagnostics.len();
@@ -32,8 +33,6 @@ pub fn assign<'a>(
             Role::Operational | Role::Synchronous => continue,
             Role::History => rules.history_rule(draft, place, diagnostics),
             Role::Observer if is_hash && rules.has_no_own_node(draft, place) => {
-                let is_open =
-                    |atom: &&mut Located<'_>| matches!(atom.place, Place::Unwritten) && !rules.is_unlocated(atom);
                 for atom in atoms_mut(draft).filter(is_open) {
                     atom.place = Place::Anonymous;
                     anywhere.push((atom.relation, atom.span));
@@ -46,12 +45,11 @@ pub fn assign<'a>(
                 }
             }
             // In `up(), notin vote(#N, N)`, both atoms are at N, as they would be in a rule of the protocol.
-            Role::Observer if draft.atoms().all(|atom| !roles.relations[atom.relation.0 as usize]) => {
-                for atom in atoms_mut(draft).filter(|atom| matches!(atom.place, Place::Unwritten)) {
+            Role::Observer => {
+                for atom in atoms_mut(draft).filter(is_open) {
                     atom.place = place.own;
                 }
             }
-            Role::Observer => {}
         }
         rules.remove_locations(draft, diagnostics);
         draft.sound &= diagnostics.len() == errors;
