@@ -65,7 +65,8 @@ pub fn read_given(inputs: &[Input], options: &resolve::Options, instance: &str) 
     let loaded = load(inputs);
     // The nodes that can fail are nodes of the instance.
     let faults = resolve::Faults { nodes: None, ..options.faults.clone() };
-    let mut read = read_loaded(with_facts(loaded.clone(), options), &resolve::Options { faults, ..options.clone() });
+    let own = resolve::Options { faults, ..options.clone() };
+    let mut read = read_loaded(with_facts(loaded.clone(), &own), &own);
     let Some((program, _)) = &read.program else { return read };
     let given = Bare::new(&loaded, program, options).with_given(instance);
     read.diagnostics.extend(given.diagnostics);
