@@ -325,8 +325,17 @@ impl<'p> Progress<'p> {
             !self.records[start..].iter().any(|one| one.node == timer.node && one.cancelled.contains(&timer.fact))
         };
         let at = timers.iter().position(stays).ok_or(End::Stopped(Bound::Timely))?;
-        let step = firing(&timers.remove(at)).with_waiting_loops(vec![self.schedule(start).cycle]);
-        if self.try_step(&step)? { Ok(()) } else { Err(End::Stopped(Bound::Timely)) }
+        let timer = timers.remove(at);
+        let mut waiting = self.schedule(start).cycle;
+        // With `drift`, the node may have to wait for its turn in the loop.
+        for _ in 0..waiting.len() {
+            if self.try_step(&firing(&timer).with_waiting_loops(vec![waiting.clone()]))? {
+                return Ok(());
+            }
+            self.try_step(&waiting[0])?;
+            waiting.rotate_left(1);
+        }
+        Err(End::Stopped(Bound::Timely))
     }
 
     /// With `timely`, fires the first of `timers` if the system is quiet. The list has the timers that are set, in the
