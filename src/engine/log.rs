@@ -13,7 +13,7 @@ mod lines;
 mod network;
 mod system;
 
-use dedalus::program::{Fact, LocatedFact, Program};
+use dedalus::program::{Fact, InitialFact, LocatedFact, Program};
 use dedalus::schedule::ScheduledStep;
 use guide::LogGuide;
 pub use guide::Strategy;
@@ -76,16 +76,21 @@ pub struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
-    /// Creates a search. If the log has inputs, the program must have no events.
+    /// Creates a search. If the log has inputs, the program must have no events, and `initial` has those that the
+    /// snapshot of the initial state shows.
     pub fn new(
         program: &'a Program,
         log: &[LoggedStep],
+        initial: &[InitialFact],
         options: Options,
         settings: Settings,
         budget: &'a Budget,
     ) -> Self {
         let mut system = System::new(program, log, options, settings.cap, budget);
         system.observes = settings.keeps_properties;
+        if system.has_observers {
+            system.observe_initial(initial);
+        }
         let (guide, frontier) = LogGuide::new(system, settings.strategy, budget);
         Search { guide, frontier, budget }
     }

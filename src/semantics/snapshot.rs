@@ -32,6 +32,18 @@ pub fn shown(program: &Program, [before, during, after]: [&BTreeSet<Fact>; 3]) -
     program.joined(during.union(after).filter(is_shown)).into_iter().collect()
 }
 
+/// Returns the result of an idle step that a snapshot needs, or `None` if the step fails. Some run takes that step, and the
+/// error belongs to this run.
+///
+/// # Errors
+/// Fails only at a limit on time or memory, and at an interrupt.
+pub fn defined<T>(result: Result<T, EvalError>) -> Result<Option<T>, EvalError> {
+    match result {
+        Err(stop @ EvalError::Stopped(_)) => Err(stop),
+        result => Ok(result.ok()),
+    }
+}
+
 /// Returns a fact of a node with its location as first value.
 pub fn located(program: &Program, node: NodeId, fact: &Fact) -> Fact {
     let values = std::iter::once(program.node_value(node)).chain(fact.values.iter().copied()).collect();

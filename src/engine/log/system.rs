@@ -6,7 +6,7 @@ use super::{Run, Taken};
 use crate::eval::incremental::{Derived, Incremental, Rules, Store};
 use crate::eval::store::FactId;
 use crate::system::local::Observation;
-use dedalus::program::{Affected, Fact, Fault, FaultLimits, LocatedFact, NodeId, Program, When};
+use dedalus::program::{Affected, Fact, Fault, FaultLimits, InitialFact, LocatedFact, NodeId, Program, When};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use rustc_hash::FxHashMap;
 use search::sorting::{InsertAll, SharedSort};
@@ -14,6 +14,7 @@ use search::words::Map;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::{EvalError, RuntimeError};
 use semantics::log::{Ending, LoggedStep, Options};
+use semantics::snapshot::defined;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -45,6 +46,8 @@ pub(super) struct Node {
     pub inbox: Inbox,
     /// The number of its logged steps that are explained.
     pub done: u32,
+    /// What observers read in its latest step had that been idle, and as it was. Only a log with events needs this.
+    latest: Option<[Map; 2]>,
     /// What snapshots show of it, if the system observes. `None` if an idle step fails.
     shown: Option<Map>,
 }
@@ -129,7 +132,7 @@ impl<'a> System<'a> {
         }
         let evaluator = |rules, watched: &Vec<bool>| Incremental::new(program, rules, watched.clone(), budget.clone());
         let of_node = |node| [evaluator(Rules::Operational(node), &read), evaluator(Rules::History(node), &none)];
-        let mut system = System {
+        System {
             program,
             options,
             lines,
@@ -143,11 +146,16 @@ impl<'a> System<'a> {
             known: FxHashMap::default(),
             index: 0,
             incidents: Vec::new(),
-        };
-        for node in program.node_ids().filter(|_| has_observers) {
-            system.given[node.0 as usize].shown = system.idle_facts(node, &Node::default()).ok();
         }
-        system
+    }
+
+    /// Computes the snapshot of the initial state, which also has these events of first steps.
+    pub fn observe_initial(&mut self, events: &[InitialFact]) {
+        for node in self.program.node_ids() {
+            let own: Vec<Fact> = events.iter().filter(|one| one.node == node).map(|one| one.fact.clone()).collect();
+            let start = Node { kept: [self.store.set_of(&own), Map::default()], ..Node::default() };
+            self.given[node.0 as usize].shown = self.idle_facts(node, &start, None).ok();
+        }
     }
 
     pub fn initial(&self) -> State {
@@ -324,59 +332,79 @@ impl<'a> System<'a> {
         }
     }
 
-    /// Returns what observers read in a step that is idle and not in the log.
-    fn idle_facts(&mut self, node: NodeId, at: &Node) -> Result<Map, EvalError> {
-        Ok(self.local_from(at, &Step { node, ..Step::default() })?.derived.watched)
+    /// Returns what observers read in an idle step, which has the events of a logged step if one is given.
+    fn idle_facts(&mut self, node: NodeId, at: &Node, logged: Option<u32>) -> Result<Map, EvalError> {
+        Ok(self.local_from(at, &Step { node, logged, ..Step::default() })?.derived.watched)
     }
 
-    /// Returns what snapshots show of a node after a step from `at`, as [`semantics::snapshot::shown`] defines it. The inputs
-    /// of a logged step count as arrivals, so no snapshot anticipates them.
-    fn shown(&mut self, at: &Node, step: &Step, local: &Local) -> Result<Map, EvalError> {
-        let mut next = Node { kept: local.derived.kept, clock: at.clock + 1, ..Node::default() };
-        if step.ending == Some(Ending::Restart) {
-            next.kept[0] = Map::default();
-            next.boots = true;
-            return self.idle_facts(step.node, &next);
-        }
-        let before = self.idle_facts(step.node, at)?;
-        let mut shown = self.idle_facts(step.node, &next)?;
+    /// Returns what snapshots show of a node, as [`semantics::snapshot::shown`] defines it.
+    fn shown(&mut self, latest: Option<[Map; 2]>, mut after: Map) -> Map {
+        let Some([before, during]) = latest else { return after };
         let Store { facts, maps } = &mut self.store;
         let mut differences = Vec::new();
-        maps.differences(shown, local.derived.watched, &mut differences);
-        for [fact, _, during] in differences {
-            if self.program.is_event(facts.get(FactId(fact)).relation) || maps.get(before, fact) != during {
-                shown = maps.with(shown, fact, during);
+        maps.differences(after, during, &mut differences);
+        for [fact, _, holds] in differences {
+            if self.program.is_event(facts.get(FactId(fact)).relation) || maps.get(before, fact) != holds {
+                after = maps.with(after, fact, holds);
             }
         }
-        Ok(shown)
+        after
     }
 
     /// Records a step from `from` in the state after it. Returns whether the step violates a `never` property.
+    ///
+    /// A snapshot anticipates the events of a node's next step. Any number of idle steps may come before a logged one, so its
+    /// events are anticipated only in the snapshot right before it, which every run with this step has.
     pub fn observe(&mut self, from: &State, step: &Step, local: &Local, state: &mut State) -> Result<bool, EvalError> {
         if !self.has_observers {
             return Ok(local.violates);
         }
-        let node = step.node;
-        state.nodes[node.0 as usize].shown = match self.shown(from.at(node), step, local) {
-            Err(stop @ EvalError::Stopped(_)) => return Err(stop),
-            shown => shown.ok(),
-        };
-        let (program, store) = (self.program, &mut self.store);
-        let crashed = program.nodes.iter().zip(&state.nodes).filter(|(_, node)| node.has_crashed);
-        let fact = |(&name, _)| Some(Fact { relation: program.environment.crashed?, values: [name].into() });
-        let crashed = store.set_of(&Vec::from_iter(crashed.filter_map(fact)));
-        if !program.environment.history.is_empty() {
-            let [_, evaluator] = &mut self.evaluators[node.0 as usize];
-            let recorded = evaluator.evaluate(store, &[local.derived.watched, crashed, state.history])?.kept[0];
-            for [fact, _] in store.maps.entries(recorded) {
-                state.history = store.maps.with(state.history, fact, 1);
+        let at = from.at(step.node);
+        let index = step.node.0 as usize;
+        let with_events = step.logged.filter(|&logged| !self.lines.all[logged as usize].events.is_empty());
+        let before = defined(self.idle_facts(step.node, at, with_events))?;
+        if with_events.is_some() {
+            let mut due = from.clone();
+            due.nodes[index].shown = before.map(|idle| self.shown(at.latest, idle));
+            if self.violates(&due)? {
+                return Ok(true);
             }
         }
-        let parts = state.nodes.iter().map(|node| node.shown).chain([Some(crashed), Some(state.history)]);
-        let Some(snapshot) = parts.collect::<Option<Vec<Map>>>() else { return Ok(local.violates) };
-        self.observers.evaluate(store, &snapshot)?;
-        let is_violated = |relation| program.relation(relation).observer && self.observers.has_facts(relation);
-        Ok(local.violates || program.nevers().any(is_violated))
+        let boots = step.ending == Some(Ending::Restart);
+        let mut next = Node { kept: local.derived.kept, clock: at.clock + 1, boots, ..Node::default() };
+        if boots {
+            next.kept[0] = Map::default();
+        }
+        let latest = before.filter(|_| !boots).map(|before| [before, local.derived.watched]);
+        let after = defined(self.idle_facts(step.node, &next, None))?.filter(|_| boots || before.is_some());
+        state.nodes[index].shown = after.map(|after| self.shown(latest, after));
+        state.nodes[index].latest = latest.filter(|_| self.options.has_inputs);
+        if !self.program.environment.history.is_empty() {
+            let read = [local.derived.watched, self.crashed(state), state.history];
+            let [_, evaluator] = &mut self.evaluators[index];
+            let recorded = evaluator.evaluate(&mut self.store, &read)?.kept[0];
+            for [fact, _] in self.store.maps.entries(recorded) {
+                state.history = self.store.maps.with(state.history, fact, 1);
+            }
+        }
+        Ok(self.violates(state)? || local.violates)
+    }
+
+    /// Returns the facts of `crashed` in a state.
+    fn crashed(&mut self, state: &State) -> Map {
+        let program = self.program;
+        let crashed = program.nodes.iter().zip(&state.nodes).filter(|(_, node)| node.has_crashed);
+        let fact = |(&name, _)| Some(Fact { relation: program.environment.crashed?, values: [name].into() });
+        self.store.set_of(&Vec::from_iter(crashed.filter_map(fact)))
+    }
+
+    /// Returns whether the snapshot of a state violates a `never` property.
+    fn violates(&mut self, state: &State) -> Result<bool, EvalError> {
+        let parts = state.nodes.iter().map(|node| node.shown).chain([Some(self.crashed(state)), Some(state.history)]);
+        let Some(snapshot) = parts.collect::<Option<Vec<Map>>>() else { return Ok(false) };
+        self.observers.evaluate(&mut self.store, &snapshot)?;
+        let is_violated = |relation| self.program.relation(relation).observer && self.observers.has_facts(relation);
+        Ok(self.program.nevers().any(is_violated))
     }
 
     /// Takes steps again that a search has taken, and gives each fault to the step that sends its messages.

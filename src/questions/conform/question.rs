@@ -144,14 +144,17 @@ pub fn conform(
     update: &mut dyn FnMut(Progress),
 ) -> Result<Answer, Box<Failure>> {
     let mut program = program.clone();
+    let mut initial = Vec::new();
     if options.has_inputs {
         let is_event = |fact: &Fact| program.relations[fact.relation.0 as usize].kind == Kind::Event;
-        program.facts = program.facts.iter().filter(|given| !is_event(&given.fact)).cloned().collect();
+        (initial, program.facts) = program.facts.iter().cloned().partition(|given| is_event(&given.fact));
+        let first = |node| log.iter().find(|step| step.node == node);
+        initial.retain(|given| given.when == When::Step(1) && first(given.node).is_some_and(|step| step.input.contains(&given.fact)));
         for rule in &mut program.environment.inputs {
             rule.limit = None;
         }
     }
-    let mut case = Case { program, log, options, budget, figures: SearchStatistics::default(), is_explained: false };
+    let mut case = Case { program, initial, log, options, budget, figures: SearchStatistics::default(), is_explained: false };
     let mut result = case.search_with_caps(update)?;
     let is_accepted = matches!(result, Conformance::Accepted(_));
     if is_accepted && let Some(at_start) = case.violated(0, &Run::default()).transpose() {
@@ -183,10 +186,25 @@ pub fn violation_in_order(
     }
 }
 
+/// Returns the first invariant that the current snapshot or the step `last` violates, with its facts.
+fn violated_invariant(simulation: &mut Simulation<'_>, last: &StepRecord) -> Result<Option<(Property, Vec<String>)>, Impossible> {
+    let program = simulation.program();
+    let is_observed = program.nevers().any(|relation| program.relation(relation).observer);
+    let snapshot = if is_observed { simulation.whole_snapshot(false).map_err(Impossible::Observe)? } else { None };
+    let mut facts = snapshot.unwrap_or_default();
+    facts.retain(|fact| program.relation(fact.relation).observer);
+    facts.extend(last.derived.iter().map(|fact| semantics::snapshot::located(program, last.node, fact)));
+    let nevers = program.properties.iter().filter(|property| property.kind == PropertyKind::Never);
+    let shown = |relation| Vec::from_iter(eval::naive::of_relation(&facts, relation).map(|fact| program.show_global_fact(fact)));
+    Ok(nevers.map(|&property| (property, shown(property.relation))).find(|(_, facts)| !facts.is_empty()))
+}
+
 /// The question, and the costs so far.
 struct Case<'a> {
     /// The program. If the log has inputs, it has no events, and its `may` rules have no limits.
     program: Program,
+    /// The `@1` events of the program that the first logged step of their node confirms. They are part of the initial state.
+    initial: Vec<InitialFact>,
     log: &'a [LoggedStep],
     options: Options,
     budget: &'a Budget,
@@ -229,7 +247,7 @@ impl Case<'_> {
             let own = limit.map_or(usize::MAX, |[each, besides]| each * self.log.len() + besides);
             let limited = Budget { max_states: left.max_states.min(own), ..left.clone() };
             let settings = Settings { cap, strategy, keeps_properties: self.is_explained };
-            let mut search = Search::new(&self.program, self.log, self.options, settings, &limited);
+            let mut search = Search::new(&self.program, self.log, &self.initial, self.options, settings, &limited);
             let before = (self.figures.states, self.figures.transitions);
             let found = search.run(&mut |progress| update(progress.after(before.0, before.1)));
             let (states, transitions, local_steps) = search.figures();
@@ -301,28 +319,22 @@ impl Case<'_> {
         Conformance::Refused { logged, attempts, suspects, limit }
     }
 
-    /// Replays all steps of a run, and returns the answer if a property is violated at its end.
+    /// Replays a run, and returns the answer if a property is violated right before its last step or after it.
     fn violated(&self, logged: usize, run: &Run) -> Result<Option<Conformance>, Impossible> {
         let program = self.with_inputs(run);
-        let budget = self.budget.after_interrupt();
-        let mut simulation = Simulation::new(&program, &budget);
-        let mut last = StepRecord::default();
-        for taken in run.all() {
-            last = self.take(taken, &mut simulation)?;
+        let mut simulation = Simulation::new(&program, &self.budget.after_interrupt());
+        for taken in &run.steps {
+            self.take(taken, &mut simulation)?;
         }
-        // The inputs of the log count as arrivals, so the idle steps of the snapshot are those of the program without them.
-        let mut observer = Simulation::new(&self.program, &budget);
-        observer.rewind(simulation.moment());
-        let is_observed = program.nevers().any(|relation| program.relation(relation).observer);
-        let snapshot = if is_observed { observer.whole_snapshot(false).map_err(Impossible::Observe)? } else { None };
-        let mut facts = snapshot.unwrap_or_default();
-        facts.retain(|fact| program.relation(fact.relation).observer);
-        facts.extend(last.derived.iter().map(|fact| semantics::snapshot::located(&program, last.node, fact)));
-        let of = |property: &Property| Vec::from_iter(eval::naive::of_relation(&facts, property.relation));
-        let mut nevers = program.properties.iter().filter(|property| property.kind == PropertyKind::Never);
-        let Some(&property) = nevers.find(|property| !of(property).is_empty()) else { return Ok(None) };
-        let facts = of(&property).into_iter().map(|fact| program.show_global_fact(fact)).collect();
-        let run = self.explanation(&program, run.all(), run.all().count());
+        let mut steps = run.steps.len();
+        let mut found = violated_invariant(&mut simulation, &StepRecord::default())?;
+        if let (None, Some(last)) = (&found, &run.last) {
+            let record = self.take(last, &mut simulation)?;
+            found = violated_invariant(&mut simulation, &record)?;
+            steps += 1;
+        }
+        let Some((property, facts)) = found else { return Ok(None) };
+        let run = self.explanation(&program, run.all().take(steps), steps);
         Ok(Some(Conformance::Violated { logged, violation: Violation { property, facts, run } }))
     }
 
@@ -353,6 +365,7 @@ impl Case<'_> {
                 span: Span::new(FileId(0), 0, 0),
             }));
         }
+        program.facts.extend(self.initial.iter().filter(|given| steps[given.node.0 as usize] == 0).cloned());
         program.facts.sort();
         program
     }

@@ -202,11 +202,7 @@ impl Simulation<'_> {
     pub fn whole_snapshot(&mut self, running_only: bool) -> Result<Option<BTreeSet<Fact>>, EvalError> {
         let mut shown = Vec::new();
         for node in self.program.node_ids() {
-            match self.shown(node) {
-                Err(stop @ EvalError::Stopped(_)) => return Err(stop),
-                // Some run takes the idle step that fails, and the error belongs to that run.
-                facts => shown.push(facts.ok()),
-            }
+            shown.push(snapshot::defined(self.shown(node))?);
         }
         let latest = shown.iter().map(Option::as_deref).collect();
         let crashed = self.nodes.iter().map(|state| state.crashed).collect();
