@@ -149,12 +149,15 @@ pub fn conform(
         let is_event = |fact: &Fact| program.relations[fact.relation.0 as usize].kind == Kind::Event;
         (initial, program.facts) = program.facts.iter().cloned().partition(|given| is_event(&given.fact));
         let first = |node| log.iter().find(|step| step.node == node);
-        initial.retain(|given| given.when == When::Step(1) && first(given.node).is_some_and(|step| step.input.contains(&given.fact)));
+        initial.retain(|given| {
+            given.when == When::Step(1) && first(given.node).is_some_and(|step| step.input.contains(&given.fact))
+        });
         for rule in &mut program.environment.inputs {
             rule.limit = None;
         }
     }
-    let mut case = Case { program, initial, log, options, budget, figures: SearchStatistics::default(), is_explained: false };
+    let mut case =
+        Case { program, initial, log, options, budget, figures: SearchStatistics::default(), is_explained: false };
     let mut result = case.search_with_caps(update)?;
     let is_accepted = matches!(result, Conformance::Accepted(_));
     if is_accepted && let Some(at_start) = case.violated(0, &Run::default()).transpose() {
@@ -187,7 +190,10 @@ pub fn violation_in_order(
 }
 
 /// Returns the first invariant that the current snapshot or the step `last` violates, with its facts.
-fn violated_invariant(simulation: &mut Simulation<'_>, last: &StepRecord) -> Result<Option<(Property, Vec<String>)>, Impossible> {
+fn violated_invariant(
+    simulation: &mut Simulation<'_>,
+    last: &StepRecord,
+) -> Result<Option<(Property, Vec<String>)>, Impossible> {
     let program = simulation.program();
     let is_observed = program.nevers().any(|relation| program.relation(relation).observer);
     let snapshot = if is_observed { simulation.whole_snapshot(false).map_err(Impossible::Observe)? } else { None };
@@ -195,7 +201,9 @@ fn violated_invariant(simulation: &mut Simulation<'_>, last: &StepRecord) -> Res
     facts.retain(|fact| program.relation(fact.relation).observer);
     facts.extend(last.derived.iter().map(|fact| semantics::snapshot::located(program, last.node, fact)));
     let nevers = program.properties.iter().filter(|property| property.kind == PropertyKind::Never);
-    let shown = |relation| Vec::from_iter(eval::naive::of_relation(&facts, relation).map(|fact| program.show_global_fact(fact)));
+    let shown = |relation| {
+        Vec::from_iter(eval::naive::of_relation(&facts, relation).map(|fact| program.show_global_fact(fact)))
+    };
     Ok(nevers.map(|&property| (property, shown(property.relation))).find(|(_, facts)| !facts.is_empty()))
 }
 

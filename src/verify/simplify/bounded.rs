@@ -144,7 +144,9 @@ pub(super) fn add_never(program: &mut Program, name: &str, observer: bool, span:
 /// Unless the bound holds, only runs that replay in `program` count.
 fn carry_over(program: &Program, mut found: Knowledge) -> (Knowledge, bool) {
     // A snapshot anticipates a step, so an observer can fail on it before any step exceeds the bound.
-    found.cut.take_if(|cut| matches!(cut, StopReason::RuntimeError { schedule, .. } if failing_step(program, schedule).is_none()));
+    found.cut.take_if(
+        |cut| matches!(cut, StopReason::RuntimeError { schedule, .. } if failing_step(program, schedule).is_none()),
+    );
     let is_exceeded = match found.properties.pop() {
         Some(Status::Holds(_)) => return (found, false),
         Some(Status::Open) => found.cut.is_none(),

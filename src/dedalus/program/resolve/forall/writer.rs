@@ -119,7 +119,8 @@ impl<'p> Writer<'p> {
         Visitor(|part| names.see(&part)).rule(rule);
         let fresh = TermKind::Variable(names.fresh("Node"));
         // In `up(), notin vote(#N, N)`, the atom without a location binds N.
-        let binds_node = matches!(places[..], [TermKind::Variable(_)]) && positive(&rule.body).any(|atom| self.is_implicit(atom));
+        let binds_node =
+            matches!(places[..], [TermKind::Variable(_)]) && positive(&rule.body).any(|atom| self.is_implicit(atom));
         let is_outer = |literal: &Literal| if observes && !binds_node { binds(&literal) } else { !is_forall(literal) };
         if places == [TermKind::Anonymous] {
             let mut outer = rule.body.iter_mut().filter(|literal| is_outer(literal)).flat_map(Literal::atoms_mut);
