@@ -113,17 +113,7 @@ macro_rules! traversal {
                         | Declaration::Premise(Premise::Nodes(nodes)) => self.each(nodes, Self::term),
                         Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body) => self.literals(body),
                         Declaration::Premise(Premise::Ring(relation)) => self.relation(relation),
-                        Declaration::Roles(members) => {
-                            for member in members {
-                                match member {
-                                    Member::Node(node) => self.term(node),
-                                    Member::Role(name, size) => {
-                                        self.relation(name);
-                                        self.term(size);
-                                    }
-                                }
-                            }
-                        }
+                        Declaration::Roles(members) => self.each(members, Self::member),
                         Declaration::Drift(steps) => self.term(steps),
                         Declaration::Timely(span) => self.span(span),
                         Declaration::Assume(assumptions) => {
@@ -187,6 +177,16 @@ macro_rules! traversal {
                             }
                         }
                         Declaration::Clause(clause) => self.clause(clause),
+                    }
+                }
+
+                fn member(&mut self, member: &'a $($mutable)? Member) {
+                    match member {
+                        Member::Node(node) => self.term(node),
+                        Member::Role(name, size) => {
+                            self.relation(name);
+                            self.term(size);
+                        }
                     }
                 }
 

@@ -12,7 +12,7 @@ use crate::syntax::token::TokenKind;
 
 const ITEM: &str = "an include, a declaration, a fact or a rule";
 /// The words that start an item other than a fact or a rule.
-pub const DECLARATIONS: [&str; 33] = [
+pub const DECLARATIONS: [&str; 34] = [
     "include",
     "nodes",
     "output",
