@@ -458,9 +458,10 @@ impl<'s> Run<'s> {
             "clocks-grow",
             "cuts-are-past",
             "cuts-are-latest",
-            "cuts-have-successors",
-            "events-have-a-step",
         ];
+        let of_predicates: Vec<Axiom> = cone.iter().flat_map(|&predicate| self.of_predicate(predicate)).collect();
+        let reads_snapshot = !self.observed.borrow().is_empty();
+        laws.extend(["cuts-have-successors", "events-have-a-step"].iter().filter(|_| reads_snapshot));
         let has_history =
             cone.iter().any(|&at| rules.predicates[at].time == Time::Global && rules.predicates[at].is_kept);
         laws.extend(["steps-take-turns", "steps-follow-moments"].iter().filter(|_| has_history));
@@ -471,8 +472,10 @@ impl<'s> Run<'s> {
         let mut axioms =
             self.schemas(&laws, &About { run: self, predicate: rules.node, cancellation: 0, sets: None }, "");
         axioms.extend((0..rules.assumptions.len()).flat_map(|number| self.of_assumption(number, cone)));
-        axioms.extend(cone.iter().flat_map(|&predicate| self.of_predicate(predicate)));
-        axioms.extend(self.of_snapshot(cone));
+        axioms.extend(of_predicates);
+        if reads_snapshot {
+            axioms.extend(self.of_snapshot(cone));
+        }
         for predicate in self.remembered.take() {
             let (own, about) =
                 (&rules.predicates[predicate], About { run: self, predicate, cancellation: 0, sets: None });
