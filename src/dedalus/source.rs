@@ -53,7 +53,7 @@ pub struct SourceFile {
 }
 
 /// The size of a block, in bytes. Only within a block are characters counted one by one.
-const BLOCK: usize = 1024;
+const BLOCK: usize = 64;
 
 impl SourceFile {
     fn new(name: String, text: String) -> Self {

@@ -71,11 +71,12 @@ struct Server<W> {
 
 /// Serves a client until it ends the session. Returns whether it did so as the protocol demands.
 ///
-/// `worker` analyzes the programs. Its command also runs checks.
+/// `worker` analyzes the programs. Its command also runs checks. The streams are trait objects, because a generic server would
+/// be compiled in the crate of the command line, which releases do not optimize.
 ///
 /// # Errors
 /// Returns an error if writing to the client fails.
-pub fn serve(input: impl BufRead + Send + 'static, mut output: impl Write, worker: Worker) -> std::io::Result<bool> {
+pub fn serve(input: Box<dyn BufRead + Send>, mut output: &mut dyn Write, worker: Worker) -> std::io::Result<bool> {
     let (events, received) = channel();
     let sender = events.clone();
     thread::spawn(move || read(input, &sender));

@@ -92,7 +92,7 @@ impl Worker {
 ///
 /// # Errors
 /// Returns an error if `input` is not a request.
-pub fn answer(input: impl io::Read) -> io::Result<String> {
+pub fn answer(input: &mut dyn io::Read) -> io::Result<String> {
     let request: Request = serde_json::from_str(&io::read_to_string(input)?)?;
     Ok(serde_json::to_string(&summary(&request))?)
 }

@@ -34,14 +34,15 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
         return Exit::Wrong;
     }
     if analyze {
-        return worker::answer(std::io::stdin()).map_or(Exit::Wrong, |text| session.print_exactly(&text, Exit::Yes));
+        return worker::answer(&mut std::io::stdin())
+            .map_or(Exit::Wrong, |text| session.print_exactly(&text, Exit::Yes));
     }
     if std::io::stdin().is_terminal() {
         session.print_aside("Editors start this command. It reads messages of the Language Server Protocol.\n");
     }
     let served = std::env::current_exe().and_then(|executable| {
         let worker = Worker { executable, timeout, max_memory };
-        editor::server::serve(BufReader::new(std::io::stdin()), std::io::stdout(), worker)
+        editor::server::serve(Box::new(BufReader::new(std::io::stdin())), &mut std::io::stdout(), worker)
     });
     match served {
         Ok(true) => Exit::Yes,
