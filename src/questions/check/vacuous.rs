@@ -318,6 +318,9 @@ fn alone(program: &Program, rule: &Rule, atom: &Atom) -> Rule {
     if is_observed && !relation.observer && relation.lattice.is_none() {
         body.location = Some(atom.terms.remove(0));
         body.head.relation = atom.relation;
+    } else if is_observed {
+        // A history rule has the node of its step as its location, but no node evaluates this body.
+        body.location = None;
     }
     Rule { positive: vec![atom], can_err: false, ..body }
 }
