@@ -98,9 +98,14 @@ pub fn read(
     let mut outputs: Vec<RelationId> = if outputs_declared {
         outputs.into_iter().map(|(id, _)| id).collect()
     } else {
-        let by_default =
-            |r: &Relation| r.kind == Kind::Idb && !r.observer && !r.builtin && !helpers.contains(r.name.as_str());
-        (0u32..).zip(relations).filter(|(_, r)| by_default(r)).map(|(i, _)| RelationId(i)).collect()
+        let by_default = |&id: &RelationId| {
+            let relation = &relations[id.0 as usize];
+            relation.kind == Kind::Idb
+                && !relation.observer
+                && !relation.builtin
+                && !helpers.contains(drafts.entry(id).name)
+        };
+        (0..relations.len() as u32).map(RelationId).filter(by_default).collect()
     };
     let mut seen = FxHashSet::default();
     outputs.retain(|id| seen.insert(*id));
