@@ -139,6 +139,8 @@ impl<'h, 'a> Helpers<'h, 'a> {
         let spans_nodes = |(draft, place): (&Draft<'a>, &BodyLocation<'a>)| {
             let negated = place.own_literal.filter(|&at| matches!(draft.body[at], Literal::Negative(_)));
             let is_about_all = |at| match place.own {
+                // An atom without `#` is at the same node, and so binds the variable.
+                Place::Variable(_) if draft.atoms().any(|atom| matches!(atom.place, Place::Unwritten)) => false,
                 Place::Variable(name) => Occurrences::read(draft, place, true).existential(name, at),
                 own => matches!(own, Place::Anonymous),
             };
