@@ -7,8 +7,8 @@ use dedalus::program::{Order, Program};
 use engine::reduce::{Condition, Mutation};
 use rayon::prelude::*;
 
-/// The conditions of the reduction (`engine::reduce::once`). Each has the seed of a program whose answer is wrong
-/// without it.
+/// The conditions of the reduction (`engine::reduce::once`). Each has the seed at which the search starts for a program
+/// whose answer is wrong without it.
 const NEEDED: [(Condition, u64); 10] = [
     (Condition::Single, 1196),
     (Condition::Down, 9),
@@ -76,15 +76,18 @@ fn reductions_keep_every_answer_of_retry_loops() {
 
 #[test]
 fn each_condition_is_needed() {
-    for (condition, seed) in NEEDED {
-        let mut program = library::program(&retries::program(seed)).expect("a valid program");
-        if condition == Condition::Network {
-            restrict(&mut program, seed);
-        }
-        reductions::reductions_change_nothing_in(&program, &mut Tally::default())
-            .unwrap_or_else(|error| panic!("seed {seed}: {error}"));
-        let is_caught = reductions::is_caught_in(&program, Mutation::Repeated(condition));
-        assert!(is_caught, "{condition:?} is not caught with seed {seed}. Try others, if the generator changed.");
+    for (condition, first) in NEEDED {
+        let reveals = |seed| {
+            let Ok(mut program) = library::program(&retries::program(seed)) else { return false };
+            if condition == Condition::Network {
+                restrict(&mut program, seed);
+            }
+            reductions::reductions_change_nothing_in(&program, &mut Tally::default())
+                .unwrap_or_else(|error| panic!("seed {seed}: {error}"));
+            reductions::is_caught_in(&program, Mutation::Repeated(condition))
+        };
+        // Every fourth seed gets the same restriction.
+        assert!((first..).step_by(4).take(100).any(reveals), "no program from seed {first} on needs {condition:?}");
     }
 }
 
