@@ -20,7 +20,7 @@ const HEAD: &str = r#"
     include "watershed/monotonic-reads";
     const initial_value = 0;
     nodes c0, c1, judge;
-    ends(#judge)@1;
+    ends(#judge)@2;
     never found;
     found(not_linearizable, K) :- not_linearizable(K), ends(#judge);
     found(misses_own_write, K) :- misses_own_write(K), ends(#judge);
@@ -125,7 +125,8 @@ fn ready_made_properties_are_their_definitions() {
                 expected.insert(format!("found({relation}, {key})"));
             }
         }
-        let steps: Vec<String> = schedule.iter().map(|client| format!("c{client}")).chain(["judge".into()]).collect();
+        let steps: Vec<String> =
+            schedule.iter().map(|client| format!("c{client}")).chain(["judge ; judge".into()]).collect();
         let arguments = ["replay", "-", "--format", "json", "--schedule", &steps.join(" ; ")];
         let answer = with_input(&arguments, &program).json();
         let violations = strings(&answer["runs"][0]["violations"]).into_iter();

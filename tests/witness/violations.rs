@@ -56,8 +56,10 @@ fn a_fair_run_violates_what_must_hold_finally() {
     let missing = check_violation(&p, &run, done, &budget()).unwrap();
     assert_eq!((missing.facts.len(), missing.stem, missing.at), (0, 2, 2));
     let seen = check_violation(&p, &run, twice, &budget()).unwrap();
-    // Only the snapshots of the second pass contain this fact from the start.
-    assert_eq!((seen.facts, seen.stem, seen.at), (vec!["twice(#b)".to_string()], 4, 4));
+    assert_eq!((seen.facts, seen.stem, seen.at), (vec!["twice(#b)".to_string()], 2, 2));
+    // The first pass starts while the snapshot still shows `done`, so the violation belongs to the second.
+    let late = check_violation(&p, &schedule(&p, "a ; b{m(#b)} ; b{n(#b)} loop: a ; b"), done, &budget()).unwrap();
+    assert_eq!((late.facts.len(), late.stem, late.at), (0, 5, 5));
     let finite = check_violation(&p, &schedule(&p, "a ; b{m(#b)}"), done, &budget()).unwrap_err();
     assert_eq!(finite, ClaimError::Lasso(LassoError::NoLoop));
     let unfair = check_violation(&p, &schedule(&p, "a loop: a ; b"), done, &budget()).unwrap_err();
