@@ -46,6 +46,8 @@ impl Code {
             COUNTS_ITSELF,
             HELPER_STAYS_LOCAL,
             HISTORY_IS_LATE,
+            NEGATED_EVERYWHERE,
+            INPUT_NEEDS_ARRIVAL,
             OBSERVED_OUTPUT,
             NO_ZERO,
             NOTHING_LEAVES,

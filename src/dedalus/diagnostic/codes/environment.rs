@@ -61,6 +61,16 @@ table! {
          causes the fact, or ask the question in a history rule.\n\n\
          unsure: history h; never bad; go(#a)@1; up()@next :- go(); h(N) :- up(#N); bad() :- up(#N), notin h(N);\n\
          sure:   history h; never bad; go(#a)@1; up()@next :- go(); h(N) :- go(#N); bad() :- up(#N), notin h(N);";
+    INPUT_NEEDS_ARRIVAL = "W2119", "a `may` or `must` rule that reads a message",
+        "The body of such a rule is evaluated in a step that receives nothing, so it never sees a message, a timer or another\n\
+         input. To make a choice in response to a message, store the message and choose in a later step.\n\n\
+         unsure: go(#a)@1; m(#b)@async :- go(); must pick() :- m();\n\
+         sure:   go(#a)@1; m(#b)@async :- go(); got()@next :- m(); keep got; must pick() :- got();";
+    NEGATED_EVERYWHERE = "W2129", "a negated atom whose node nothing binds",
+        "A variable that occurs in one negated atom only stands for any value. In the rule of a property, `notin up(#N)`\n\
+         therefore says that no node is up, and not that some node is down.\n\n\
+         unsure: nodes a, b; up(#a); never down; down() :- notin up(#N);\n\
+         sure:   nodes a, b; up(#a); never down; down() :- node(N), notin up(#N);";
     LIMIT_ENDS_RUN = "W2130", "a limit that may end a livelock",
         "A comparison limits a counter, such as a ballot number, and some run reaches this limit. A livelock in which the\n\
          counter grows ends there, so `finally` can hold although the real system goes on forever. If the limit belongs\n\

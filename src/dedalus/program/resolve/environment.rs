@@ -170,3 +170,32 @@ pub fn unlimited_inputs(program: &Program) -> impl Iterator<Item = Diagnostic> {
             .help("or declare a property such as `never r;`, and no `output`")
     })
 }
+
+/// Warns about each `may` or `must` rule that needs a relation which is empty in every idle step.
+pub fn impossible_inputs(program: &Program) -> Vec<Diagnostic> {
+    if program.environment.inputs.is_empty() {
+        return Vec::new();
+    }
+    let mut needs_arrival = program.environment.events.clone();
+    needs_arrival.retain(|&event| !program.relation(event).is_edb());
+    for (given, _) in program.given_in_any_instance() {
+        needs_arrival.remove(&given);
+    }
+    while let Some(idle) = program.rules.iter().find(|rule| {
+        rule.kind == RuleKind::Deductive
+            && needs_arrival.contains(&rule.head.relation)
+            && !rule.positive.iter().any(|atom| needs_arrival.contains(&atom.relation))
+    }) {
+        needs_arrival.remove(&idle.head.relation);
+    }
+    let warning = |rule: &Rule| {
+        program.input_rule(rule.head.relation)?;
+        let atom = rule.positive.iter().find(|atom| needs_arrival.contains(&atom.relation))?;
+        let [input, read] = [rule.head.relation, atom.relation].map(|id| &program.relation(id).name);
+        let message = format!("`{input}` can never happen, because `{read}` holds only when something arrives");
+        let finding =
+            Diagnostic::at(codes::INPUT_NEEDS_ARRIVAL, atom.span, message, "false in a step that receives nothing");
+        Some(finding.help("store what arrives with `@next`, and read the stored fact here"))
+    };
+    program.rules.iter().filter_map(warning).collect()
+}

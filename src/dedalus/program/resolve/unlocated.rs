@@ -5,6 +5,7 @@
 
 use super::location::{BodyLocation, same, show};
 use super::observers::{Role, Roles};
+use super::occurrences::Occurrences;
 use super::relations::{Draft, Drafts, Literal, Located, Place};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::environment::{Environment, NOWHERE};
@@ -53,8 +54,23 @@ pub fn assign<'a>(
         }
         rules.remove_locations(draft, diagnostics);
         draft.sound &= diagnostics.len() == errors;
+        if is_hash && *role == Role::Observer {
+            diagnostics.extend(negated_everywhere(draft, place));
+        }
     }
     environment.anywhere = anywhere;
+}
+
+/// Warns about a body like `notin up(#N)`, which looks as if it were about some node, but is about all of them.
+fn negated_everywhere<'a>(draft: &Draft<'a>, place: &BodyLocation<'a>) -> Option<Diagnostic> {
+    let Place::Variable(name) = place.own else { return None };
+    let at = place.own_literal.filter(|&at| matches!(draft.body[at], Literal::Negative(_)))?;
+    let is_misleading = place.across.is_none() && !name.starts_with('_');
+    (is_misleading && Occurrences::read(draft, place, true).existential(name, at)).then(|| {
+        let message = format!("nothing binds `{name}`, so this atom says that no node at all has such a fact");
+        Diagnostic::at(codes::NEGATED_EVERYWHERE, place.own_span, message, "stands for every node")
+            .help(format!("add `node({name})` if you mean that some node lacks it, or else write `#_`"))
+    })
 }
 
 /// Returns the history relations, and the observer relations whose heads have no `#`.
