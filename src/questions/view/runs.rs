@@ -29,7 +29,11 @@ pub fn violations<'a>(case: &Case<'a>) -> Vec<Recorded<'a>> {
 pub fn violation<'a>(program: &Program, found: &'a ReplayedViolation) -> Recorded<'a> {
     let Violation { records, stem, facts, .. } = &found.violation;
     let is_eventual = found.property.kind.is_eventual();
-    let part = if is_eventual { "run" } else { "last step" };
+    let part = match records.len() {
+        0 => "initial state",
+        _ if is_eventual => "run",
+        _ => "last step",
+    };
     let is_example = found.property.kind == PropertyKind::Reachable;
     let title = format!(
         "The {part} {} `{}`",

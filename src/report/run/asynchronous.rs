@@ -184,7 +184,10 @@ impl View<'_, '_> {
         let mut holds = Vec::new();
         for fact in &records[at].derived {
             let is_new = !self.remains(self.earlier[0], fact);
-            let pictured = is_new && !self.arrives(&records[at], fact) && !program.helpers.contains(&fact.relation);
+            let pictured = is_new
+                && self.remains(Some(&records[at]), fact)
+                && !self.arrives(&records[at], fact)
+                && !program.helpers.contains(&fact.relation);
             if !self.explains(fact) || !pictured && self.reasons.is_none() {
                 continue;
             }

@@ -21,6 +21,9 @@ use semantics::eval::naive::Naive;
 use semantics::eval::{EvalError, LocalStep};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The label for a `maybe` fact that the body of another fact reads.
+const UNKNOWN: &str = "unknown here";
+
 /// The maximum number of facts that one item gives, at all nodes together.
 const MAX_FACTS: usize = 100_000;
 
@@ -154,6 +157,11 @@ impl Context<'_> {
             let message = format!("the body of a fact reads `{name}`, which is not static");
             let finding = Diagnostic::at(codes::NOT_STATIC, atom.span, message, "expected a static relation");
             let finding = reason.into_iter().fold(finding, |finding, &(at, why)| finding.with(at, why));
+            if reason.is_some_and(|(_, why)| *why == UNKNOWN) {
+                return Some(
+                    finding.help("a `maybe` fact differs between runs: remove `@1` to derive a view of it instead"),
+                );
+            }
             Some(finding.help("read only `node`, roles, and relations that have facts without `@` and no rules"))
         })
     }
@@ -185,9 +193,7 @@ impl Context<'_> {
                 ItemKind::Rule(rule) if item.fact_with_body().is_none() => {
                     (std::slice::from_ref(&rule.head.name), "derived here")
                 }
-                ItemKind::Rule(rule) if rule.head.time.is_none() => {
-                    (std::slice::from_ref(&rule.head.name), "unknown here")
-                }
+                ItemKind::Rule(rule) if rule.head.time.is_none() => (std::slice::from_ref(&rule.head.name), UNKNOWN),
                 ItemKind::Rule(rule) => (std::slice::from_ref(&rule.head.name), "given at one step here"),
                 ItemKind::Fact(fact) if fact.atom.time.is_some() => {
                     (std::slice::from_ref(&fact.atom.name), "given at one step here")
