@@ -131,6 +131,7 @@ pub fn resolve(sources: &SourceMap, trees: &[Ast], options: &Options) -> (Option
     // Lemmas are about the steps that a run has taken, and a crashed node never takes its next one.
     program.environment.events.extend(program.premises.seen.iter().map(|&(helper, _)| helper));
     if !options.synchronous && !any_error(&diagnostics) {
+        diagnostics.extend(environment::impossible_inputs(&program));
         moments::align(&mut program, &mut diagnostics);
     }
     diagnostics.sort_by_key(|d| d.primary.as_ref().map(|label| (label.span.file, label.span.start)));

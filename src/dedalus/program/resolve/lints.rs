@@ -20,7 +20,6 @@ const MAX_FINDINGS: usize = 8;
 
 /// Reports all warnings of this module. The program must have no errors.
 pub fn warnings(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
-    diagnostics.extend(super::environment::impossible_inputs(program));
     if program.first_compound().is_some() {
         diagnostics.extend(orders_sets(program));
     }
