@@ -128,6 +128,17 @@ pub struct Program {
 }
 
 impl Program {
+    /// Adds a generated relation without rules. It gets a new highest stratum, so its rules may negate any other relation.
+    pub fn add_relation(&mut self, relation: Relation) -> RelationId {
+        for (strata, is_own) in [(&mut self.strata, !relation.observer), (&mut self.observer_strata, relation.observer)]
+        {
+            strata.push(strata.iter().max().filter(|_| is_own).map_or(0, |last| last + 1));
+        }
+        self.integers.push(vec![false; relation.arity]);
+        self.relations.push(relation);
+        RelationId(self.relations.len() as u32 - 1)
+    }
+
     /// Returns the relation with this identifier.
     pub fn relation(&self, id: RelationId) -> &Relation {
         &self.relations[id.0 as usize]

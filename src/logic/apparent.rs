@@ -32,13 +32,12 @@
 //! receive no flags here. So the facts in u and d at a step are known before Φ is evaluated.
 
 use crate::formula::{NoFormula, Script, Vocabulary, apply, constants, variables};
-use crate::joining::reads;
 use crate::prover::{Mutation, Prover};
 use crate::terms::Term;
 use analysis::polarity::Granted;
 use analysis::{Flags, Polarity};
 use dedalus::mutation::is_planted;
-use dedalus::program::{Program, RelationId, RuleId, RuleKind, When};
+use dedalus::program::{Program, RelationId, Rule, RuleId, RuleKind, When};
 use std::collections::BTreeSet;
 
 /// Rules that have a flag if they are taken together.
@@ -132,7 +131,7 @@ impl Deductive {
         let mut only: Vec<bool> = program.relations.iter().map(|relation| !relation.is_edb()).collect();
         for rule in &program.rules {
             if rule.kind == RuleKind::Deductive {
-                reads(rule).for_each(|read| readers[read.0 as usize].push(rule.head.relation));
+                rule.reads().for_each(|read| readers[read.0 as usize].push(rule.head.relation));
             } else {
                 only[rule.head.relation.0 as usize] = false;
             }
@@ -186,7 +185,7 @@ impl Group<'_> {
     fn may_hide(&self) -> bool {
         let rules = || self.rules.iter().map(|rule| &self.program.rules[rule.0 as usize]);
         rules().any(|rule| !rule.negative.is_empty() || rule.positive.len() > 1)
-            || rules().flat_map(reads).any(|relation| self.reading(relation) == Reading::Through)
+            || rules().flat_map(Rule::reads).any(|relation| self.reading(relation) == Reading::Through)
     }
 
     /// Returns the script that proves that the derived facts are grow-only (`up`) or shrink-only. Returns `None` if the
@@ -201,11 +200,11 @@ impl Group<'_> {
         // The relations that occur in the formula, directly or through inserted rules.
         let mut seen: BTreeSet<RelationId> = BTreeSet::new();
         let mut open: Vec<RelationId> =
-            self.rules.iter().flat_map(|rule| reads(&program.rules[rule.0 as usize])).collect();
+            self.rules.iter().flat_map(|rule| program.rules[rule.0 as usize].reads()).collect();
         let defining = |relation: RelationId| program.rules.iter().filter(move |r| r.head.relation == relation);
         while let Some(relation) = open.pop() {
             if seen.insert(relation) && self.reading(relation) == Reading::Through {
-                open.extend(defining(relation).flat_map(reads));
+                open.extend(defining(relation).flat_map(Rule::reads));
             }
         }
         let through: Vec<RelationId> =

@@ -67,7 +67,7 @@ pub mod failing;
 mod invariant;
 mod steps;
 
-pub use cell::{Cell, Reach, Role, reads};
+pub use cell::{Cell, Reach, Role};
 pub use failing::{Failing, failing};
 pub use invariant::{Invariant, kept};
 pub use steps::{Fact, Step, Steps};

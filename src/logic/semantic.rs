@@ -14,7 +14,7 @@ use analysis::polarity::Granted;
 use analysis::recurrence::Recurrence;
 use analysis::theorem::Known;
 use analysis::{Analysis, Polarity, Theorem};
-use dedalus::program::{Feature, Program, RelationId};
+use dedalus::program::{Feature, Program, RelationId, Rule};
 use semantics::budget::Budget;
 
 /// Returns whether the proofs cover programs with a feature.
@@ -171,7 +171,7 @@ fn wanted(program: &Program) -> Vec<bool> {
     while let Some(relation) = open.pop() {
         if !std::mem::replace(&mut wanted[relation.0 as usize], true) {
             let rules = program.rules.iter().filter(|rule| rule.head.relation == relation);
-            open.extend(rules.flat_map(joining::reads));
+            open.extend(rules.flat_map(Rule::reads));
         }
     }
     wanted

@@ -15,8 +15,8 @@
 
 use dedalus::lattice::Lattice;
 use dedalus::program::{
-    Atom, Destination, Expr, HeadTerm, Kind, NegatedAtom, NegatedTerm, Program, Relation, RelationId, Rule, RuleId,
-    RuleKind, Term, Value, VariableId,
+    Atom, Destination, Expr, HeadTerm, NegatedAtom, NegatedTerm, Program, Relation, RelationId, Rule, RuleId, RuleKind,
+    Term, Value, VariableId,
 };
 use dedalus::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
@@ -173,17 +173,7 @@ impl<'p> Maker<'p> {
 
     fn relation(&mut self, name: String, arity: usize, lattice: Option<Lattice>) -> RelationId {
         let span = self.program.relations.first().map_or(Span::new(dedalus::source::FileId(0), 0, 0), |r| r.span);
-        let kind = Kind::Idb;
-        self.relations.push(Relation {
-            name,
-            arity,
-            kind,
-            lattice,
-            observer: false,
-            builtin: false,
-            normalised: false,
-            span,
-        });
+        self.relations.push(Relation { lattice, ..Relation::derived(name, arity, span) });
         RelationId(self.relations.len() as u32 - 1)
     }
 

@@ -37,8 +37,7 @@ pub fn broken(program: &Program) -> Option<Diagnostic> {
 /// Fails if this rule fails, or a rule of a static relation that it reads.
 pub fn apply_to_inputs(program: &Program, rule: &Rule) -> Result<BTreeSet<Fact>, EvalError> {
     let is_static = program.static_relations();
-    let mut read = rule.positive.iter().map(|atom| atom.relation).chain(rule.negative.iter().map(|atom| atom.relation));
-    let needs_rules = read.any(|relation| !program.relation(relation).is_edb());
+    let needs_rules = rule.reads().any(|relation| !program.relation(relation).is_edb());
     let rules =
         program.rules.iter().filter(|rule| needs_rules && is_static[rule.head.relation.0 as usize]).cloned().collect();
     let alone = Program { rules, observers: vec![rule.clone()], ..program.clone() };

@@ -236,7 +236,7 @@ impl GoalSearch<'_, '_> {
     /// snapshots. The same nodes have crashed in all states.
     fn is_new(&mut self, cap: u64) -> bool {
         self.simulation.saturate(cap);
-        let (simulation, seen) = (&mut *self.simulation, &mut self.seen);
+        let GoalSearch { simulation, seen, .. } = self;
         let program = simulation.program();
         let live: Vec<_> = program.node_ids().filter(|&node| !simulation.has_crashed(node)).collect();
         let least = live.iter().map(|&node| simulation.steps_taken(node)).min().unwrap_or(0);

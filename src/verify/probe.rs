@@ -15,8 +15,8 @@ use crate::knowledge::{Knowledge, Status, StopReason};
 use crate::simplify::Solver;
 use dedalus::program::environment::NOWHERE;
 use dedalus::program::{
-    Comparator, Condition, Destination, Expr, Head, HeadTerm, Kind, Program, Property, PropertyKind, Relation,
-    RelationId, Rule, RuleKind, Value, VariableId,
+    Comparator, Condition, Destination, Expr, Head, HeadTerm, Program, Property, PropertyKind, Relation, Rule,
+    RuleKind, Value, VariableId,
 };
 use dedalus::schedule::Schedule;
 use engine::reduce::Reductions;
@@ -229,25 +229,13 @@ fn with_probes(program: &Program, rules: &[Rule], shown: &[VariableId]) -> Progr
     if !rules.iter().any(is_observer) {
         (probed.observers, probed.environment.history, probed.environment.crashed) = (Vec::new(), Vec::new(), None);
     }
-    let [stratum, observer_stratum] =
-        [&program.strata, &program.observer_strata].map(|strata| strata.iter().max().map_or(0, |last| last + 1));
     for (index, rule) in rules.iter().enumerate() {
         let terms: Vec<_> =
             shown.get(index).map(|&column| HeadTerm::Expr(Expr::Variable(column))).into_iter().collect();
-        let (relation, observer, span) = (RelationId(probed.relations.len() as u32), is_observer(rule), rule.span);
-        probed.relations.push(Relation {
-            name: format!("probe {}", relation.0),
-            arity: terms.len(),
-            kind: Kind::Idb,
-            lattice: None,
-            observer,
-            builtin: false,
-            normalised: false,
-            span,
-        });
-        probed.strata.push(if observer { 0 } else { stratum });
-        probed.observer_strata.push(if observer { observer_stratum } else { 0 });
-        probed.integers.push(vec![false; terms.len()]);
+        let observer = is_observer(rule);
+        let span = rule.span;
+        let name = format!("probe {}", probed.relations.len());
+        let relation = probed.add_relation(Relation { observer, ..Relation::derived(name, terms.len(), span) });
         probed.properties.push(Property { kind: PropertyKind::Never, relation, span, promise: None });
         let mut head = Head { relation, destination: Destination::Here, terms, span };
         if observer {

@@ -44,6 +44,12 @@ pub struct Relation {
 }
 
 impl Relation {
+    /// Returns a plain relation of each node for generated rules to derive. `arity` does not count the location.
+    pub fn derived(name: String, arity: usize, span: Span) -> Self {
+        let kind = Kind::Idb;
+        Relation { name, arity, kind, lattice: None, observer: false, builtin: false, normalised: false, span }
+    }
+
     /// Returns whether this is an EDB relation.
     pub fn is_edb(&self) -> bool {
         self.kind != Kind::Idb

@@ -151,16 +151,12 @@ fn checked(
 ) -> Program {
     let definitions = Definitions::of(trees);
     let given = options.nodes.as_ref().and_then(|names| network::read_names(names, &definitions, diagnostics));
-    let more = options.symbols.iter().map(String::as_str);
     let helpers = trees.iter().flat_map(|tree| &tree.helpers).map(String::as_str).collect();
-    let constants = Constants::collect(trees, given.iter().flatten().filter_map(TermKind::symbol).chain(more));
+    let constants = constants(trees, given.as_deref(), options);
     let mut own = UserTypes::collect(trees, &constants, diagnostics);
     let mut drafts = Drafts::collect(trees, &constants, &mut own, diagnostics);
     let suggestions = &mut Suggestions::default();
-    for entry in &mut drafts.relations {
-        entry.static_fact |= options.lasting.iter().any(|name| name == entry.name);
-    }
-    declarations::events(&mut drafts, suggestions, diagnostics);
+    declarations::events(&mut drafts, &options.lasting, suggestions, diagnostics);
     let mut environment = environment::read(&drafts, of_rules, suggestions, diagnostics);
     let (places, roles) = place_rules(&mut drafts, &mut environment, &constants, options, diagnostics);
     let context = body::Context { constants: &constants, functions: &own.functions, spelling: drafts.spelling };
@@ -225,6 +221,12 @@ fn checked(
     premises::read(&mut program, &drafts, (generated, &definitions.roles), &constants, diagnostics);
     check_whole(&program, &drafts, options, diagnostics);
     program
+}
+
+/// Numbers the symbols of the program, of the nodes that an option gives, and of [`Options::symbols`].
+fn constants<'a>(trees: &'a [Ast], nodes: Option<&'a [TermKind]>, options: &'a Options) -> Constants<'a> {
+    let of_nodes = nodes.into_iter().flatten().filter_map(TermKind::symbol);
+    Constants::collect(trees, of_nodes.chain(options.symbols.iter().map(String::as_str)))
 }
 
 /// Finds out where the body of each rule is evaluated, and whether a node or an observer does that.

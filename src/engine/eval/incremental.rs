@@ -138,8 +138,7 @@ impl<'p> Incremental<'p> {
         let mut readers = vec![Vec::new(); program.relations.len()];
         for (id, rule) in Self::own(rules, which) {
             let head = rule.head.relation.0 as usize;
-            let positive = rule.positive.iter().map(|atom| atom.relation);
-            let read: BTreeSet<_> = positive.chain(rule.negative.iter().map(|atom| atom.relation)).insert_all();
+            let read: BTreeSet<_> = rule.reads().insert_all();
             for relation in read {
                 readers[relation.0 as usize].push(id);
                 let is_on_cycle = components[relation.0 as usize].0 == components[head].0;

@@ -66,7 +66,7 @@ impl Cell {
         }
         while let Some(relation) = open.pop() {
             for &rule in &rules_of[relation.0 as usize] {
-                for read in reads(&program.rules[rule]) {
+                for read in program.rules[rule].reads() {
                     let role = &mut roles[read.0 as usize];
                     if *role != Role::Outside {
                         continue;
@@ -145,7 +145,7 @@ impl Cell {
         let mut edges: Vec<(RelationId, RelationId)> = Vec::new();
         for (_, rule) in self.rules(program).filter(|(_, rule)| rule.kind == RuleKind::Deductive) {
             edges.extend(
-                reads(rule).filter(|read| self.role(*read) == Role::Own).map(|read| (read, rule.head.relation)),
+                rule.reads().filter(|read| self.role(*read) == Role::Own).map(|read| (read, rule.head.relation)),
             );
         }
         // Repeatedly remove relations that depend on no remaining relation. The rest contains a cycle or depends on
@@ -160,9 +160,4 @@ impl Cell {
             left = fed;
         }
     }
-}
-
-/// Returns the relations in the body of a rule, with repetitions.
-pub fn reads(rule: &Rule) -> impl Iterator<Item = RelationId> {
-    rule.positive.iter().map(|atom| atom.relation).chain(rule.negative.iter().map(|atom| atom.relation))
 }

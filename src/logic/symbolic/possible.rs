@@ -111,9 +111,7 @@ pub fn relevant(program: &Program) -> Vec<bool> {
     loop {
         let before = relevant.clone();
         for rule in rules().filter(|rule| before[rule.head.relation.0 as usize]) {
-            let read =
-                rule.positive.iter().map(|atom| atom.relation).chain(rule.negative.iter().map(|atom| atom.relation));
-            read.for_each(|relation| relevant[relation.0 as usize] = true);
+            rule.reads().for_each(|relation| relevant[relation.0 as usize] = true);
         }
         for rule in &program.environment.cancellations {
             relevant[rule.helper.0 as usize] |= relevant[rule.timer.0 as usize];

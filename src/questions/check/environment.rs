@@ -52,9 +52,7 @@ fn racing_input(program: &Program, input: &InputRule) -> Option<Diagnostic> {
                     "runs with different inputs are not compared; test the condition in the rule that reads the input",
                 ));
             }
-            let read =
-                rule.positive.iter().map(|atom| atom.relation).chain(rule.negative.iter().map(|atom| atom.relation));
-            open.extend(read.filter(|&relation| seen.insert(relation)));
+            open.extend(rule.reads().filter(|&relation| seen.insert(relation)));
         }
     }
     None

@@ -49,7 +49,8 @@ pub fn explained<'a>(program: &Program, answer: &'a Answer, in_full: bool, budge
     for violation in answer.property_runs() {
         let relation = violation.property.relation;
         let Violation { records, stem, at, .. } = &violation.violation;
-        let (mut records, steps) = (Cow::from(records.get(..=*at).unwrap_or_default()), records.len());
+        let steps = records.len();
+        let mut records = Cow::from(records.get(..=*at).unwrap_or_default());
         if violation.property.kind.is_eventual() {
             let mut longer = with_second_round(&violation.violation.records, *stem);
             longer.truncate(steps + at - stem + 1);

@@ -147,7 +147,7 @@ pub fn conform(
     let mut initial = Vec::new();
     if options.has_inputs {
         let is_event = |fact: &Fact| program.relations[fact.relation.0 as usize].kind == Kind::Event;
-        (initial, program.facts) = program.facts.iter().cloned().partition(|given| is_event(&given.fact));
+        initial.extend(program.facts.extract_if(.., |given| is_event(&given.fact)));
         let first = |node| log.iter().find(|step| step.node == node);
         initial.retain(|given| {
             given.when == When::Step(1) && first(given.node).is_some_and(|step| step.input.contains(&given.fact))

@@ -262,36 +262,27 @@ fn nearest(program: &Program, name: &str, logged: &LoggedStep, attempt: &Attempt
     };
     let mut lines: Vec<Text> = Vec::new();
     let one = |fact: &Fact| program.show_fact(logged.node, fact);
-    lines.extend(attempt.step.as_ref().err().and_then(|why| {
-        match why {
-            Impossible::SeveralMessages => {
-                Some(format!("{who} gets one message at a time (`serial`), but the log has more in this step").into())
-            }
-            Impossible::OutOfOrder { fact, earlier, from } => {
-                let from = program.show_node(*from);
-                Some(
-                    format!("{} cannot arrive before {}, which {from} sent earlier (`fifo`)", one(fact), one(earlier))
-                        .into(),
-                )
-            }
-            Impossible::NotOffered { fact } => Some(
-                format!(
-                    "no `may` or `must` rule allows {} here: its body is false, or a message arrives too",
-                    one(fact)
-                )
-                .into(),
-            ),
-            Impossible::Crashed => Some(format!("{who} has crashed").into()),
-            Impossible::TooFarAhead { drift } => {
-                Some(format!("{who} has to wait for another node (`drift {drift}`)").into())
-            }
-            Impossible::NotInFlight { .. }
-            | Impossible::SeveralSenders { .. }
-            | Impossible::FaultBesideCrash
-            | Impossible::Eval(_)
-            | Impossible::Observe(_) => None,
+    let reason = |why: &Impossible| match why {
+        Impossible::SeveralMessages => {
+            Some(format!("{who} gets one message at a time (`serial`), but the log has more in this step"))
         }
-    }));
+        Impossible::OutOfOrder { fact, earlier, from } => {
+            let from = program.show_node(*from);
+            Some(format!("{} cannot arrive before {}, which {from} sent earlier (`fifo`)", one(fact), one(earlier)))
+        }
+        Impossible::NotOffered { fact } => {
+            let input = one(fact);
+            Some(format!("no `may` or `must` rule allows {input} here: its body is false, or a message arrives too"))
+        }
+        Impossible::Crashed => Some(format!("{who} has crashed")),
+        Impossible::TooFarAhead { drift } => Some(format!("{who} has to wait for another node (`drift {drift}`)")),
+        Impossible::NotInFlight { .. }
+        | Impossible::SeveralSenders { .. }
+        | Impossible::FaultBesideCrash
+        | Impossible::Eval(_)
+        | Impossible::Observe(_) => None,
+    };
+    lines.extend(attempt.step.as_ref().err().and_then(reason).map(Text::from));
     if !attempt.absent.is_empty() {
         let lack = if attempt.absent.is_disjoint(&attempt.in_flight) { "not" } else { "too few copies" };
         lines.push(Text::from(format!("{lack} in flight to {who}: ")).and(facts(&mut attempt.absent.iter())));

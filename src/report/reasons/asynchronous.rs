@@ -36,15 +36,7 @@ pub fn sentence(
         let is_shown = at < picture.steps.min(MAX_STEPS);
         if is_shown { Text(vec![Piece::Link(name, Target::Step(picture.run, at))]) } else { name.into() }
     };
-    let when = |when: Moments| match when {
-        Moments::Step(at) if records[at].is_anticipated => {
-            let latest = records[..at].iter().rposition(|record| record.node == records[at].node);
-            latest.map_or(" in the initial state".into(), |latest| Text::from(" after ").and(step(latest)))
-        }
-        Moments::Snapshot if records.iter().all(|record| record.is_anticipated) => " in the initial state".into(),
-        Moments::Step(at) => Text::from(" in ").and(step(at)),
-        Moments::Snapshot => " after the last step".into(),
-    };
+    let when = |at| moment(records, at, step);
     let rule = |span| Text::from("rule ").and(Text::place(sources, span));
     let pattern = |pattern| show_pattern(program, pattern).unwrap_or_default();
     match &reason.claim {
@@ -107,6 +99,19 @@ pub fn sentence(
         Claim::Condition(span) => {
             Text::linked(format!("`{}`", sources.text(*span)), sources, *span).and(" does not hold")
         }
+    }
+}
+
+/// Returns the words that say when a claim is true. `step` names a step.
+fn moment(records: &[StepRecord], when: Moments, step: impl Fn(usize) -> Text) -> Text {
+    match when {
+        Moments::Step(at) if records[at].is_anticipated => {
+            let latest = records[..at].iter().rposition(|record| record.node == records[at].node);
+            latest.map_or(" in the initial state".into(), |latest| Text::from(" after ").and(step(latest)))
+        }
+        Moments::Snapshot if records.iter().all(|record| record.is_anticipated) => " in the initial state".into(),
+        Moments::Step(at) => Text::from(" in ").and(step(at)),
+        Moments::Snapshot => " after the last step".into(),
     }
 }
 

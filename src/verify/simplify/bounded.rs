@@ -16,7 +16,7 @@ use analysis::infinite::counters;
 use analysis::recurrence::Recurrence;
 use dedalus::function::Function;
 use dedalus::program::{
-    Comparator, Condition, Destination, Expr, Feature, Head, HeadTerm, Kind, Program, Property, PropertyKind, Relation,
+    Comparator, Condition, Destination, Expr, Feature, Head, HeadTerm, Program, Property, PropertyKind, Relation,
     RelationId, Rule, RuleKind, Value, VariableId,
 };
 use dedalus::source::Span;
@@ -117,21 +117,7 @@ fn bounded(program: &Program, most: i64) -> Program {
 
 /// Adds a relation without columns and rules, and a last property which says that it never holds.
 pub(super) fn add_never(program: &mut Program, name: &str, observer: bool, span: Span) -> RelationId {
-    let (relation, name) = (RelationId(program.relations.len() as u32), name.to_string());
-    let (arity, kind) = (0, Kind::Idb);
-    program.relations.push(Relation {
-        name,
-        arity,
-        kind,
-        lattice: None,
-        observer,
-        builtin: false,
-        normalised: false,
-        span,
-    });
-    program.strata.push(program.strata.iter().max().map_or(0, |last| last + 1));
-    program.observer_strata.push(0);
-    program.integers.push(Vec::new());
+    let relation = program.add_relation(Relation { observer, ..Relation::derived(name.to_string(), 0, span) });
     // The new property must not end the question about the outcome.
     program.outputs_declared = program.asks_for_outcome();
     program.properties.push(Property { kind: PropertyKind::Never, relation, span, promise: None });

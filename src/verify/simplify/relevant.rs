@@ -64,10 +64,7 @@ pub fn needed_for(program: &Program, wanted: impl Iterator<Item = RelationId>) -
             let cancelling = program.environment.cancellations.iter().filter(|rule| rule.timer == relation);
             open.extend(cancelling.map(|rule| rule.helper));
             let deriving = rules().filter(|rule| rule.head.relation == relation);
-            open.extend(deriving.flat_map(|rule| {
-                let positive = rule.positive.iter().map(|atom| atom.relation);
-                positive.chain(rule.negative.iter().map(|atom| atom.relation)).collect::<Vec<_>>()
-            }));
+            open.extend(deriving.flat_map(Rule::reads));
         }
     }
     let keep = |rules: &[Rule]| {

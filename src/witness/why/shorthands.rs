@@ -7,10 +7,9 @@ use std::collections::BTreeSet;
 /// Returns whether this is the generated rule that gives a table its next rows.
 pub(super) fn is_of_table(program: &Program, rule: &Rule) -> bool {
     let head = rule.head.relation;
-    let mut read = rule.positive.iter().map(|atom| atom.relation).chain(rule.negative.iter().map(|atom| atom.relation));
     rule.kind == RuleKind::Inductive
         && program.keys.iter().any(|key| key.relation == head)
-        && read.all(|relation| relation == head || program.helpers.contains(&relation))
+        && rule.reads().all(|relation| relation == head || program.helpers.contains(&relation))
 }
 
 impl Why {

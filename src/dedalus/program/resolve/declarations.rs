@@ -8,8 +8,16 @@ use crate::source::Span;
 use crate::syntax::ast::{Declaration, Name};
 use rustc_hash::FxHashSet;
 
-/// Records the `event` declarations. They are needed before the kinds of relations are known.
-pub fn events(drafts: &mut Drafts<'_>, suggestions: &mut Suggestions, diagnostics: &mut Vec<Diagnostic>) {
+/// Records the `event` declarations and [`super::Options::lasting`], which are needed before the kinds of relations are known.
+pub fn events(
+    drafts: &mut Drafts<'_>,
+    lasting: &[String],
+    suggestions: &mut Suggestions,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
+    for entry in &mut drafts.relations {
+        entry.static_fact |= lasting.iter().any(|name| name == entry.name);
+    }
     for declaration in std::mem::take(&mut drafts.declarations) {
         if let Declaration::Event(names) = declaration {
             for name in names {
@@ -94,28 +102,25 @@ pub fn read(
     check_not_derived(drafts, relations, diagnostics);
     observed(&mut outputs, relations, "an output", diagnostics);
     observed(&mut choices, relations, "a choice", diagnostics);
-    let declared_outputs = outputs.clone();
-    let mut outputs: Vec<RelationId> = if outputs_declared {
-        outputs.into_iter().map(|(id, _)| id).collect()
-    } else {
-        let by_default = |&id: &RelationId| {
-            let relation = &relations[id.0 as usize];
-            relation.kind == Kind::Idb
-                && !relation.observer
-                && !relation.builtin
-                && !helpers.contains(drafts.entry(id).name)
-        };
-        (0..relations.len() as u32).map(RelationId).filter(by_default).collect()
-    };
-    let mut seen = FxHashSet::default();
-    outputs.retain(|id| seen.insert(*id));
-    seen.clear();
-    let mut choices: Vec<RelationId> = choices.into_iter().map(|(id, _)| id).collect();
-    choices.retain(|id| seen.insert(*id));
     let mut known = FxHashSet::default();
     properties.retain(|property: &Property| known.insert((property.kind, property.relation)));
-    super::derivable::warnings(drafts, &declared_outputs, &properties, diagnostics);
-    Declared { outputs, outputs_declared, choices, properties }
+    super::derivable::warnings(drafts, &outputs, &properties, diagnostics);
+    let is_default = |&id: &RelationId| {
+        let relation = &relations[id.0 as usize];
+        relation.kind == Kind::Idb
+            && !relation.observer
+            && !relation.builtin
+            && !helpers.contains(drafts.entry(id).name)
+    };
+    let defaults = (0..relations.len() as u32).map(RelationId).filter(is_default);
+    let outputs = if outputs_declared { distinct(&outputs) } else { defaults.collect() };
+    Declared { outputs, outputs_declared, choices: distinct(&choices), properties }
+}
+
+/// Returns each declared relation once, in the order of first declaration.
+fn distinct(declared: &[(RelationId, Option<Span>)]) -> Vec<RelationId> {
+    let mut seen = FxHashSet::default();
+    declared.iter().map(|&(id, _)| id).filter(|&id| seen.insert(id)).collect()
 }
 
 /// Reports the events and inputs that rules derive.

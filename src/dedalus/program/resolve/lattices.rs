@@ -39,8 +39,7 @@ pub fn check(
 ) {
     let original = |relation| seen.iter().find(|pair| pair.0 == relation).map_or(relation, |pair| pair.1);
     let concerned = |relation| relations[original(relation).0 as usize].lattice.is_some();
-    let reads = rule.positive.iter().map(|atom| atom.relation).chain(rule.negative.iter().map(|atom| atom.relation));
-    let plain = !reads.chain([rule.head.relation]).any(concerned);
+    let plain = !rule.reads().chain([rule.head.relation]).any(concerned);
     if plain
         && !rule.positive.iter().any(|atom| atom.exact)
         && !rule.exprs().flat_map(Expr::parts).any(|expr| matches!(expr, Expr::Apply(..)))

@@ -10,12 +10,12 @@
 //! odd(X) :- view(#N, X);                                split() :- commit(#N), copy(#N), aborted(#M);
 //! ```
 //!
-//! No rule of a node reads a hidden relation, so they change no run, and all of them fit into one new stratum.
+//! No rule of a node reads a hidden relation, so they change no run.
 
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{
-    Atom, Destination, Expr, Head, HeadTerm, Kind, NegatedTerm, Program, Promise, Relation, RelationId, Rule, RuleKind,
-    Term, VariableId, Visibility, When,
+    Atom, Destination, Expr, Head, HeadTerm, NegatedTerm, Program, Promise, Relation, RelationId, Rule, RuleKind, Term,
+    VariableId, Visibility, When,
 };
 use crate::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,7 +31,6 @@ pub fn align(program: &mut Program, diagnostics: &mut Vec<Diagnostic>) {
     let mut writer = Writer {
         visibility: program.visibility(),
         is_static: program.static_relations(),
-        stratum: program.strata.iter().max().map_or(0, |last| last + 1),
         copies: BTreeMap::new(),
         program,
     };
@@ -105,7 +104,6 @@ struct Writer<'p> {
     program: &'p mut Program,
     visibility: Vec<Visibility>,
     is_static: Vec<bool>,
-    stratum: usize,
     /// The copy for each relation and guard.
     copies: BTreeMap<(RelationId, Option<RelationId>), RelationId>,
 }
@@ -228,23 +226,9 @@ impl Writer<'_> {
 
     fn add_relation(&mut self, arity: usize, original: Option<RelationId>, span: Span) -> RelationId {
         let program = &mut *self.program;
-        let id = RelationId(program.relations.len() as u32);
         let name = format!("view {}", program.environment.hidden.len() + 1);
         let lattice = original.and_then(|original| program.relation(original).lattice.clone());
-        let kind = Kind::Idb;
-        program.relations.push(Relation {
-            name,
-            arity,
-            kind,
-            lattice,
-            observer: false,
-            builtin: false,
-            normalised: false,
-            span,
-        });
-        program.strata.push(self.stratum);
-        program.observer_strata.push(0);
-        program.integers.push(vec![false; arity]);
+        let id = program.add_relation(Relation { lattice, ..Relation::derived(name, arity, span) });
         program.helpers.push(id);
         program.environment.hidden.insert(id, original.unwrap_or(id));
         id

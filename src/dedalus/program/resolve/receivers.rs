@@ -24,13 +24,13 @@ pub fn warnings(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let mut observed = vec![false; program.relations.len()];
     let declared = program.outputs.iter().filter(|_| program.outputs_declared).chain(&program.choices).copied();
     let properties = program.properties.iter().map(|property| property.relation);
-    for relation in declared.chain(properties).chain(program.observers.iter().flat_map(reads)) {
+    for relation in declared.chain(properties).chain(program.observers.iter().flat_map(Rule::reads)) {
         observed[index(relation)] = true;
     }
     let mut readers: Vec<Option<(&Rule, Nodes)>> = vec![None; program.relations.len()];
     for rule in &program.rules {
         let is_kept = |relation: &RelationId| rule.kind == RuleKind::Inductive && rule.head.relation == *relation;
-        for relation in reads(rule).filter(|relation| !is_kept(relation)) {
+        for relation in rule.reads().filter(|relation| !is_kept(relation)) {
             readers[index(relation)].get_or_insert((rule, 0)).1 |= places.fires(rule, Some(relation));
         }
     }
@@ -158,10 +158,6 @@ impl<'p> Places<'p> {
 
 fn node(program: &Program, value: Value) -> Nodes {
     program.node_of(value).map_or(0, |node| 1 << node.0)
-}
-
-fn reads(rule: &Rule) -> impl Iterator<Item = RelationId> {
-    rule.positive.iter().map(|atom| atom.relation).chain(rule.negative.iter().map(|atom| atom.relation))
 }
 
 fn index(relation: RelationId) -> usize {

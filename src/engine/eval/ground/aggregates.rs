@@ -17,7 +17,7 @@
 use super::instances::{Instance, Instances};
 use dedalus::program::rule::{AggregateFunction, Behavior};
 use dedalus::program::{
-    Destination, Expr, Fact, Head, HeadTerm, Kind, NodeId, Program, Relation, RelationId, Rule, RuleKind, Value,
+    Destination, Expr, Fact, Head, HeadTerm, NodeId, Program, Relation, RelationId, Rule, RuleKind, Value,
 };
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
@@ -98,16 +98,7 @@ pub fn without_aggregates(program: &Program) -> Option<(Program, Vec<Aggregated>
         let variables = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
         terms.extend(variables.map(|&variable| HeadTerm::Expr(Expr::Variable(variable))));
         let [parts, hidden] = [terms.len(), 3].map(|arity| {
-            plain.relations.push(Relation {
-                name: String::new(),
-                arity,
-                kind: Kind::Idb,
-                lattice: None,
-                observer: false,
-                builtin: false,
-                normalised: false,
-                span: plain.rules[at].span,
-            });
+            plain.relations.push(Relation::derived(String::new(), arity, plain.rules[at].span));
             plain.strata.push(0);
             RelationId(plain.relations.len() as u32 - 1)
         });

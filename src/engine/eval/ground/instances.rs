@@ -14,8 +14,8 @@ use super::aggregates::{Aggregated, Aggregation, without_aggregates};
 use crate::eval::seminaive::SemiNaive;
 use crate::eval::store::FactId;
 use dedalus::program::{
-    Atom, Condition, Destination, Expr, Fact, Head, HeadTerm, Kind, NegatedAtom, NegatedTerm, NodeId, Program,
-    Relation, RelationId, Rule, RuleKind, Term, Value, VariableId, When,
+    Atom, Condition, Destination, Expr, Fact, Head, HeadTerm, NegatedAtom, NegatedTerm, NodeId, Program, Relation,
+    RelationId, Rule, RuleKind, Term, Value, VariableId, When,
 };
 use search::sorting::{InsertAll, SharedSort};
 use semantics::budget::Budget;
@@ -353,18 +353,7 @@ fn positive_program(program: &Program, drafts: &[Draft], aggregated: &[Aggregate
     let mut relations: Vec<Relation> =
         program.relations.iter().map(|r| Relation { arity: r.arity + 1, builtin: false, ..r.clone() }).collect();
     let span = program.rules.first().map(|rule| rule.span);
-    let relation = |arity| {
-        span.map(|span| Relation {
-            name: String::new(),
-            arity,
-            kind: Kind::Idb,
-            lattice: None,
-            observer: false,
-            builtin: false,
-            normalised: false,
-            span,
-        })
-    };
+    let relation = |arity| span.map(|span| Relation::derived(String::new(), arity, span));
     relations.extend(relation(1));
     let mut arities = vec![0; program.rules.len()];
     for draft in drafts {

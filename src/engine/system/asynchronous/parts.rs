@@ -127,11 +127,7 @@ impl<'p> Asynchronous<'p> {
     pub(crate) fn may_record_later(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
         let program = self.program;
         let is_shared = |relation| program.is_history(relation) || program.environment.crashed == Some(relation);
-        let reads_shared = |rule: &Rule| {
-            let negated = rule.negative.iter().map(|atom| atom.relation);
-            rule.positive.iter().map(|atom| atom.relation).chain(negated).any(is_shared)
-        };
-        if self.histories.is_none() || !program.history_rules().any(reads_shared) {
+        if self.histories.is_none() || !program.history_rules().flat_map(Rule::reads).any(is_shared) {
             return Ok(false);
         }
         let facts = self.moved(state, choice)?.recorded;

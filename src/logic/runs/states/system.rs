@@ -55,18 +55,15 @@ impl System {
         if cone.iter().any(is_beyond) || old.predicates[goal].time == Time::Static {
             return None;
         }
-        let (actor, rules) =
-            (Term::apply("actor", Vec::new(), old.node_sort()), Rules { clauses: Vec::new(), ..old.clone() });
-        let (versions, readable, received, projections, idle, shown) = Default::default();
         let mut system = System {
-            rules,
-            actor,
-            versions,
-            readable,
-            received,
-            projections,
-            idle,
-            shown,
+            rules: Rules { clauses: Vec::new(), ..old.clone() },
+            actor: Term::apply("actor", Vec::new(), old.node_sort()),
+            versions: BTreeMap::new(),
+            readable: BTreeSet::new(),
+            received: BTreeMap::new(),
+            projections: BTreeMap::new(),
+            idle: BTreeMap::new(),
+            shown: BTreeMap::new(),
             starting: [0; 3],
             goal: [0; 3],
         };

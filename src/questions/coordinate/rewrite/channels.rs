@@ -98,14 +98,14 @@ impl Channels {
             .map(|id| flows_into(program, &given, &by_rule, &heading, RelationId(id)))
             .collect();
         let on_cycle =
-            |rule: &dedalus::program::Rule| reads(rule).any(|read| dependencies.on_cycle(read, rule.head.relation));
+            |rule: &dedalus::program::Rule| rule.reads().any(|read| dependencies.on_cycle(read, rule.head.relation));
         let mut groups: Vec<Group> = Vec::new();
         let mut group_of: BTreeMap<usize, usize> = BTreeMap::new();
         let mut channels = Vec::new();
         for (&id, &index) in &by_rule {
             let rule = &program.rules[id.0 as usize];
             let mut awaits = Awaits::default();
-            reads(rule).for_each(|read| awaits.join(&local[read.0 as usize]));
+            rule.reads().for_each(|read| awaits.join(&local[read.0 as usize]));
             let group = on_cycle(rule).then(|| {
                 let component = dependencies.component(rule.head.relation);
                 let group = *group_of.entry(component).or_insert(groups.len());
@@ -174,11 +174,6 @@ pub fn given_as_events(program: &Program) -> Vec<bool> {
     given
 }
 
-fn reads(rule: &dedalus::program::Rule) -> impl Iterator<Item = RelationId> {
-    let positive = rule.positive.iter().map(|atom| atom.relation);
-    positive.chain(rule.negative.iter().map(|atom| atom.relation))
-}
-
 /// Returns what must end before `relation` is complete at a node.
 fn flows_into(
     program: &Program,
@@ -200,7 +195,7 @@ fn flows_into(
                 Some(&channel) => {
                     awaits.channels.insert(channel);
                 }
-                None => stack.extend(reads(&program.rules[id.0 as usize])),
+                None => stack.extend(program.rules[id.0 as usize].reads()),
             }
         }
     }

@@ -24,7 +24,7 @@ use crate::coordinate::rewrite::plan::{Copies, Queue};
 use crate::coordinate::rewrite::seal::{RewriteContext, input_ends};
 use crate::coordinate::rewrite::surgery::Surgery;
 use crate::coordinate::rewrite::writer::{GeneratedLiteral, Suffix, Writer, at, holds, no};
-use dedalus::program::{Program, RelationId, RuleId, RuleKind};
+use dedalus::program::{Program, RuleId, RuleKind};
 use dedalus::syntax::ast::{Item, ItemKind};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,11 +36,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub fn can_end(program: &Program, channels: &Channels, channel: usize) -> bool {
     let channel = &channels.channels[channel];
     let mut seen = BTreeSet::new();
-    let reads = |rule: RuleId| {
-        let rule = &program.rules[rule.0 as usize];
-        let positive = rule.positive.iter().map(|atom| atom.relation);
-        positive.chain(rule.negative.iter().map(|atom| atom.relation)).collect::<Vec<RelationId>>()
-    };
+    let reads = |rule: RuleId| Vec::from_iter(program.rules[rule.0 as usize].reads());
     let mut stack = reads(channel.rule);
     while let Some(relation) = stack.pop() {
         if !seen.insert(relation) {

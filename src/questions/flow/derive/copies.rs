@@ -116,8 +116,7 @@ impl Sites {
     /// Returns the nodes at which rules of a component may read changing relations.
     pub fn runs(&self, program: &Program, owners: &Owners, component: usize) -> Nodes {
         let own = |(rule, owner): &(&Rule, &Option<usize>)| {
-            **owner == Some(component)
-                && super::owners::read_by(rule).any(|relation| !owners.constant[relation.0 as usize])
+            **owner == Some(component) && rule.reads().any(|relation| !owners.constant[relation.0 as usize])
         };
         let rules = program.rules.iter().zip(&owners.of_rule).filter(own);
         rules.flat_map(|(rule, _)| self.fires(program, rule)).collect()

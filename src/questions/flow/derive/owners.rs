@@ -45,11 +45,6 @@ pub struct Carried {
     pub external: bool,
 }
 
-/// Returns the relations of the literals in a body. Positive atoms come first.
-pub fn read_by(rule: &Rule) -> impl Iterator<Item = RelationId> {
-    rule.positive.iter().map(|atom| atom.relation).chain(rule.negative.iter().map(|atom| atom.relation))
-}
-
 impl Owners {
     /// Assigns rules to components. Reports relations that the description names wrongly.
     pub fn of(
@@ -72,7 +67,7 @@ impl Owners {
         let of_rule: Vec<Option<usize>> = program.rules.iter().zip(&persists).map(owner).collect();
         let mut readers = vec![BTreeSet::new(); program.relations.len()];
         for (rule, owner) in program.rules.iter().zip(&of_rule) {
-            for relation in read_by(rule) {
+            for relation in rule.reads() {
                 readers[relation.0 as usize].extend(owner);
             }
         }
@@ -85,7 +80,7 @@ impl Owners {
     pub fn streams(&self, program: &Program) -> Vec<Carried> {
         let mut read = vec![false; program.relations.len()];
         for (rule, _) in program.rules.iter().zip(&self.persists).filter(|(_, persists)| !**persists) {
-            for relation in read_by(rule).filter(|&relation| relation != rule.head.relation) {
+            for relation in rule.reads().filter(|&relation| relation != rule.head.relation) {
                 read[relation.0 as usize] = true;
             }
         }

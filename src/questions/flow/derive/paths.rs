@@ -35,7 +35,7 @@
 //! in all instances: its contents are the same in every fair run. [`super::check_against_polarity`] compares each
 //! answer with this result.
 
-use crate::flow::derive::owners::{Owners, read_by};
+use crate::flow::derive::owners::Owners;
 use crate::flow::derive::races::{Literal, Race, Races};
 use dedalus::program::{Program, RelationId, RuleId, RuleKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -146,7 +146,7 @@ impl Inside<'_> {
         // A relation that messages carry is kept where they arrive, not here.
         let kept = rule.kind == RuleKind::Inductive || (self.kept[head] && !self.owners.sent[head]);
         let mut behind = BTreeSet::new();
-        for (index, relation) in read_by(rule).enumerate() {
+        for (index, relation) in rule.reads().enumerate() {
             for way in self.before(ways, relation) {
                 let old = way.mark.filter(|mark| mark.assumed || !self.races.occurs(id));
                 let (new, old) = match at.get(&(id, index)) {

@@ -184,8 +184,7 @@ fn states(program: &Program, polarity: &Polarity) -> Vec<bool> {
         let before = state.clone();
         for rule in &program.rules {
             let head = rule.head.relation;
-            let derived = rule.kind == RuleKind::Deductive
-                && super::owners::read_by(rule).all(|relation| state[relation.0 as usize]);
+            let derived = rule.kind == RuleKind::Deductive && rule.reads().all(|relation| state[relation.0 as usize]);
             if !derived && !flags(head).up && !flags(head).is_constant() {
                 state[head.0 as usize] = false;
             }

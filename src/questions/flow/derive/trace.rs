@@ -7,7 +7,6 @@
 //! The result is the greatest solution. All rules of a relation must agree on a column. So must all literals of a rule
 //! through which the input arrives.
 
-use crate::flow::derive::owners::read_by;
 use dedalus::program::{Condition, Expr, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleId, Term, VariableId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,7 +40,7 @@ impl Trace {
     /// Applies one rule. Returns whether that changed anything.
     fn apply(&mut self, program: &Program, rule: &Rule, input: RelationId, inputs: &BTreeSet<RelationId>) -> bool {
         let mut found: Option<Stems> = None;
-        for (index, relation) in read_by(rule).enumerate() {
+        for (index, relation) in rule.reads().enumerate() {
             // If the input has not reached this relation yet, there is no restriction yet.
             let Some(stems) = self.read(program, relation, input, inputs) else { continue };
             let here: Stems = rule.head.terms.iter().map(|term| stems_of(rule, term, index, &stems)).collect();
