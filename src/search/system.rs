@@ -204,6 +204,11 @@ pub trait Outcomes: System {
         false
     }
 
+    /// Whether states contain a history, which only grows, and on which no step depends.
+    fn has_history(&self) -> bool {
+        false
+    }
+
     /// Returns the words of a state that determine its steps, without those that only properties read.
     fn without_observations(&self, state: &[u32]) -> Vec<u32> {
         state.to_vec()

@@ -168,7 +168,7 @@ struct Cycle {
 }
 
 /// Takes the steps of a loop, and checks that repeating them is fair. `first` is the index of the first step. Without
-/// `fires_timers`, this is a waiting loop, in which timers neither can nor have to fire.
+/// `fires_timers`, this is a waiting loop, in which timers neither can nor have to fire, and history may grow.
 fn fair_cycle(
     simulation: &mut Simulation<'_>,
     steps: &[ScheduledStep],
@@ -204,6 +204,9 @@ fn fair_cycle(
     }
     let end = Boundary::of(simulation);
     check_repetition(program, [&start, &end], &repeated)?;
+    if fires_timers && repeated.iter().any(|record| !record.recorded.is_empty()) {
+        return Err(LassoError::Changes(HISTORY));
+    }
     if must_return && (start.buffer != end.buffer || start.channels != end.channels) {
         return Err(LassoError::Changes("the messages in flight, on which `timely` depends"));
     }
@@ -273,7 +276,6 @@ fn check_repetition(
     let changes = [
         (start.timers != end.timers, "which timers are set"),
         (start.inputs != end.inputs, "how often a `may` rule can still be applied"),
-        (repeated.iter().any(|record| !record.recorded.is_empty()), HISTORY),
     ];
     if let Some((_, what)) = changes.into_iter().find(|(differs, _)| *differs) {
         return Err(LassoError::Changes(what));

@@ -362,8 +362,8 @@ fn replay_divergence(program: &Program, divergence: &Divergence, budget: &Budget
     checked().map_err(|error| limit_of(program, &error))
 }
 
-/// Moves iterations of a loop to the steps before it, until the loop adds nothing to the history. The outcome stays the
-/// same, although these iterations take the waiting loops. A search for outcomes ignores the history.
+/// Moves iterations of a loop to the steps before it, until the loop adds nothing to the history. The run stays the
+/// same. A search for outcomes ignores the history, because no output depends on it.
 fn settle_history(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<Schedule, Bound> {
     const MAX_ITERATIONS: usize = 100;
     let mut schedule = schedule.clone();
@@ -376,10 +376,7 @@ fn settle_history(program: &Program, schedule: &Schedule, budget: &Budget) -> Re
         {
             return Ok(schedule);
         }
-        for step in &schedule.cycle {
-            schedule.stem.extend(step.waiting_loops.concat());
-            schedule.stem.push(step.clone().with_waiting_loops(Vec::new()));
-        }
+        schedule.stem.extend(schedule.cycle.iter().map(|step| step.clone().with_waiting_loops(Vec::new())));
     }
     Err(Bound::Facts)
 }

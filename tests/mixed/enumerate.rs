@@ -38,7 +38,7 @@ pub struct Graph {
 pub struct Summary {
     pub waiting: Vec<Waiting>,
     pub timers: Vec<Waiting>,
-    /// The first state that differs from this one only in its snapshot.
+    /// The first state that differs from this one only in its snapshot and its history.
     pub representative: usize,
     pub crashed: Vec<Node>,
     /// The faults that can still happen.
@@ -277,7 +277,7 @@ impl Enumeration<'_> {
             local.latest = None;
             self.locals.number(local)
         });
-        *self.representatives.entry(State { locals, ..state.clone() }).or_insert(self.graph.states.len())
+        *self.representatives.entry(State { locals, history: 0, ..state.clone() }).or_insert(self.graph.states.len())
     }
 
     /// Returns whether no message is in flight, no `must` step is possible, and no idle step would change a node or send.

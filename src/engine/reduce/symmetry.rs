@@ -118,7 +118,8 @@ pub struct Class {
 
 /// Finds the classes for the general search of a program, with its ground rules if it has any.
 pub fn classes_of(program: &Program, ground: Option<&Ground>, mutation: Option<Mutation>) -> Vec<Class> {
-    if !renames_outcomes(program) {
+    // With history, a waiting loop may lie in a later component, whose states must keep their names to be recognized.
+    if !renames_outcomes(program) || program.is_timely() && program.has(Feature::History) {
         return Vec::new();
     }
     if let Some(ground) = ground.filter(|_| program.is_within(is_in_ground_rules)) {

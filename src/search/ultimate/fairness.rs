@@ -30,6 +30,7 @@ use crate::words::Sets;
 use bitvec::vec::BitVec;
 use rustc_hash::FxHashMap;
 use semantics::budget::Budget;
+use std::rc::Rc;
 
 /// A transition inside a component.
 #[derive(Debug, Clone, Copy)]
@@ -79,6 +80,8 @@ pub struct Region<'a> {
     pub marks: Marks,
     /// The weakly fair steps of the states analyzed so far, if they have any.
     obligations: FxHashMap<u32, Vec<Message>>,
+    /// The waiting parts of the whole region, once a system with history has needed them.
+    pub(super) waiting: Option<Rc<WaitingParts>>,
 }
 
 impl<'a> Region<'a> {
@@ -89,7 +92,15 @@ impl<'a> Region<'a> {
         within: Option<&'a BitVec>,
         budget: &'a Budget,
     ) -> Self {
-        Region { graph, system, within, budget, marks: Marks::default(), obligations: FxHashMap::default() }
+        Region {
+            graph,
+            system,
+            within,
+            budget,
+            marks: Marks::default(),
+            obligations: FxHashMap::default(),
+            waiting: None,
+        }
     }
 
     /// Whether a state belongs to the region.

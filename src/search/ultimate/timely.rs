@@ -13,6 +13,9 @@
 //! every node steps in the loop, so a second iteration ends with the snapshot of the first. So the component has a state
 //! on a waiting loop that differs only in its snapshot, and from which the same steps are possible.
 //!
+//! **Nor does history.** If a waiting loop records something, the run with the inserted loops ends in a component with a larger
+//! history than the run without them. So with history we collect the waiting parts of all components, and symmetry is off.
+//!
 //! **Approximated counts.** A graph with ω contains every waiting loop of the program, so it keeps all timely runs. Its
 //! part without ω has only real loops, so its runs are timely.
 
@@ -21,38 +24,54 @@ use super::lasso::{Claim, Path, cycle};
 use crate::system::{Choice, Message, Stop};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 /// Where a waiting loop starts: the index of a waiting part, and one of its states.
 type Start = (usize, u32);
 
-/// The waiting parts of one strongly connected component.
+/// The waiting parts of some strongly connected components.
 #[derive(Default)]
 pub(super) struct WaitingParts {
     parts: Vec<Component>,
-    /// For each state without its snapshot, the timers for which it has a waiting loop.
+    /// For each state without its snapshot and history, the timers for which it has a waiting loop.
     starts: FxHashMap<Vec<u32>, BTreeMap<Message, Start>>,
 }
 
 impl WaitingParts {
-    /// Finds the waiting parts among the transitions of `component`.
-    pub fn new(region: &mut Region<'_>, component: &Component) -> Result<Self, Stop> {
+    /// Returns the waiting parts that can justify the timers of `component`.
+    pub fn new(region: &mut Region<'_>, component: &Component) -> Result<Rc<Self>, Stop> {
+        if let Some(known) = &region.waiting {
+            return Ok(known.clone());
+        }
         let mut found = WaitingParts::default();
-        let mut without_timers = component.clone();
-        without_timers.edges.retain(|edge| fired(region, edge).next().is_none());
-        for part in fair_apart_from_timers(region, without_timers)? {
+        if !region.system.has_history() {
+            found.add(region, component.clone())?;
+            return Ok(Rc::new(found));
+        }
+        for states in region.strongly_connected() {
+            let (other, _) = region.transitions(states)?;
+            found.add(region, other)?;
+        }
+        Ok(region.waiting.insert(Rc::new(found)).clone())
+    }
+
+    /// Adds the waiting parts among the transitions of a component.
+    fn add(&mut self, region: &mut Region<'_>, mut component: Component) -> Result<(), Stop> {
+        component.edges.retain(|edge| fired(region, edge).next().is_none());
+        for part in fair_apart_from_timers(region, component)? {
             for (timer, is_set) in timers(region, &part) {
                 let mut while_set = part.clone();
                 while_set.edges.retain(|edge| is_set[edge.from as usize]);
                 for waiting in fair_apart_from_timers(region, while_set)? {
                     for &state in &waiting.states {
                         let words = region.system.without_observations(region.graph.states.get(state));
-                        found.starts.entry(words).or_default().entry(timer).or_insert((found.parts.len(), state));
+                        self.starts.entry(words).or_default().entry(timer).or_insert((self.parts.len(), state));
                     }
-                    found.parts.push(waiting);
+                    self.parts.push(waiting);
                 }
             }
         }
-        Ok(found)
+        Ok(())
     }
 
     /// Returns the start of a waiting loop for each timer that `edge` fires in `state`, or `None` if one has none.

@@ -185,11 +185,10 @@ pub enum LassoError {
 }
 
 impl LassoError {
-    /// Attributes the error to a waiting loop, unless it is a limit or a growing history, to which callers react.
+    /// Attributes the error to a waiting loop, unless it is a limit, to which callers react.
     pub(super) fn in_waiting_loop(self) -> LassoError {
         match &self {
             LassoError::Impossible(step) if step.why.bound().is_some() => self,
-            LassoError::Changes(super::HISTORY) => self,
             _ => LassoError::Waiting(Box::new(self)),
         }
     }

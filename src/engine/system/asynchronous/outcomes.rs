@@ -43,6 +43,10 @@ impl Outcomes for Asynchronous<'_> {
         self.is_timer(self.messages.get(message).1)
     }
 
+    fn has_history(&self) -> bool {
+        self.histories.is_some()
+    }
+
     fn without_observations(&self, state: &[u32]) -> Vec<u32> {
         let entry = state.last().filter(|_| self.ledger.is_some());
         state[..2 * self.program.nodes.len()].iter().chain(entry).copied().collect()
