@@ -223,18 +223,13 @@ pub trait Outcomes: System {
 
     /// Returns the `finally` and `finally never` properties that the snapshot in `state` contradicts, as sorted indices
     /// into the program's list of properties. A fair run violates such a property if it visits such states infinitely
-    /// often. If states contain no snapshots ([`Self::observed`]), this is the snapshot of the idle steps from `state`.
+    /// often.
     ///
     /// # Errors
     /// Returns an error if an observer rule fails.
     fn contradicted(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
         let _ = state;
         Ok(Vec::new())
-    }
-
-    /// Returns what `finally` properties see of steps, if there are such properties and states contain no snapshots.
-    fn observed(&mut self) -> Option<&mut dyn Observed> {
-        None
     }
 
     /// Writes the messages that `choice` delivers and sends, and the output facts that hold in its step, into
@@ -351,25 +346,6 @@ pub trait Explorable: Outcomes + Counted + Stored {
     {
         None
     }
-}
-
-/// What `finally` properties see of the steps of a system. A snapshot consists of what the latest step of each node shows.
-pub trait Observed {
-    /// Returns a number for the local state of a node. Only the steps of this node change it.
-    fn local(&self, state: &[u32], node: u32) -> u32;
-
-    /// Returns a number for what a step shows. It is greater than 0.
-    ///
-    /// # Errors
-    /// Returns an error if the local step fails.
-    fn shows(&mut self, state: &[u32], choice: Choice) -> Result<u32, Stop>;
-
-    /// Like [`Outcomes::contradicted`], for a snapshot with a result of [`Self::shows`] for each node. `state` says which
-    /// nodes have stopped. The numbers of these nodes are ignored.
-    ///
-    /// # Errors
-    /// Returns an error if an observer rule fails.
-    fn contradicted_by(&mut self, state: &[u32], snapshot: &[u32]) -> Result<Vec<u32>, Stop>;
 }
 
 /// The parts of a transition that fairness and ultimate models depend on.

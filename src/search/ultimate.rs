@@ -25,7 +25,6 @@ pub mod fairness;
 pub mod lasso;
 mod quiescent;
 mod rates;
-mod snapshots;
 pub mod timely;
 
 use crate::system::{Explorable, NO_OUTPUTS, Output, OutputSet, Stop};
@@ -231,11 +230,6 @@ pub fn analyse(region: &mut Region<'_>, most_models: usize) -> Result<Analysis, 
 /// Adds the `finally` properties that a run in a maximal fair component can violate. A fair run can take all its paths
 /// infinitely often.
 fn contradictions(region: &mut Region<'_>, part: &Component, found: &mut BTreeMap<u32, u32>) -> Result<(), Stop> {
-    if region.system.observed().is_some() {
-        let paths = snapshots::contradicting(region, part, |property| !found.contains_key(&property))?;
-        found.extend(paths.into_keys().map(|property| (property, part.states[0])));
-        return Ok(());
-    }
     for &state in &part.states {
         for property in region.system.contradicted(region.graph.states.get(state))? {
             let first = found.entry(property).or_insert(state);

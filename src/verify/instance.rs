@@ -235,7 +235,7 @@ struct Searches<'p> {
 
 impl<'p> Searches<'p> {
     fn new(target: &'p Target<'p>, reductions: Reductions) -> Self {
-        let counting = Counting { cap: 1, forgets_steps: reductions != Reductions::NONE, ..Counting::default() };
+        let counting = Counting { cap: 1, ..Counting::default() };
         Searches { target, counting, reductions, figures: SearchStatistics::default() }
     }
 

@@ -1,7 +1,7 @@
 //! The transition system of one program on its network (semantics §2), as an implementation of [`System`].
 //!
 //! A state contains, for each node, the number of its local state and the number of its buffer. If a property is about
-//! global snapshots ([`snapshots`]), the state usually also contains what each node shows, and the
+//! global snapshots ([`snapshots`]), the state also contains what each node shows, and the
 //! [`history`] if there is one. With faults, `may` or `drift`, it ends with an entry of the [`ledger`]. Two global states are equal
 //! exactly if these numbers are equal, because the future of a node depends on nothing else.
 
@@ -62,6 +62,8 @@ pub struct Asynchronous<'p> {
     dropping: Option<Box<dropping::Dropping>>,
     /// Whether states contain snapshots.
     pub(crate) observers: bool,
+    /// Whether every snapshot is tested, and not only those in fair components.
+    tests_snapshots: bool,
     /// The limits for evaluating observer rules and history rules.
     budget: Budget,
     histories: Option<Histories>,
@@ -96,7 +98,6 @@ impl<'p> Asynchronous<'p> {
     ) -> Self {
         let observers = program.properties.iter().any(|property| program.is_global(property));
         let histories = Histories::new(program, budget).filter(|_| observers);
-        let observers = observers && (!counting.forgets_steps || snapshots::are_always_needed(program));
         let mut steps = LocalSteps::new(program, ground, budget);
         let reduced = Reduced::new(program, steps.ground(), reductions);
         let lanes = Lanes::new(program);
@@ -132,6 +133,7 @@ impl<'p> Asynchronous<'p> {
             ends_at_cap: counting.ends_at_cap,
             dropping: None,
             observers,
+            tests_snapshots: observers && snapshots::are_always_needed(program),
             budget: budget.clone(),
             histories,
             ledger,

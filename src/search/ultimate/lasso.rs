@@ -12,9 +12,9 @@
 //! Unnecessary parts of the walk are removed later, when the lasso is replayed.
 
 use super::fairness::{Component, Edge, Region};
-use super::{has, snapshots};
+use super::has;
 use crate::explore::Graph;
-use crate::system::{Choice, Explorable, Message, Output, Stop};
+use crate::system::{Choice, Explorable, Message, Output};
 use bitvec::vec::BitVec;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -108,29 +108,10 @@ pub fn path_to(graph: &Graph, system: &mut dyn Explorable, parent: impl Fn(u32) 
 /// # Panics
 /// Panics if `start` is not in `component`, or if `component` is not strongly connected.
 pub fn cycle(region: &mut Region<'_>, component: &Component, start: u32, claim: Claim) -> Path {
-    cycle_after(region, component, start, &[], claim)
-}
-
-/// Like [`cycle`], for a walk in which a snapshot contradicts a `finally` property. `start` must be the state that
-/// [`super::Analysis::contradicted`] has for the property.
-///
-/// # Errors
-/// Returns an error if a limit is reached or a step fails.
-pub fn violating(region: &mut Region<'_>, component: &Component, start: u32, property: u32) -> Result<Path, Stop> {
-    let first = snapshots::contradicting(region, component, |other| other == property)?.remove(&property);
-    Ok(cycle_after(region, component, start, &first.unwrap_or_default(), Claim::Holds))
-}
-
-/// Like [`cycle`], for a walk that begins with the transitions `first` of the component.
-fn cycle_after(region: &mut Region<'_>, component: &Component, start: u32, first: &[usize], claim: Claim) -> Path {
     let mut walk = Walk::new(region, component, claim);
     let home = component.states.binary_search(&start).expect("internal error: the walk starts outside its component");
     let mut at = home as u32;
     walk.pass(at);
-    for &edge in first {
-        walk.take(edge);
-        at = component.edges[edge].to;
-    }
     while let Some(path) = walk.nearest(at, |walk, edge| walk.serves(edge)) {
         for edge in path {
             walk.take(edge);

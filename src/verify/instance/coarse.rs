@@ -72,7 +72,7 @@ pub(super) struct Coarse<'p> {
 impl<'p> Coarse<'p> {
     pub fn new(target: &'p Target<'p>, reductions: Reductions) -> Self {
         let ends_at_cap = is_planted(reductions.mutation, Mutation::Capped);
-        let counting = Counting { ends_at_cap, forgets_steps: true, ..Counting::default() };
+        let counting = Counting { ends_at_cap, ..Counting::default() };
         let drops = reductions.eager && target.program.node_ids().all(|node| target.program.is_serial(node));
         Coarse { target, counting, drops, system: None, figures: SearchStatistics::default(), known: None }
     }

@@ -261,7 +261,7 @@ impl Judge<'_> {
                 continue;
             }
             let found = under.contradicted.get(&index);
-            let run = found.and_then(|&state| self.violating_lasso(exact, state, index).ok().flatten());
+            let run = found.and_then(|&state| self.violating_lasso(exact, state).ok().flatten());
             *invariant = match run {
                 Some(schedule) => Status::Fails(schedule),
                 None if complete && found.is_none() && !over.contradicted.contains_key(&index) => Status::EXPLORED,
@@ -271,13 +271,13 @@ impl Judge<'_> {
     }
 
     /// Returns a fair run that violates a `finally` property, and visits `state` infinitely often.
-    fn violating_lasso(&mut self, exact: Option<&BitVec>, state: u32, property: u32) -> Result<Option<Schedule>, Stop> {
+    fn violating_lasso(&mut self, exact: Option<&BitVec>, state: u32) -> Result<Option<Schedule>, Stop> {
         let mut region = Region::new(&self.found.graph, &mut self.system, exact, self.budget);
         let states = region.strongly_connected_with(state);
         let whole = region.component(states)?;
         let parts = region.fair_parts(whole)?;
         let Some(part) = parts.iter().find(|part| part.states.binary_search(&state).is_ok()) else { return Ok(None) };
-        let cycle = lasso::violating(&mut region, part, state, property)?;
+        let cycle = lasso::cycle(&mut region, part, state, Claim::Holds);
         let Some((stem, _)) = lasso::stem(region.graph, region.system, exact, |other| other == state) else {
             return Ok(None);
         };

@@ -1,13 +1,14 @@
 //! Decides the `never` properties by a search of their own, before the goals that are about fair runs.
 //!
-//! A `never` property across nodes needs the latest step of each node in every state. The other goals do not, so their
-//! search is several times smaller without it. And the search on tables ([`super::tables`]) is smaller than both.
+//! A `never` property across nodes can notice the order of steps, which costs reductions. The search for the other goals is
+//! smaller without it, and the search on tables ([`super::tables`]) is smaller than both.
 //!
 //! **Why the answer is the same.** Each goal has its own answer, and `timely` does not affect `never`. The first search also
 //! evaluates the observer rules on all snapshots. If it is complete, no such rule fails in a run. So the second search needs
 //! only the snapshots that recur.
 
 use super::bounded::add_never;
+use super::relevant::needed_for;
 use super::tables::UNREDUCED;
 use super::{Simplification, Solver, Subject};
 use crate::knowledge::{Knowledge, StopReason};
@@ -29,7 +30,7 @@ fn supports(feature: Feature) -> bool {
     }
 }
 
-/// Returns whether the states of the search for fair runs then need no snapshots.
+/// Returns whether the search for fair runs then has to test only the snapshots that recur.
 fn helps(program: &Program) -> bool {
     let can_fail = program.observers.iter().any(|rule| rule.can_err);
     if !program.has(Feature::Finally) {
@@ -61,6 +62,7 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     }
     let mut second = fair.program(program).into_owned();
     second.observers.iter_mut().for_each(|rule| rule.can_err &= !is_complete);
+    second.observers = needed_for(&second, second.properties.iter().map(|property| property.relation)).observers;
     let found = solver.after(known.figures, |solver| solver.solve(&second));
     known.merge(fair.widen(program, found));
     Some(known)

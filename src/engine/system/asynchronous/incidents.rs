@@ -48,8 +48,8 @@ impl Asynchronous<'_> {
             };
             for index in 0..self.caches.lists.get(list).len() {
                 let incidents = self.caches.lists.get(list)[index];
-                // Without observers, all crashes that have no effect on others lead to the same state.
-                let is_repeated = at > first && !self.observers && {
+                // If no property sees a crashed node, all crashes without an effect on others lead to the same state.
+                let is_repeated = at > first && !self.tests_snapshots && {
                     let Consequences { crashes, is_silent, .. } =
                         self.consequences([entry, node, moved.sent, incidents]);
                     crashes && is_silent

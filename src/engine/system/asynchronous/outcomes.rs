@@ -5,7 +5,7 @@ use crate::eval::store::FactId;
 use crate::network::traffic::Lanes;
 use dedalus::program::Feature;
 use search::system::{
-    Choice, Copies, Counted, Effect, Message, MessageKey, Observed, Outcomes, Output, OutputBounds, OutputSet, Stop,
+    Choice, Copies, Counted, Effect, Message, MessageKey, Outcomes, Output, OutputBounds, OutputSet, Stop,
 };
 
 impl Outcomes for Asynchronous<'_> {
@@ -58,10 +58,6 @@ impl Outcomes for Asynchronous<'_> {
 
     fn contradicted(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
         self.eventual_contradictions(state)
-    }
-
-    fn observed(&mut self) -> Option<&mut dyn Observed> {
-        if self.observers || !self.has_eventual_properties() { None } else { Some(self) }
     }
 
     fn effect(&mut self, state: &[u32], choice: Choice, effect: &mut Effect) -> Result<(), Stop> {

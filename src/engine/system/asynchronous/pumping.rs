@@ -20,8 +20,6 @@ pub struct Counting {
     pub cap: Copies,
     /// Whether states with ω have no choices. Then the system has only real runs, but not all of them.
     pub ends_at_cap: bool,
-    /// Whether states contain no snapshots if only `finally` properties need them ([`search::system::Observed`]).
-    pub forgets_steps: bool,
     /// The relations that steps on cycles deliver, and `None` if such a step delivers nothing. States are renamed only after
     /// other steps ([`super::symmetric`]). Timers always count as recurring.
     pub recurring: BTreeSet<Option<RelationId>>,

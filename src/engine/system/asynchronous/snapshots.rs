@@ -1,15 +1,12 @@
 //! Global snapshots: what each node shows after its latest step, and the properties that this contradicts.
-//!
-//! `finally` properties need only the snapshots that recur. A search can find these without snapshots in its states
-//! ([`Observed`]).
 
-use super::{Asynchronous, local};
+use super::Asynchronous;
 use crate::eval::store::FactId;
 use crate::reduce::observed;
 use dedalus::program::{Fact, Feature, Program, PropertyKind};
 use rustc_hash::FxHashMap;
 use search::sorting::InsertAll;
-use search::system::{Choice, Observed, Outcomes as _, Stop, System as _};
+use search::system::{Outcomes as _, Stop, System as _};
 use search::words::equal;
 use semantics::eval::naive::Naive;
 use semantics::snapshot::{Snapshot, contradicts};
@@ -32,44 +29,15 @@ pub fn are_always_needed(program: &Program) -> bool {
         || program.observers.iter().any(|rule| rule.can_err)
 }
 
-impl Observed for Asynchronous<'_> {
-    fn local(&self, state: &[u32], node: u32) -> u32 {
-        local(state, node)
-    }
-
-    fn shows(&mut self, state: &[u32], choice: Choice) -> Result<u32, Stop> {
-        Ok(self.moved(state, choice)?.snapshot)
-    }
-
-    fn contradicted_by(&mut self, state: &[u32], snapshot: &[u32]) -> Result<Vec<u32>, Stop> {
-        let (nodes, ledger) = state.split_at(2 * snapshot.len());
-        Ok(self.contradictions(&[nodes, snapshot, ledger].concat())?.to_vec())
-    }
-}
-
 impl Asynchronous<'_> {
-    /// Whether there is a `finally` or `finally never` property.
-    pub(super) fn has_eventual_properties(&self) -> bool {
-        self.program.properties.iter().any(|property| property.kind.is_eventual())
-    }
-
     /// See [`search::system::Outcomes::contradicted`].
     pub(super) fn eventual_contradictions(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
         let program = self.program;
-        if !self.has_eventual_properties() {
+        if !program.has(Feature::Finally) {
             return Ok(Vec::new());
         }
-        if self.observers {
-            let is_eventual = |&&index: &&u32| program.properties[index as usize].kind.is_eventual();
-            return Ok(self.contradictions(state)?.iter().filter(is_eventual).copied().collect());
-        }
-        let mut snapshot = vec![1; program.nodes.len()];
-        for (node, shown) in (0..).zip(&mut snapshot) {
-            if !self.has_stopped(state, node) {
-                *shown = self.shows(state, Choice { node, inbox: 0, rest: 0, incidents: 0 })?;
-            }
-        }
-        self.contradicted_by(state, &snapshot)
+        let is_eventual = |&&index: &&u32| program.properties[index as usize].kind.is_eventual();
+        Ok(self.contradictions(state)?.iter().filter(is_eventual).copied().collect())
     }
 
     /// Whether observers may find less if the step of `node` from `state` to `next` is taken before steps of other

@@ -90,7 +90,7 @@ impl Asynchronous<'_> {
     #[inline(always)]
     pub(super) fn observers_violate(&mut self, state: &[u32]) -> Result<bool, Stop> {
         let Program { observers, properties, environment, .. } = self.program;
-        if !self.observers || observers.is_empty() && environment.crashed.is_none() {
+        if !self.tests_snapshots || observers.is_empty() && environment.crashed.is_none() {
             return Ok(false);
         }
         let is_never = |&index: &u32| properties[index as usize].kind == PropertyKind::Never;
