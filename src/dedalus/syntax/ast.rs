@@ -51,6 +51,8 @@ pub struct Ast {
     pub definitions: Definitions,
     /// The facts with a body, after they were replaced by plain facts.
     pub computed: Vec<Rule>,
+    /// The `maybe` facts that a valuation has removed.
+    pub absent: Vec<Atom>,
     /// The `converge` declarations of the program, after they were written out. Only its first tree has them.
     pub convergences: Vec<Convergence>,
 }

@@ -240,7 +240,12 @@ impl Valuation {
         let mut trees = trees.to_vec();
         for tree in &mut trees {
             tree.items.retain_mut(|item| match &mut item.kind {
-                ItemKind::Fact(fact) => !std::mem::take(&mut fact.maybe) || *given.next().unwrap_or(&true),
+                ItemKind::Fact(fact) if fact.maybe => {
+                    fact.maybe = false;
+                    let is_given = *given.next().unwrap_or(&true);
+                    tree.absent.extend((!is_given).then(|| fact.atom.clone()));
+                    is_given
+                }
                 _ => true,
             });
             let is_assumption = |kind: &ItemKind| matches!(kind, ItemKind::Declaration(Declaration::Assume(_)));

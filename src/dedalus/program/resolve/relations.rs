@@ -157,6 +157,12 @@ impl<'a> Drafts<'a> {
                 ItemKind::Rule(rule) => drafts.rule(rule, item.span, constants, diagnostics),
             }
         }
+        // A derived relation with a fact is no helper of a property, and that must not depend on the instance.
+        for atom in trees.iter().flat_map(|tree| tree.computed.iter().map(|rule| &rule.head).chain(&tree.absent)) {
+            if let Some(id) = drafts.named(&atom.name.text).filter(|&id| drafts.entry(id).derived.is_some()) {
+                drafts.entry_mut(id).fact.get_or_insert(atom.span);
+            }
+        }
         drafts
     }
 
