@@ -52,8 +52,7 @@ fn protocols_of_the_corpus() {
         // These specifications want a log at every member, also at one that has stopped.
         ("retry", "N, P", "--crashes 1", "violated by crash"),
         ("redundant", "N, P", "--crashes 1", "violated by crash"),
-        // This counterexample does not need its omission, but `check` does not promise the fewest faults.
-        ("redundant", "N, P", "--omissions 2 --crashes 1", "violated by crash, omission"),
+        ("redundant", "N, P", "--omissions 2 --crashes 1", "violated by crash"),
         // Synchronous rounds certify these. There, both writes arrive together, and a promise arrives together with the
         // values that its acceptor has accepted.
         ("register", "N, V", "", "violated"),
