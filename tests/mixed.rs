@@ -287,7 +287,7 @@ fn check(seed: u64, focus: Option<Feature>) -> Option<Report> {
 
 #[test]
 fn answers_are_those_of_a_plain_enumeration() {
-    let count = seeds::count(seeds::size(60, 500));
+    let count = seeds::count(seeds::size(60, 2000));
     let focus = std::env::var("WATERSHED_FOCUS").ok().map(|name| {
         let is_named = |feature: &Feature| format!("{feature:?}").eq_ignore_ascii_case(&name);
         Feature::ALL.into_iter().find(is_named).expect("a feature")
@@ -309,7 +309,7 @@ fn answers_are_those_of_a_plain_enumeration() {
     let failures: Vec<&str> = reports.iter().filter_map(|report| report.failures.first()).map(String::as_str).collect();
     assert!(failures.is_empty(), "{} programs get wrong answers\n\n{}", failures.len(), failures.join("\n\n"));
     // The shares mean little for a few programs, such as the one of a seed that failed.
-    if count >= seeds::size(60, 500) && focus.is_none() {
+    if count >= seeds::size(60, 2000) && focus.is_none() {
         // The sample is too small to have every one of the rarest cases.
         assert!(rare.len() <= seeds::size(2, 0), "too few programs have these cases: {rare:?}");
         assert!(skipped * 10 <= compared, "too many programs are too large");
