@@ -265,10 +265,14 @@ pub fn violated(program: &Program, found: &ReplayedViolation) -> Vec<Text> {
 /// Returns a sentence about the facts of a property that are true at the end of a finite run.
 fn last_step(program: &Program, found: &ReplayedViolation) -> String {
     let facts = listed(&found.violation.facts, MAX_FACTS);
+    let is_one = found.violation.facts.len() == 1;
     if found.violation.records.is_empty() {
-        return format!("The initial state already has {facts}, before any node takes a step.");
+        return format!(
+            "{facts} {} already true in the initial state, before any node takes a step.",
+            if is_one { "is" } else { "are" }
+        );
     }
-    let becomes = if found.violation.facts.len() == 1 { "becomes" } else { "become" };
+    let becomes = if is_one { "becomes" } else { "become" };
     let last = found.schedule.steps().last().map(|step| gets(program, step));
     let last = last.map_or_else(String::new, |(node, messages)| match messages.as_str() {
         "nothing" => format!(", a step of {node} without messages"),

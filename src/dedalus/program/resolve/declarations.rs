@@ -201,8 +201,8 @@ fn derived(relation: &Relation, word: &str, at: Span, rule: Option<Span>) -> Dia
     diagnostic.help("only a relation that no rule with a body derives can be an input")
 }
 
-/// Removes observer relations from the outputs or choices, with a warning. They hold in global snapshots, not at a
-/// node. `role` is `an output` or `a choice`.
+/// Removes observer relations from the outputs or choices, because they hold in global snapshots and not at a node. A
+/// declaration gets a warning, and `--compare` an error. `role` is `an output` or `a choice`.
 fn observed(
     outputs: &mut Vec<(RelationId, Option<Span>)>,
     relations: &[Relation],
@@ -216,7 +216,8 @@ fn observed(
             let message = format!("observer rules derive `{}`, so it cannot be {role}", relation.name);
             let diagnostic = match span {
                 Some(span) => Diagnostic::at(codes::OBSERVED_OUTPUT, *span, message, "left out"),
-                None => Diagnostic::new(codes::OBSERVED_OUTPUT, message),
+                None => Diagnostic::new(codes::OBSERVER_LOCATION, message)
+                    .help("give `--compare` the relations that its rules read instead"),
             };
             diagnostics.push(
                 diagnostic
