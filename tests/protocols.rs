@@ -226,8 +226,11 @@ fn the_search_on_tables_reaches_the_same_snapshots() {
         }
         let (right, given) = (whole.tested_snapshots(), tables.system().tested_snapshots());
         let given = with_images(&program, given.into_iter().collect());
-        // With history, the tables also test the snapshot before the first step.
-        let is_same = given.len() <= right.len() + usize::from(!program.environment.history.is_empty());
+        // The tables also test the initial snapshot, to which no step may lead.
+        let mut initial = Vec::new();
+        search::system::System::initial(&mut whole, &mut initial);
+        whole.observed_violations(&initial).expect("no observer rule fails");
+        let is_same = given == whole.tested_snapshots();
         assert!(
             right.is_subset(&given) && (is_same || !is_complete),
             "seed {seed}

@@ -109,7 +109,10 @@ impl Asynchronous<'_> {
 
     /// Returns the `never` relations of observers that hold in the snapshot of a state, as sorted indices into the
     /// properties.
-    pub(crate) fn observed_violations(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
+    ///
+    /// # Errors
+    /// Fails if an observer rule does, or at a limit.
+    pub fn observed_violations(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
         let program = self.program;
         let is_never = |&&index: &&u32| program.properties[index as usize].kind == PropertyKind::Never;
         Ok(self.contradictions(state)?.iter().filter(is_never).copied().collect())
