@@ -182,7 +182,8 @@ fn environment() -> impl Strategy<Value = ItemKind> {
     ];
     let word = prop_oneof![prop::option::of(term(constant())).prop_map(Shorthand::May), Just(Shorthand::Must)];
     let input = (word, atom(), vec(literal(), 0..3)).prop_map(|(word, head, body)| {
-        let (shorthand, head) = (Some(word), Atom { time: None, ..head });
+        let shorthand = Some(word);
+        let head = Atom { time: None, ..head };
         ItemKind::Rule(Box::new(Rule { shorthand, head, body, closing_comments: Vec::new() }))
     });
     prop_oneof![declaration.prop_map(ItemKind::Declaration), input]

@@ -24,9 +24,10 @@ impl About<'_, '_> {
     }
 
     fn caused(&self, arguments: &[Term]) -> Term {
-        let (Setting { rules, structure, .. }, run) = (self.run.setting, self.run);
-        let (own, (row, time)) =
-            (&rules.predicates[self.predicate], arguments.split_at(rules.predicates[self.predicate].sorts.len()));
+        let run = self.run;
+        let Setting { rules, structure, .. } = run.setting;
+        let own = &rules.predicates[self.predicate];
+        let (row, time) = arguments.split_at(own.sorts.len());
         if matches!(own.role, Role::Aggregate(..)) {
             return self.holds(self.predicate, arguments).asked(0);
         } else if own.role != Role::Derived || !run.mark.is_empty() && structure.is_common[self.predicate] {
@@ -53,7 +54,8 @@ impl About<'_, '_> {
     }
 
     fn of_aggregate(&self, name: &str, arguments: Vec<Term>, result: Sort) -> Option<Term> {
-        let ((summary, members, _), run) = (self.aggregate()?, self.run);
+        let (summary, members, _) = self.aggregate()?;
+        let run = self.run;
         let group = |arguments| run.function("group", self.predicate, arguments, self.sorts("Set").swap_remove(0));
         Some(match (name, summary) {
             ("member" | "is-element", _) => self.holds(members, &arguments),
@@ -71,7 +73,8 @@ impl About<'_, '_> {
 
 impl Scope for About<'_, '_> {
     fn sorts(&self, name: &str) -> Vec<Sort> {
-        let (rules, aggregate) = (self.run.setting.rules, self.aggregate());
+        let rules = self.run.setting.rules;
+        let aggregate = self.aggregate();
         let own = &rules.predicates[self.predicate];
         let elements =
             || aggregate.map_or(Vec::new(), |(_, members, key)| rules.predicates[members].sorts[key..].to_vec());
@@ -89,8 +92,10 @@ impl Scope for About<'_, '_> {
     }
 
     fn apply(&self, name: &str, mut arguments: Vec<Term>, result: Sort) -> Term {
-        let (run, predicate, rules) = (self.run, self.predicate, self.run.setting.rules);
-        let (own, last) = (&rules.predicates[predicate], arguments.last().cloned().unwrap_or_else(late));
+        let About { run, predicate, .. } = *self;
+        let rules = run.setting.rules;
+        let own = &rules.predicates[predicate];
+        let last = arguments.last().cloned().unwrap_or_else(late);
         match (name, own.time) {
             ("node" | "step" | "clock" | "cut" | "moment" | "between" | "takes-input" | "only-relation", _) => {
                 run.global(name, arguments)
