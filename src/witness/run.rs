@@ -230,22 +230,24 @@ impl<'p> Progress<'p> {
     /// a round; together they deliver everything in flight to it.
     fn finish(mut self, round: fn(&NodeChoices) -> Vec<ScheduledStep>) -> Run {
         let program = self.simulation.program();
-        let mut boundaries: BTreeMap<(SettledState, Vec<LocatedFact>, Vec<u64>), usize> = BTreeMap::new();
+        let mut boundaries: BTreeMap<(SettledState, Vec<LocatedFact>, Vec<u64>), Vec<usize>> = BTreeMap::new();
         let mut timers = Vec::new();
         loop {
             if let Some(state) = self.simulation.settled().map(|state| (state, timers.clone(), self.leads())) {
-                if let Some(&stem) = boundaries.get(&state) {
-                    let schedule = self.schedule(stem);
+                let now = self.records.len();
+                if let Some(visits) = boundaries.get(&state) {
+                    let schedule = self.schedule(visits[0]);
                     match check_lasso(program, &schedule, &self.budget) {
                         Ok(run) => return closed(schedule, run),
                         // Apart from limits, only an idle step can fail, which `must` evaluates although the run avoids it.
                         Err(LassoError::Impossible(step)) => {
                             return self.end(step.why.bound().map_or(End::Left, End::Stopped));
                         }
-                        Err(LassoError::MessageStarved(_)) => match self.fire_overdue(&mut timers, stem) {
-                            Ok(()) => {}
-                            Err(end) => return self.end(end),
-                        },
+                        Err(LassoError::MessageStarved(_)) => {
+                            if let Err(end) = self.fire_overdue(&mut timers, visits[visits.len() - 1]) {
+                                return self.end(end);
+                            }
+                        }
                         // The network has no nodes, so the loop has no steps.
                         Err(_) => return self.end(End::Left),
                     }
@@ -253,7 +255,7 @@ impl<'p> Progress<'p> {
                 if boundaries.len() >= self.budget.max_states {
                     return self.end(End::Stopped(Bound::States));
                 }
-                boundaries.entry(state).or_insert(self.records.len());
+                boundaries.entry(state).or_default().push(now);
             }
             if let Err(end) = self.take_round(round).and_then(|()| self.fire_timely(&mut timers)) {
                 return self.end(end);
@@ -318,9 +320,13 @@ impl<'p> Progress<'p> {
         }
     }
 
-    /// Fires the first of `timers` that stays set in the loop from step `start` on. This is a waiting loop: a timer that
-    /// fired in it would have moved behind the one that stays set, but the list is the same at both ends.
+    /// Fires the first of `timers` that stays set in the loop from step `start` on. If a timer has fired in that loop,
+    /// it is no waiting loop, and so the rounds have to go on first.
     fn fire_overdue(&mut self, timers: &mut Vec<LocatedFact>, start: usize) -> Result<(), End> {
+        let mut delivered = self.records[start..].iter().flat_map(|record| &record.delivered);
+        if delivered.any(|one| self.simulation.program().is_timer(one.fact.relation)) {
+            return Ok(());
+        }
         let stays = |timer: &LocatedFact| {
             !self.records[start..].iter().any(|one| one.node == timer.node && one.cancelled.contains(&timer.fact))
         };
