@@ -147,11 +147,12 @@ pub fn conform(
     let mut initial = Vec::new();
     if options.has_inputs {
         let is_event = |fact: &Fact| program.relations[fact.relation.0 as usize].kind == Kind::Event;
-        initial.extend(program.facts.extract_if(.., |given| is_event(&given.fact)));
-        let first = |node| log.iter().find(|step| step.node == node);
-        initial.retain(|given| {
-            given.when == When::Step(1) && first(given.node).is_some_and(|step| step.input.contains(&given.fact))
-        });
+        for given in program.facts.extract_if(.., |given| is_event(&given.fact) && given.when != When::Always) {
+            let first = log.iter().find(|step| step.node == given.node);
+            let confirming = first.filter(|step| given.when == When::Step(1) && step.input.contains(&given.fact));
+            let together = confirming.into_iter().flat_map(|step| &step.input).filter(|fact| is_event(fact));
+            initial.extend(together.map(|fact| InitialFact { fact: fact.clone(), ..given }));
+        }
         for rule in &mut program.environment.inputs {
             rule.limit = None;
         }
@@ -211,7 +212,7 @@ fn violated_invariant(
 struct Case<'a> {
     /// The program. If the log has inputs, it has no events, and its `may` rules have no limits.
     program: Program,
-    /// The `@1` events of the program that the first logged step of their node confirms. They are part of the initial state.
+    /// The events of each node's first logged step, if the program gives one of them `@1`. They are part of the initial state.
     initial: Vec<InitialFact>,
     log: &'a [LoggedStep],
     options: Options,
@@ -350,10 +351,16 @@ impl Case<'_> {
     fn failure(&self, run: &Run) -> Option<Box<Failure>> {
         let program = self.with_inputs(run);
         let Explanation { mut schedule, instance, logged, .. } = self.explanation(&program, run.all(), 0);
-        let failing = failing_step(&program, &schedule).filter(|step| step.why.bound().is_none())?;
+        let mut failing = failing_step(&program, &schedule);
+        if failing.is_none() {
+            // The snapshot before the last step anticipates its events, so an observer may fail there alone.
+            schedule.stem.pop();
+            failing = failing_step(&program, &schedule);
+        }
+        let failing = failing.filter(|step| step.why.bound().is_none())?;
         let (Impossible::Eval(error) | Impossible::Observe(error)) = failing.why else { return None };
         schedule.stem.truncate(failing.index + 1);
-        let logged = logged.get(failing.index).copied().flatten();
+        let logged = logged[..schedule.stem.len()].last().copied().flatten();
         Some(Box::new(Failure { instance, logged, report: RuntimeFailure { error: error.into(), schedule }, program }))
     }
 

@@ -123,21 +123,11 @@ pub fn headline(case: &ConformCase<'_>) -> Headline {
     }
 }
 
-/// Returns the rows about the invariants that a run keeps. Without history, one that reads several nodes needs a step of each.
-fn invariants(program: &Program, run: &dedalus::schedule::Schedule) -> Vec<Row> {
-    let silent = program.node_ids().find(|&node| run.steps().all(|step| step.node != node));
-    let silent = silent.filter(|_| program.environment.history.is_empty());
+/// Returns the row about the invariants that an accepted run keeps, if the program has any.
+fn invariants(program: &Program) -> Option<Row> {
     let nevers = program.properties.iter().filter(|property| property.kind == PropertyKind::Never);
-    let (open, kept): (Vec<_>, Vec<_>) =
-        nevers.partition(|property| silent.is_some() && program.relation(property.relation).observer);
-    let names = |all: Vec<_>| Vec::from_iter(all.into_iter().map(|one| program.show_property(one))).join(", ");
-    let mut rows = Vec::from_iter((!kept.is_empty()).then(|| Row::new("keeps", names(kept))));
-    if let Some(node) = silent.filter(|_| !open.is_empty()) {
-        let (open, node) = (names(open), program.show_node(node));
-        let advice = format!("begin the log with {{\"node\": \"{node}\"}}");
-        rows.push(Row::new("unchecked", format!("{open}: it reads all nodes, but {node} takes no step; {advice}")));
-    }
-    rows
+    let names: Vec<String> = nevers.map(|property| program.show_property(property)).collect();
+    (!names.is_empty()).then(|| Row::new("keeps", names.join(", ")))
 }
 
 /// Returns the answer, with what the program could do instead of the refused step.
@@ -149,7 +139,7 @@ pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Docum
             let all = counted(run.logged.len() as u64, "step");
             let others = if others == 0 { "all of them".to_string() } else { format!("{others} of them not") };
             rows.push(Row::new("run", format!("{all}, {others} in the log")));
-            rows.extend(invariants(case.program, &run.schedule));
+            rows.extend(invariants(case.program));
             rows.extend(faults(run).map(|faults| Row::new("faults", faults)));
         }
         Conformance::Violated { logged, violation } => {
