@@ -524,9 +524,7 @@ impl Generator {
         self.program.facts[first].maybe = maybe;
         if constant {
             self.program.facts[second].atom.terms = vec![Term::Unknown];
-            // The enumeration tries only integers, but a `forall` may order `?v` and a count, which rightly fails for a symbol.
-            let any_integer = self.has(Feature::Forall).then_some(0);
-            self.program.least = self.pick(&[any_integer, any_integer, Some(1), Some(2)]);
+            self.program.least = self.pick(&[None, None, Some(1), Some(2)]);
         }
         // Lattices §7: a program with tuples or columns that merge needs values for its unknown inputs. So does a
         // program with `?v` and one of the words for the environment.
