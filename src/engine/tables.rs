@@ -91,6 +91,8 @@ pub struct TableSearch<'p> {
     confirm_at: usize,
     /// The work of the searches that had to start over.
     earlier: usize,
+    /// The progress that the supervisor saw last. A resumed search reports it again, so that other methods catch up.
+    reported: Option<Progress>,
     /// The number of searches. Each wrong guess of dead messages starts another one.
     pub searches: usize,
 }
@@ -109,7 +111,7 @@ impl<'p> TableSearch<'p> {
         }
         let mut tables = Tables::new(places);
         let (cover, words) = (Cover::new(&mut tables), BTreeMap::new());
-        TableSearch { cover, words, tables, confirm_at: FIRST_CONFIRMATION, earlier: 0, searches: 1 }
+        TableSearch { cover, words, tables, confirm_at: FIRST_CONFIRMATION, earlier: 0, reported: None, searches: 1 }
     }
 
     /// Searches until there is a reason to end. With `saving`, the search resumes from its checkpoint, and is saved.
@@ -139,14 +141,21 @@ impl<'p> TableSearch<'p> {
         after_turn: &dyn Fn(&Self, &S),
     ) -> End {
         let budget = self.tables.places.budget.clone();
+        if self.reported.is_some_and(|progress| supervisor(progress).is_break()) {
+            return End::Dismissed;
+        }
         loop {
             let (violations, goals) = (&self.cover.violations, self.system().program().properties.len());
             if violations.contains_key(&FAILURE) {
                 return End::Failure;
             }
             let may_pause = self.cover.is_between_turns() && self.cover.frontier() > 0 && violations.len() < goals;
-            if may_pause && supervisor(self.progress()).is_break() {
-                return End::Dismissed;
+            if may_pause {
+                let progress = self.progress();
+                self.reported = Some(progress);
+                if supervisor(progress).is_break() {
+                    return End::Dismissed;
+                }
             }
             match if violations.len() == goals { Ok(false) } else { self.take_turn(store, &budget) } {
                 Err(bound) => return End::Bound(bound),
@@ -201,13 +210,13 @@ impl<'p> TableSearch<'p> {
 
     fn save(&self, store: &Shards, to: &mut Writer) -> io::Result<()> {
         self.tables.save(to)?;
-        to.put(&(&self.cover, self.confirm_at, self.earlier, self.searches))?;
+        to.put(&(&self.cover, self.confirm_at, self.earlier, self.reported, self.searches))?;
         to.put(store)
     }
 
     fn restore(&mut self, from: &mut Reader) -> io::Result<Shards> {
         self.tables.restore(from)?;
-        (self.cover, self.confirm_at, self.earlier, self.searches) = from.get()?;
+        (self.cover, self.confirm_at, self.earlier, self.reported, self.searches) = from.get()?;
         from.get()
     }
 
@@ -223,7 +232,8 @@ impl<'p> TableSearch<'p> {
     }
 
     fn start_over(&mut self) {
-        (self.earlier, self.searches) = (self.progress().transitions, self.searches + 1);
+        self.earlier = self.progress().transitions;
+        self.searches += 1;
         self.tables.clear();
         self.cover = Cover::new(&mut self.tables);
     }

@@ -132,7 +132,7 @@ pub enum Stopped {
 pub type Supervisor<'a> = dyn FnMut(Progress) -> ControlFlow<()> + 'a;
 
 /// The progress of a search, for display.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 pub struct Progress {
     /// The number of states discovered.
     pub states: usize,

@@ -120,6 +120,8 @@ pub struct Search {
     reduces: bool,
     /// The average number of transitions of a state in the latest round, at least 1.
     degree: usize,
+    /// The progress that the supervisor saw last.
+    reported: Option<Progress>,
     #[serde(skip)]
     estimate: ProgressEstimate,
 }
@@ -133,6 +135,7 @@ impl Default for Search {
             on_cycles: VecDeque::new(),
             reduces: true,
             degree: 1,
+            reported: None,
             estimate: ProgressEstimate::default(),
         }
     }
@@ -140,12 +143,18 @@ impl Default for Search {
 
 impl Search {
     /// Continues the search until all states are expanded.
+    ///
+    /// A resumed search first repeats its latest report, even if nothing is left to expand. The supervisor schedules
+    /// other methods by the progress, and checkpoints do not contain what those have found.
     pub fn run(
         &mut self,
         store: &mut dyn Store,
         budget: &Budget,
         supervisor: &mut Supervisor<'_>,
     ) -> Result<(), Stopped> {
+        if self.reported.is_some_and(|progress| supervisor(progress).is_break()) {
+            return Err(Stopped::Dismissed);
+        }
         loop {
             let expanded = self.statistics.expanded();
             if expanded < self.level_end || !self.on_cycles.is_empty() {
@@ -216,7 +225,7 @@ impl Search {
 
     /// Checks the limits before a round that starts with `state`, and reports the progress.
     fn report(
-        &self,
+        &mut self,
         store: &dyn Store,
         budget: &Budget,
         state: u32,
@@ -226,7 +235,9 @@ impl Search {
         let Statistics { states, violates_exactly: violates_invariant, .. } = self.statistics;
         let (expanded, transitions) = (self.statistics.expanded(), self.statistics.transitions());
         let share = self.estimate.share(expanded);
-        match supervisor(Progress { states, expanded, transitions, share, violates_invariant, is_slow: false }) {
+        let progress = Progress { states, expanded, transitions, share, violates_invariant, is_slow: false };
+        self.reported = Some(progress);
+        match supervisor(progress) {
             ControlFlow::Continue(()) => Ok(()),
             ControlFlow::Break(()) => Err(Stopped::Dismissed),
         }
@@ -331,6 +342,28 @@ mod tests {
     }
 
     impl Explorable for Flipping {}
+
+    #[test]
+    fn a_search_that_resumes_after_its_end_repeats_its_last_report() {
+        let budget = Budget::default();
+        let mut system = Flipping;
+        let mut store = Parallel::new(&mut system, &budget, None);
+        let mut last_report = |search: &mut Search| {
+            let mut states = None;
+            let mut supervisor = |progress: Progress| {
+                states = Some(progress.states);
+                ControlFlow::Continue(())
+            };
+            search.run(&mut store, &budget, &mut supervisor).expect("a complete search");
+            states.expect("a report")
+        };
+        let mut search = Search::default();
+        let before = last_report(&mut search);
+        let mut buffer = [0; 256];
+        let saved = postcard::to_slice(&search, &mut buffer).expect("enough room");
+        let mut resumed = postcard::from_bytes(saved).expect("a search");
+        assert_eq!(last_report(&mut resumed), before);
+    }
 
     #[test]
     fn states_in_part_on_loops_are_expanded_in_full() {
