@@ -199,7 +199,8 @@ fn the_memory_for_a_log_grows_like_its_length() {
         assert_eq!(answer["verdict"], "accepted");
         answer["statistics"]["peak_bytes"].as_u64().expect("a number")
     };
-    // The peak includes the executable, which would hide the growth.
+    // The peak includes the executable, which would hide the growth. Its resident part varies by about 1 MiB, so even
+    // the shorter log has to need far more than that.
     let fixed = peak(1);
-    assert!(peak(8_000) - fixed < 12 * (peak(1_000) - fixed));
+    assert!(peak(16_000) - fixed < 12 * (peak(2_000) - fixed));
 }
