@@ -525,6 +525,8 @@ impl Generator {
         if constant {
             self.program.facts[second].atom.terms = vec![Term::Unknown];
             self.program.least = self.pick(&[None, None, Some(1), Some(2)]);
+            // A `forall` can order `?v` against a count. That is an error for a symbol, which the enumeration does not try.
+            self.program.excludes_symbols = self.has(Feature::Forall);
         }
         // Lattices §7: a program with tuples or columns that merge needs values for its unknown inputs. So does a
         // program with `?v` and one of the words for the environment.

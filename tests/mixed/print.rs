@@ -40,6 +40,7 @@ impl Program {
         items.extend(self.restrictions().0);
         items.extend(self.timely.then(|| "timely".to_string()));
         items.extend(self.least.map(|least| format!("assume ?v >= {}", self.term(&Term::Integer(least)))));
+        items.extend(self.excludes_symbols.then(|| "assume ?v < 100".to_string()));
         items.extend(self.relations.iter().flat_map(|relation| self.declarations(relation)));
         items.extend(self.facts.iter().map(|given| self.given(given)));
         if let Some((rule, step)) = &self.maybe_rule {

@@ -207,6 +207,8 @@ pub struct Program {
     pub faulty: Option<Node>,
     /// The least value that an assumption allows for `?v`.
     pub least: Option<i64>,
+    /// Whether an assumption keeps `?v` from being a symbol.
+    pub excludes_symbols: bool,
     /// The argument of `--valuation`.
     pub valuation: Option<Valuation>,
     pub spelling: Spelling,
