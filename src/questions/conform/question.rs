@@ -153,6 +153,8 @@ pub fn conform(
             let together = confirming.into_iter().flat_map(|step| &step.input).filter(|fact| is_event(fact));
             initial.extend(together.map(|fact| InitialFact { fact: fact.clone(), ..given }));
         }
+        initial.sort();
+        initial.dedup();
         for rule in &mut program.environment.inputs {
             rule.limit = None;
         }
