@@ -14,6 +14,7 @@ use crate::problem::{Goals, Inputs, Problem};
 use crate::simplify::Solver;
 use analysis::faultless::is_faultless;
 use dedalus::program::{Program, PropertyKind};
+use dedalus::schedule::Schedule;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use std::cell::{Cell, OnceCell};
@@ -108,7 +109,8 @@ pub fn continue_after(
 ) -> Result<Answer, Box<RuntimeFailure>> {
     let (cells, mut ignore) = (vec![OnceCell::new(); plan.methods.len()], |_: &Answer| ());
     let mut decision = Decision::new(problem, plan, budget, &mut ignore);
-    (decision.known, decision.examples) = (answer.known, answer.examples);
+    decision.known = answer.known;
+    decision.examples = answer.examples;
     decision.start(plan.methods.iter(), &cells);
     if plan.methods.iter().all(|method| method.covers_all_instances) {
         decision.take_turn(Turn::Last(decision.known.figures.transitions));
@@ -285,19 +287,9 @@ impl<'d> Decision<'d> {
     fn learn(&mut self, mut found: Knowledge) {
         let (program, replayed) = (&*self.problem.program, self.violations.len());
         for (index, example) in std::mem::take(&mut found.examples) {
-            match self.known.properties[index]
-                .is_open()
-                .then(|| replay_violation(program, index, &example, self.budget))
-            {
-                Some(Ok(example)) => {
-                    self.known.examples.push((index, example.schedule.clone()));
-                    self.examples.push(example);
-                }
-                Some(Err(bound)) => {
-                    (found.properties[index], found.cut) =
-                        (Status::Open, StopReason::worse(found.cut.take(), Some(StopReason::Bound(bound))));
-                }
-                None => {}
+            if let Err(bound) = self.learn_example(index, &example) {
+                found.properties[index] = Status::Open;
+                found.cut = StopReason::worse(found.cut.take(), Some(StopReason::Bound(bound)));
             }
         }
         for (index, status) in found.properties.iter_mut().enumerate() {
@@ -315,8 +307,8 @@ impl<'d> Decision<'d> {
                     self.violations.push(violation);
                 }
                 Err(bound) => {
-                    (*status, found.cut) =
-                        (Status::Open, StopReason::worse(found.cut.take(), Some(StopReason::Bound(bound))))
+                    *status = Status::Open;
+                    found.cut = StopReason::worse(found.cut.take(), Some(StopReason::Bound(bound)));
                 }
             }
         }
@@ -326,6 +318,21 @@ impl<'d> Decision<'d> {
             let so_far = Knowledge { cut: Some(StopReason::Dismissed), figures: self.known.figures, ..so_far };
             (self.on_violation)(&Answer::new(self.problem, so_far, self.violations.clone(), self.budget));
         }
+    }
+
+    /// Replays and keeps a run that shows the `reachable` property with this index, unless the known one is as short. A
+    /// random run can answer first although the search beside it has already passed a shorter one.
+    fn learn_example(&mut self, index: usize, run: &Schedule) -> Result<(), Bound> {
+        let known = self.known.examples.iter().find(|(property, _)| *property == index);
+        if known.is_some_and(|(_, known)| known.stem.len() <= run.stem.len()) {
+            return Ok(());
+        }
+        let example = replay_violation(&self.problem.program, index, run, self.budget)?;
+        self.known.examples.retain(|(property, _)| *property != index);
+        self.known.examples.push((index, example.schedule.clone()));
+        self.examples.retain(|known| known.property != example.property);
+        self.examples.push(example);
+        Ok(())
     }
 
     fn finish(self) -> Result<Answer, Box<RuntimeFailure>> {
