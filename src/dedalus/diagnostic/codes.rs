@@ -46,6 +46,7 @@ impl Code {
             COUNTS_ITSELF,
             HELPER_STAYS_LOCAL,
             HISTORY_IS_LATE,
+            HIDDEN_BY_CRASH,
             NEGATED_EVERYWHERE,
             INPUT_NEEDS_ARRIVAL,
             OBSERVED_OUTPUT,

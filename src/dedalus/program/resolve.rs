@@ -19,6 +19,7 @@
 mod addresses;
 mod body;
 mod constants;
+mod crashes;
 mod declarations;
 mod deliveries;
 mod derivable;
@@ -133,6 +134,7 @@ pub fn resolve(sources: &SourceMap, trees: &[Ast], options: &Options) -> (Option
     if !options.synchronous && !any_error(&diagnostics) {
         diagnostics.extend(environment::impossible_inputs(&program));
         moments::align(&mut program, &mut diagnostics);
+        diagnostics.extend(crashes::vacuous_premises(&program));
     }
     diagnostics.sort_by_key(|d| d.primary.as_ref().map(|label| (label.span.file, label.span.start)));
     // Shorthands repeat literals, and with them their mistakes.

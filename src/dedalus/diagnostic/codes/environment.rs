@@ -79,4 +79,9 @@ table! {
     NO_RUN = "W2131", "an option that needs a run, for an answer without one",
         "`reachable r;` is violated if no run has a fact of r. No single run shows that, so `--why` and\n\
          `--witness` have nothing to explain or save. The answer names a rule on the way to r that never applies.";
+    HIDDEN_BY_CRASH = "W2132", "a liveness property that a crash can satisfy",
+        "`finally` sees no fact of a crashed node, not even its inputs. With `--crashes`, a premise such as\n\
+         `forall (node(N) => proposed(#N))` therefore turns false at the first crash, and the property passes in exactly\n\
+         the runs that it was meant to test. To include crashed nodes, declare `history had;` with\n\
+         `had(N) :- proposed(#N);` and read that. To skip them, write `node(N), notin crashed(#N)`.";
 }

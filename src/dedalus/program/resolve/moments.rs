@@ -64,7 +64,7 @@ fn sources(rules: &[Rule], mut open: Vec<RelationId>, follows: impl Fn(&Relation
 }
 
 /// Returns the relation and the location of each atom of an observer rule, the positive ones first.
-fn atoms(rule: &Rule) -> Vec<(RelationId, Term)> {
+pub fn atoms(rule: &Rule) -> Vec<(RelationId, Term)> {
     let negated = rule.negative.iter().map(|atom| match atom.terms[0] {
         NegatedTerm::Expr(Expr::Variable(variable)) => Term::Variable(variable),
         NegatedTerm::Expr(Expr::Constant(value)) => Term::Constant(value),
