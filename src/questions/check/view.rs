@@ -266,6 +266,12 @@ pub fn violated(program: &Program, found: &ReplayedViolation) -> Vec<Text> {
 fn last_step(program: &Program, found: &ReplayedViolation) -> String {
     let facts = listed(&found.violation.facts, MAX_FACTS);
     let is_one = found.violation.facts.len() == 1;
+    // "lemma 1(a) is true" would read as if the lemma held.
+    let facts = match program.relation(found.property.relation).name.starts_with("lemma ") {
+        true if is_one => format!("The forbidden case {facts}"),
+        true => format!("The forbidden cases {facts}"),
+        false => facts,
+    };
     if found.violation.records.is_empty() {
         return format!(
             "{facts} {} already true in the initial state, before any node takes a step.",
@@ -317,8 +323,9 @@ fn pictures<'a>(case: &Case<'a>, in_full: bool) -> Vec<Part<'a>> {
     let draw = |run: &report::run::Recorded<'a>, other: Option<&_>| {
         if in_full { run.in_full(program, sources, other) } else { run.picture(program) }
     };
+    let drawn = violations.iter().filter(|run| in_full || !run.records.is_empty());
     let mut parts: Vec<Part<'a>> =
-        violations.iter().map(|run| Part::new("runs", vec![Block::Runs(vec![draw(run, None)])])).collect();
+        drawn.map(|run| Part::new("runs", vec![Block::Runs(vec![draw(run, None)])])).collect();
     if let Some([first, second]) = runs::witness(case) {
         let pair = vec![draw(&first, Some(&second)), draw(&second, Some(&first))];
         let shown = if violations.is_empty() { Shown::Always } else { Shown::Verbose };

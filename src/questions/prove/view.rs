@@ -88,7 +88,9 @@ pub fn document<'a>(proof: &Proof<'a>, statistics: &Statistics, in_full: bool) -
     let (mut summary, mut pictures, mut schedules) = (all_unreached(&case), Vec::new(), Vec::new());
     if let Some(violation) = case.answer.violations.first() {
         summary.extend(violated(case.program, violation));
-        pictures.push(draw(&runs::violation(case.program, violation), None));
+        if in_full || !violation.violation.records.is_empty() {
+            pictures.push(draw(&runs::violation(case.program, violation), None));
+        }
         schedules.push(violation.schedule.show(case.program));
     } else if let Some((witness, pair)) = case.answer.witness.as_ref().zip(runs::witness(&case)) {
         let fact = case.program.show_fact(witness.fact.node, &witness.fact.fact);
