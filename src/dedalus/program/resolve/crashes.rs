@@ -4,57 +4,78 @@
 //! crash, and the property passes without testing anything. If a crash works against the property instead, the
 //! counterexample shows it, so that case needs no warning.
 
-use super::moments::atoms;
+use super::moments::{atoms, plain};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Feature, NegatedAtom, Program, PropertyKind, RelationId, Rule, RuleKind, Term};
-use std::collections::BTreeMap;
+use crate::program::{
+    Atom, Expr, Feature, HeadTerm, NegatedAtom, Program, PropertyKind, RelationId, Rule, RuleKind, Term,
+};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns a warning for each negated atom that a crash makes true, if that helps a `finally` or `finally never` property to hold.
 pub fn vacuous_premises(program: &Program) -> Vec<Diagnostic> {
     if !program.has(Feature::Crashes) {
         return Vec::new();
     }
-    // The author of a rule with `crashed` has thought of crashes, and an aggregate has no polarity.
-    let reads_crashed = |rule: &Rule| rule.reads().any(|read| Some(read) == program.environment.crashed);
-    let is_examined =
-        |rule: &&Rule| rule.kind == RuleKind::Deductive && !rule.head.is_aggregated() && !reads_crashed(rule);
-    let mut unvisited: BTreeMap<(RelationId, bool), Vec<&Rule>> = BTreeMap::new();
-    for rule in program.observers.iter().filter(is_examined) {
-        for helps in [false, true] {
-            unvisited.entry((rule.head.relation, helps)).or_default().push(rule);
-        }
+    let mut definitions: BTreeMap<RelationId, Vec<&Rule>> = BTreeMap::new();
+    for rule in program.observers.iter().filter(|rule| rule.kind == RuleKind::Deductive) {
+        definitions.entry(rule.head.relation).or_default().push(rule);
     }
+    let rules = |relation| definitions.get(&relation).map_or(&[][..], Vec::as_slice);
+    // An aggregate has no polarity, and a rule with `notin crashed(#_)` is meant for runs without crashes.
+    let any_crash = program.environment.crashed.map(|crashed| (crashed, Term::Anonymous));
+    let excludes_crashes =
+        |rule: &Rule| any_crash.is_some_and(|atom| atoms(rule)[rule.positive.len()..].contains(&atom));
     let liveness = program.properties.iter().filter(|property| property.kind.is_eventual());
     let mut open: Vec<_> =
         liveness.map(|property| (property.relation, property.kind == PropertyKind::Finally)).collect();
-    let mut warnings = BTreeMap::new();
+    let mut visited = BTreeSet::new();
+    let mut spans = BTreeSet::new();
     while let Some((relation, helps)) = open.pop() {
-        for rule in unvisited.remove(&(relation, helps)).into_iter().flatten() {
+        if !visited.insert((relation, helps)) {
+            continue;
+        }
+        for rule in rules(relation).iter().filter(|rule| !rule.head.is_aggregated() && !excludes_crashes(rule)) {
             open.extend(rule.positive.iter().map(|atom| (atom.relation, helps)));
             open.extend(rule.negative.iter().map(|atom| (atom.relation, !helps)));
-            if helps {
-                warnings.extend(true_after_crash(program, rule).map(|atom| (atom.span, warning(program, atom))));
-            }
+            let turns_true = |atom: &&NegatedAtom| {
+                let mut nodes = (0..atom.terms.len())
+                    .filter(|&at| is_node_column(program, atom.relation, rules(atom.relation), at));
+                nodes.any(|at| may_have_crashed(program, rule, plain(&atom.terms[at])))
+            };
+            spans.extend(rule.negative.iter().filter(|_| helps).find(turns_true).map(|atom| atom.span));
         }
     }
-    warnings.into_values().collect()
+    let warning = |span| {
+        let message = "a crash hides these facts from `finally`, so the property may pass vacuously";
+        let help = "record them in a `history` relation, which survives the node, or add `notin crashed(#…)` to skip crashed nodes";
+        Diagnostic::at(codes::HIDDEN_BY_CRASH, span, message, "matches nothing at a crashed node").help(help)
+    };
+    spans.into_iter().map(warning).collect()
 }
 
-/// Returns the first negated atom about one node, of which no positive atom shows that it is running.
-fn true_after_crash<'r>(program: &Program, rule: &'r Rule) -> Option<&'r NegatedAtom> {
-    let atoms = atoms(rule);
-    let (positive, negative) = atoms.split_at(rule.positive.len());
-    let is_local = |relation| !program.relation(relation).observer;
-    let is_running = |node| positive.iter().any(|&(relation, at)| at == node && is_local(relation));
-    let index =
-        negative.iter().position(|&(relation, at)| is_local(relation) && at != Term::Anonymous && !is_running(at))?;
-    Some(&rule.negative[index])
+/// Returns whether a column of a relation only ever has running nodes. Column 0 is the location, and `rules` are the observer
+/// rules that derive the relation.
+fn is_node_column(program: &Program, relation: RelationId, rules: &[&Rule], column: usize) -> bool {
+    let is_local = |relation| !program.relation(relation).observer && Some(relation) != program.environment.crashed;
+    let copies_location = |rule: &&Rule| {
+        let Some(&HeadTerm::Expr(Expr::Variable(node))) = rule.head.terms.get(column) else { return false };
+        rule.positive.iter().any(|atom| is_local(atom.relation) && atom.terms[0] == Term::Variable(node))
+    };
+    if rules.is_empty() { column == 0 && is_local(relation) } else { rules.iter().all(copies_location) }
 }
 
-fn warning(program: &Program, atom: &NegatedAtom) -> Diagnostic {
-    let name = &program.relation(program.original(atom.relation)).name;
-    let message = format!("a crash hides `{name}` from `finally`, so the property may pass vacuously");
-    Diagnostic::at(codes::HIDDEN_BY_CRASH, atom.span, message, "has no fact once this node has crashed").help(format!(
-        "record `{name}` in a `history` relation, which survives the node, or add `notin crashed(#…)` to skip crashed nodes"
-    ))
+/// Returns whether a rule can apply although `node` has crashed, and does not ask about that. A node that comes from another
+/// observer rule gets the benefit of the doubt.
+fn may_have_crashed(program: &Program, rule: &Rule, node: Term) -> bool {
+    let can_crash = match node {
+        Term::Anonymous => false,
+        Term::Constant(value) => program.node_of(value).is_some_and(|node| program.faults.allow(node)),
+        Term::Variable(_) => true,
+    };
+    let is_guard = |atom: &Atom| match program.relation(atom.relation).observer {
+        true => !program.is_history(atom.relation) && atom.terms.contains(&node),
+        false => atom.terms[0] == node,
+    };
+    let asks = program.environment.crashed.is_some_and(|crashed| atoms(rule).contains(&(crashed, node)));
+    can_crash && !asks && !rule.positive.iter().any(is_guard)
 }

@@ -65,12 +65,17 @@ fn sources(rules: &[Rule], mut open: Vec<RelationId>, follows: impl Fn(&Relation
 
 /// Returns the relation and the location of each atom of an observer rule, the positive ones first.
 pub fn atoms(rule: &Rule) -> Vec<(RelationId, Term)> {
-    let negated = rule.negative.iter().map(|atom| match atom.terms[0] {
+    let negated = rule.negative.iter().map(|atom| plain(&atom.terms[0]));
+    rule.reads().zip(rule.positive.iter().map(|atom| atom.terms[0]).chain(negated)).collect()
+}
+
+/// Returns the bound variable or the constant in a column of a negated atom, or `_` if it has neither.
+pub fn plain(term: &NegatedTerm) -> Term {
+    match *term {
         NegatedTerm::Expr(Expr::Variable(variable)) => Term::Variable(variable),
         NegatedTerm::Expr(Expr::Constant(value)) => Term::Constant(value),
         _ => Term::Anonymous,
-    });
-    rule.reads().zip(rule.positive.iter().map(|atom| atom.terms[0]).chain(negated)).collect()
+    }
 }
 
 /// Returns the variables that a head needs, apart from the location of its body.
