@@ -199,8 +199,18 @@ pub fn ambiguous(program: &Program, may_differ: &[&str]) -> Vec<Diagnostic> {
     let report = |&(relation, span): &(RelationId, Span)| {
         let name = &program.relation(relation).name;
         let message = format!("this rule does not say at which node it reads `{name}`");
-        let finding = Diagnostic::at(codes::OBSERVER_LOCATION, span, message, "expected a location")
-            .help(format!("write `{name}(#N, …)` for the node N, or `{name}(#_, …)` for any node"));
+        let mut finding = Diagnostic::at(codes::OBSERVER_LOCATION, span, message, "expected a location")
+            .help(format!("write `{name}(#N, …)` for the node N, or `{name}(#_, …)` for at least one node"));
+        let is_unplaced = |rule: &&Rule| rule.kind == RuleKind::Deductive && rule.location.is_none();
+        let definitions = program.rules.iter().filter(|rule| rule.head.relation == relation).filter(is_unplaced);
+        if let Some(negated) =
+            definitions.flat_map(|rule| &rule.negative).find(|atom| !program.helpers.contains(&atom.relation))
+        {
+            let negated = &program.relation(negated.relation).name;
+            finding = finding.help(format!(
+                "each node derives `{name}` from its own `{negated}`; if you mean all nodes at once, write locations in that rule instead, as in `{negated}(#_, …)`"
+            ));
+        }
         let encloses =
             |rule: &&Rule| rule.span.file == span.file && (rule.span.start..rule.span.end).contains(&span.start);
         let mut beside = program.observers.iter().filter(encloses).flat_map(Rule::reads);
