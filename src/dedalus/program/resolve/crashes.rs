@@ -47,7 +47,8 @@ pub fn vacuous_premises(program: &Program) -> Vec<Diagnostic> {
     }
     let warning = |span| {
         let message = "a crash hides these facts from `finally`, so the property may pass vacuously";
-        let help = "record them in a `history` relation, which survives the node, or add `notin crashed(#…)` to skip crashed nodes";
+        let help =
+            "record them in a `history` relation, which survives the node, or skip such nodes with `notin crashed`";
         Diagnostic::at(codes::HIDDEN_BY_CRASH, span, message, "matches nothing at a crashed node").help(help)
     };
     spans.into_iter().map(warning).collect()
@@ -65,17 +66,28 @@ fn is_node_column(program: &Program, relation: RelationId, rules: &[&Rule], colu
 }
 
 /// Returns whether a rule can apply although `node` has crashed, and does not ask about that. A node that comes from another
-/// observer rule gets the benefit of the doubt.
+/// observer rule or from an equation gets the benefit of the doubt.
 fn may_have_crashed(program: &Program, rule: &Rule, node: Term) -> bool {
     let can_crash = match node {
         Term::Anonymous => false,
         Term::Constant(value) => program.node_of(value).is_some_and(|node| program.faults.allow(node)),
-        Term::Variable(_) => true,
+        Term::Variable(_) => rule.positive.iter().any(|atom| atom.terms.contains(&node)),
     };
     let is_guard = |atom: &Atom| match program.relation(atom.relation).observer {
         true => !program.is_history(atom.relation) && atom.terms.contains(&node),
         false => atom.terms[0] == node,
     };
-    let asks = program.environment.crashed.is_some_and(|crashed| atoms(rule).contains(&(crashed, node)));
-    can_crash && !asks && !rule.positive.iter().any(is_guard)
+    let is_same = |outer: &Rule, other: Term| match (node, other) {
+        (Term::Variable(own), Term::Variable(other)) => {
+            rule.variables[own.0 as usize] == outer.variables[other.0 as usize]
+        }
+        _ => node == other,
+    };
+    // The rules of a `forall` lie within the enclosing rule and share its variables, but do not repeat its negations.
+    let asks = |outer: &Rule| {
+        outer.span.file == rule.span.file
+            && (outer.span.start..outer.span.end).contains(&rule.span.start)
+            && atoms(outer).iter().any(|&(read, at)| Some(read) == program.environment.crashed && is_same(outer, at))
+    };
+    can_crash && !rule.positive.iter().any(is_guard) && !program.observers.iter().any(asks)
 }
