@@ -83,10 +83,9 @@ fn may_have_crashed(program: &Program, rule: &Rule, node: Term) -> bool {
         }
         _ => node == other,
     };
-    // The rules of a `forall` lie within the enclosing rule and share its variables, but do not repeat its negations.
+    // The rules of a `forall` have the position and the variables of the enclosing rule, but do not repeat its negations.
     let asks = |outer: &Rule| {
-        outer.span.file == rule.span.file
-            && (outer.span.start..outer.span.end).contains(&rule.span.start)
+        outer.span == rule.span
             && atoms(outer).iter().any(|&(read, at)| Some(read) == program.environment.crashed && is_same(outer, at))
     };
     can_crash && !rule.positive.iter().any(is_guard) && !program.observers.iter().any(asks)

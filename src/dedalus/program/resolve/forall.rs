@@ -21,8 +21,9 @@ use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{
     Argument, Ast, Atom, Comparator, Expr, ExprKind, Item, ItemKind, Literal, LiteralKind, Rule, TermKind,
 };
-use crate::syntax::expand::{Relations, numbered, plain_at, term};
+use crate::syntax::expand::{Relations, Variables, numbered, plain_at, term};
 use crate::syntax::unknowns::Unknowns;
+use crate::syntax::visit::change;
 use crate::syntax::visit::read::{Part, Visitor};
 use std::collections::BTreeSet;
 use writer::Writer;
@@ -33,6 +34,12 @@ use writer::Writer;
 pub fn write_out(sources: &SourceMap, trees: &mut Vec<Ast>, options: &Options, diagnostics: &mut Vec<Diagnostic>) {
     if !trees.iter_mut().flat_map(|tree| &mut tree.items).any(|item| quantified(item).is_some()) {
         return;
+    }
+    for rule in trees.iter_mut().flat_map(|tree| &mut tree.items).filter_map(quantified) {
+        let mut names = Variables::default();
+        Visitor(|part| names.see(&part)).rule(rule);
+        let head = variables([&literal(LiteralKind::Positive(rule.head.clone()), rule.head.span)]);
+        rename_apart(&mut rule.body, &head, BTreeSet::new(), &mut names);
     }
     let outline = outline(trees);
     let known = Unknowns::collect(&outline).0.stand_ins(&outline).apply(&outline);
@@ -55,6 +62,28 @@ fn quantified(item: &mut Item) -> Option<&mut Rule> {
 
 fn is_forall(literal: &Literal) -> bool {
     matches!(literal.kind, LiteralKind::Forall(..))
+}
+
+/// Renames the variables that are local to each `forall` of a body, so that two of them never count as one location because
+/// they share a name. `outer` has the variables of the enclosing bodies, and `taken` the local names that occur elsewhere.
+fn rename_apart(body: &mut [Literal], outer: &BTreeSet<String>, mut taken: BTreeSet<String>, names: &mut Variables) {
+    let own_variables = |body: &[Literal]| variables(body.iter().filter(|literal| !is_forall(literal)));
+    let outer = outer | &own_variables(body);
+    for quantifier in body.iter_mut().filter(|literal| is_forall(literal)) {
+        for name in variables([&*quantifier]).difference(&outer).filter(|&name| !taken.insert(name.clone())) {
+            let old = TermKind::Variable(name.clone());
+            let new = TermKind::Variable(names.fresh(name));
+            let rename = |part: change::Part<'_>| match part {
+                change::Part::Term(term, _) if *term == old => term.clone_from(&new),
+                _ => {}
+            };
+            change::Visitor(rename).literal(&mut quantifier.kind);
+        }
+        if let LiteralKind::Forall(left, right) = &mut quantifier.kind {
+            rename_apart(left, &outer, variables(&*right), names);
+            rename_apart(right, &(&outer | &own_variables(left)), BTreeSet::new(), names);
+        }
+    }
 }
 
 /// Returns the outline of a program. An equation, or an atom that holds everywhere, binds each location that needs it.
