@@ -1,13 +1,14 @@
 //! The memory allocator of the `watershed` command. It counts allocated bytes for `--max-memory`.
 //!
 //! Every program that links this crate uses this allocator. It is a separate crate so that it is always compiled with
-//! optimization.
+//! optimization. We use mimalloc because reading and analyzing a program consists mostly of small allocations, and takes
+//! about 40 % longer with the allocator of glibc.
 
 use cap::Cap;
-use std::alloc::System;
+use mimalloc::MiMalloc;
 
 #[global_allocator]
-static ALLOCATOR: Cap<System> = Cap::new(System, usize::MAX);
+static ALLOCATOR: Cap<MiMalloc> = Cap::new(MiMalloc, usize::MAX);
 
 /// Returns the number of bytes that are currently allocated.
 pub fn allocated() -> usize {
