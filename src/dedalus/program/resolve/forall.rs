@@ -35,11 +35,20 @@ pub fn write_out(sources: &SourceMap, trees: &mut Vec<Ast>, options: &Options, d
     if !trees.iter_mut().flat_map(|tree| &mut tree.items).any(|item| quantified(item).is_some()) {
         return;
     }
+    let first_column = Relations::of(trees).first_column;
     for rule in trees.iter_mut().flat_map(|tree| &mut tree.items).filter_map(quantified) {
         let mut names = Variables::default();
         Visitor(|part| names.see(&part)).rule(rule);
-        let head = variables([&literal(LiteralKind::Positive(rule.head.clone()), rule.head.span)]);
-        rename_apart(&mut rule.body, &head, BTreeSet::new(), &mut names);
+        // Only locations can be confused, so the other variables keep the names by which errors refer to them.
+        let mut kept = variables(&rule.body);
+        for atom in rule.body.iter().flat_map(Literal::atoms) {
+            if let Some(TermKind::Variable(name)) = location(atom, first_column) {
+                kept.remove(name);
+            }
+        }
+        kept.extend(variables([&literal(LiteralKind::Positive(rule.head.clone()), rule.head.span)]));
+        kept.extend(variables(rule.body.iter().filter(|literal| !is_forall(literal))));
+        rename_apart(&mut rule.body, &kept, BTreeSet::new(), &mut names);
     }
     let outline = outline(trees);
     let known = Unknowns::collect(&outline).0.stand_ins(&outline).apply(&outline);
@@ -65,10 +74,11 @@ fn is_forall(literal: &Literal) -> bool {
 }
 
 /// Renames the variables that are local to each `forall` of a body, so that two of them never count as one location because
-/// they share a name. `outer` has the variables of the enclosing bodies, and `taken` the local names that occur elsewhere.
+/// they share a name. `outer` has the variables that keep their names, and `taken` the local names that occur elsewhere.
 fn rename_apart(body: &mut [Literal], outer: &BTreeSet<String>, mut taken: BTreeSet<String>, names: &mut Variables) {
-    let own_variables = |body: &[Literal]| variables(body.iter().filter(|literal| !is_forall(literal)));
-    let outer = outer | &own_variables(body);
+    let outer = outer | &bound_variables(body);
+    // A variable that occurs only under `notin` is local to its atom.
+    taken.extend(variables(body.iter().filter(|literal| !is_forall(literal))));
     for quantifier in body.iter_mut().filter(|literal| is_forall(literal)) {
         for name in variables([&*quantifier]).difference(&outer).filter(|&name| !taken.insert(name.clone())) {
             let old = TermKind::Variable(name.clone());
@@ -81,7 +91,7 @@ fn rename_apart(body: &mut [Literal], outer: &BTreeSet<String>, mut taken: BTree
         }
         if let LiteralKind::Forall(left, right) = &mut quantifier.kind {
             rename_apart(left, &outer, variables(&*right), names);
-            rename_apart(right, &(&outer | &own_variables(left)), BTreeSet::new(), names);
+            rename_apart(right, &(&outer | &bound_variables(left)), variables(&*left), names);
         }
     }
 }
