@@ -267,7 +267,7 @@ fn last_step(program: &Program, found: &ReplayedViolation) -> String {
     let facts = listed(&found.violation.facts, MAX_FACTS);
     let is_one = found.violation.facts.len() == 1;
     // "lemma 1(a) is true" would read as if the lemma held.
-    let facts = match program.relation(found.property.relation).name.starts_with("lemma ") {
+    let facts = match found.property.promise == Some(dedalus::program::Promise::Lemma) {
         true if is_one => format!("The forbidden case {facts}"),
         true => format!("The forbidden cases {facts}"),
         false => facts,
