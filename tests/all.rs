@@ -21,7 +21,6 @@ mod corpus;
 mod distributed;
 mod editing;
 mod eval;
-mod fair;
 mod faults;
 mod features;
 mod flow;

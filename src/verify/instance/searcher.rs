@@ -1,7 +1,10 @@
 //! Where a search runs: in this process, or on several machines.
 
-use engine::system::asynchronous::Asynchronous;
-use engine::tables::{End, Search};
+use crate::instance::Options;
+use dedalus::program::Program;
+use engine::eval::ground::Ground;
+use engine::system::asynchronous::{Asynchronous, Counting};
+use engine::tables::{End, TableSearch};
 use search::checkpoint::Checkpoints;
 use search::explore::{Exploration, Saving, Stopped, Supervisor, explore_until};
 use search::system::Stop;
@@ -9,19 +12,39 @@ use semantics::budget::{Bound, Budget};
 use std::fmt::Debug;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
+/// What a system was created from, and what its search is for.
+#[derive(Debug, Clone, Copy)]
+pub struct Task<'a> {
+    /// The searched program.
+    pub program: &'a Program,
+    /// Its ground rules, if it could be grounded.
+    pub ground: Option<&'a Ground>,
+    /// How copies of messages are counted.
+    pub counting: &'a Counting,
+    /// The reductions of this search, and what is computed from its graph.
+    pub options: Options,
+}
+
 /// Runs searches.
 pub trait Searcher {
-    /// Runs the reference search. A checkpoint recognizes it by its identity.
+    /// Explores `system`, which was created from `task`.
     fn explore(
         &mut self,
         system: &mut Asynchronous<'_>,
-        identity: &dyn Debug,
+        task: Task<'_>,
         budget: &Budget,
         supervisor: &mut Supervisor<'_>,
     ) -> Exploration;
 
     /// Runs a search on tables of local steps. A checkpoint recognizes it by its identity.
-    fn search(&mut self, search: &mut dyn Search, identity: &dyn Debug, supervisor: &mut Supervisor<'_>) -> End;
+    fn search_tables(
+        &mut self,
+        search: &mut TableSearch<'_>,
+        _identity: &dyn Debug,
+        supervisor: &mut Supervisor<'_>,
+    ) -> End {
+        search.run(None, supervisor)
+    }
 
     /// Records that the latest search could go on with greater limits, although the answer may not say so.
     fn note_limit(&mut self) {}
@@ -49,11 +72,11 @@ impl Searcher for Alone {
     fn explore(
         &mut self,
         system: &mut Asynchronous<'_>,
-        identity: &dyn Debug,
+        task: Task<'_>,
         budget: &Budget,
         supervisor: &mut Supervisor<'_>,
     ) -> Exploration {
-        let found = explore_until(system, budget, self.saving(identity), supervisor);
+        let found = explore_until(system, budget, self.saving(&task), supervisor);
         if let Some(Stopped::At { stop: Stop::Bound(Bound::Time | Bound::Memory | Bound::Interrupt), .. }) =
             found.stopped
         {
@@ -62,8 +85,13 @@ impl Searcher for Alone {
         found
     }
 
-    fn search(&mut self, search: &mut dyn Search, identity: &dyn Debug, supervisor: &mut Supervisor<'_>) -> End {
-        let end = engine::tables::run(search, self.saving(identity), supervisor);
+    fn search_tables(
+        &mut self,
+        search: &mut TableSearch<'_>,
+        identity: &dyn Debug,
+        supervisor: &mut Supervisor<'_>,
+    ) -> End {
+        let end = search.run(self.saving(identity), supervisor);
         if let End::Bound(Bound::Time | Bound::Memory | Bound::Interrupt) = end {
             self.note_limit();
         }
