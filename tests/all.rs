@@ -21,6 +21,7 @@ mod corpus;
 mod distributed;
 mod editing;
 mod eval;
+mod fair;
 mod faults;
 mod features;
 mod flow;

@@ -26,7 +26,7 @@ fn answer(text: &str, options: Options) -> Option<Answer> {
 }
 
 fn verdict(text: &str, mutation: Option<Mutation>) -> Verdict {
-    let options = Options { reductions: Reductions { mutation, ..Reductions::ALL }, ..AT_ONCE };
+    let options = Options { reductions: Reductions { mutation, ..Reductions::ALL }, ..Options::DEFAULT };
     answer(text, options).expect("an answer").verdict
 }
 
@@ -55,7 +55,7 @@ fn none_or_some_copies_decide_heartbeats() {
 fn states_with_some_copies_are_expanded() {
     let text = "finally never heard; nodes a, b; on(#a); beat(#b)@async :- on(#a);
         heard() :- beat(), notin quiet(); quiet()@next :- beat();";
-    assert_detects(text, Verdict::Violated, Mutation::Capped);
+    assert_detects(text, Verdict::Violated, Mutation::NeverLasting);
 }
 
 /// The message changes nothing but an output.
@@ -79,7 +79,7 @@ fn counterexamples_get_the_dropped_deliveries() {
     let text = "output first; serial; nodes a, b; go(#a, x)@1; go(#a, y)@1; keep first;
         m(#b, X)@async :- go(X); first(X)@next :- m(X), notin first(_);";
     let found = answer(text, AT_ONCE).expect("an answer");
-    assert_eq!((found.verdict, found.basis), (Verdict::Diffluent, Basis::Runs));
+    assert_eq!((found.verdict, found.basis), (Verdict::Diffluent, Basis::Explored));
 }
 
 /// Each of `ping` and `pong` holds in a step of its node again and again. They meet unless nodes answer a step later.

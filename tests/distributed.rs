@@ -66,7 +66,7 @@ fn together(arguments: &[&str], processes: usize) -> Vec<Output> {
 
 /// Whether a text has the code of a diagnostic that says how a search was distributed.
 fn is_about_workers(text: &str) -> bool {
-    text.contains("W0621") || text.contains("N0622")
+    text.contains("W0621")
 }
 
 /// Returns the printed answer, without time, memory, and how the search was distributed.
@@ -139,34 +139,6 @@ const RACE: &str = "nodes a, b, c, d, e, r; output order;
     m(#r, 5)@async :- go(#e);
     seen(X)@next :- m(X); seen(X)@next :- seen(X);
     order(X, Y)@next :- seen(X), m(Y), notin seen(Y); order(X, Y)@next :- order(X, Y);";
-
-#[test]
-fn an_answer_says_whether_it_relies_on_fingerprints() {
-    let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
-    file.write_all(RACE.as_bytes()).expect("written");
-    for (option, relies) in [("--workers", true), ("--threads", false)] {
-        let mut command = watershed(&["explore", option, "2", "--format", "json"]);
-        let output = command.args(BOUNDS).arg(file.path()).output().expect("a process");
-        assert_eq!(String::from_utf8_lossy(&output.stdout).contains("N0622"), relies, "{output:?}");
-    }
-}
-
-/// Some states just beyond the limit have a million choices. A worker that lists them ahead runs out of memory.
-#[test]
-fn working_ahead_leaves_out_large_states() {
-    let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
-    let rules = "m(#S, X)@async :- go(#C, S, X); seen(X) :- m(X); seen(X)@next :- seen(X); up(#s);
-        before(X, Y) :- seen(X), all(Y), notin seen(Y); before(X, Y)@next :- before(X, Y); output before;
-        b(#c, N)@async :- n(N), m(x1), before(x7, x6), before(x6, x5), before(x5, x1); got() :- b(_); output got;";
-    writeln!(file, "{rules}").expect("written");
-    (1..=7).for_each(|x| writeln!(file, "go(#c, s, x{x})@1; all(#s, x{x});").expect("written"));
-    (0..20).for_each(|n| writeln!(file, "n(#s, {n});").expect("written"));
-    let line = "explore --no-reduction --max-states 58000 --max-memory 100MiB --workers 3 --format json";
-    for _ in 0..seeds::size(2, 6) {
-        let output = watershed(&[]).args(line.split(' ')).arg(file.path()).output().expect("a process");
-        assert_eq!(answer(&output)["statistics"]["states"], 58_000);
-    }
-}
 
 #[test]
 fn three_processes_of_two_workers_answer_as_one() {

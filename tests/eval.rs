@@ -8,8 +8,6 @@ pub mod random;
 mod text;
 
 use crate::seeds;
-use dedalus::program::NodeId;
-use engine::eval::ground::Ground;
 use engine::eval::seminaive::SemiNaive;
 use incremental::Stepper;
 use proptest::prelude::*;
@@ -60,49 +58,6 @@ fn semi_naive_equals_naive(choices: &[u16]) -> Result<(), TestCaseError> {
         prop_assert_eq!(fast.step(node, &input), expected, "input {:?} of {:#?}", input, program.rules);
     }
     Ok(())
-}
-
-/// Compares the evaluator for grounded programs with the reference evaluator, on inputs that consist of ground atoms.
-/// Returns the number of steps.
-fn ground_equals_naive(choices: &[u16], fragment: Fragment) -> Result<usize, TestCaseError> {
-    let mut choices = Choices::new(choices);
-    let program = random::program(&mut choices, fragment);
-    let Some(ground) = Ground::new(&program, &Budget::default()) else { return Ok(0) };
-    let mut naive = Naive::new(&program, usize::MAX);
-    let mut steps = 0;
-    for node in program.node_ids().chain(program.node_ids()) {
-        let mut input = text::given(&program, node, 1);
-        let carried: Vec<u32> = (0..ground.carried_atoms(node) as u32).filter(|_| choices.below(3) == 0).collect();
-        let arriving = |(addressee, atom): &(NodeId, u32)| (*addressee == node).then_some(*atom);
-        let messages = program.node_ids().flat_map(|sender| ground.messages(sender)).filter_map(arriving);
-        let delivered: Vec<u32> = messages.filter(|_| choices.below(3) == 0).collect();
-        input.extend(carried.iter().chain(&delivered).map(|&atom| ground.atoms(node)[atom as usize].clone()));
-        let found = text::ground_step(&ground, node, &carried, &input);
-        let expected = naive.step(node, &input);
-        prop_assert_eq!(Ok(found), expected, "node {:?}, input {:?} of {:#?}", node, input, program);
-        steps += 1;
-    }
-    Ok(steps)
-}
-
-#[test]
-fn ground_is_naive() {
-    for fragment in [Fragment::Finite, Fragment::Aggregates, Fragment::Full] {
-        let steps = std::cell::Cell::new(0);
-        let check = |choices: Vec<u16>| {
-            steps.set(steps.get() + ground_equals_naive(&choices, fragment)?);
-            Ok(())
-        };
-        if let Err(failure) = runner(seeds::size(600, 3000)).run(&choices(), check) {
-            panic!("{failure}");
-        }
-        println!("{fragment:?}: {} steps", steps.get());
-        assert!(
-            steps.get() >= seeds::size(200, 1000),
-            "{fragment:?}: hardly any program is ground; {} steps",
-            steps.get()
-        );
-    }
 }
 
 fn runner(cases: u32) -> TestRunner {

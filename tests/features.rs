@@ -49,7 +49,6 @@ fn the_book_says_which_features_each_shortcut_supports() {
     let simplifications = simplify::ALL.iter();
     let table: String = (methods::ALL.iter().map(|one| row(one.name, "method", one.supports)))
         .chain(simplifications.map(|one| row(one.name, "simplification", one.supports)))
-        .chain([row("none or some copies, dead messages in fair runs", "search", verify::instance::coarse::supports)])
         .chain(engine::reduce::SUPPORT.iter().map(|&(name, supports)| row(name, "reduction", supports)))
         .collect();
     write_table("docs/book/src/methods.md", HEADER, &table);

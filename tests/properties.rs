@@ -440,14 +440,12 @@ fn a_planted_mistake_in_a_reduction_is_caught() {
     use reduce::Mutation;
     // Each mutation has the seed of a program that reveals it. The other programs are tried only if this one no longer
     // does.
-    let plain = [(Mutation::Latches, 124), (Mutation::Shown, 67), (Mutation::Senders, 54), (Mutation::Seen, 1192)];
-    let renaming = [(Mutation::Aggregated, 91), (Mutation::Unrenamed, 14)];
+    let plain = [(Mutation::EarlyLatches, 124), (Mutation::Steady, 67), (Mutation::Senders, 54)];
     type Made<'f> = (fn(u64) -> Model, &'f [(Mutation, u64)]);
-    let made: [Made; 4] = [
+    let made: [Made; 3] = [
         (random, &plain),
-        (relays::program, &[(Mutation::Coinciding, 153)]),
-        (random, &[(Mutation::Alike, 26)]),
-        (alike::program, &renaming),
+        (relays::program, &[(Mutation::EagerBatches, 153)]),
+        (alike::program, &[(Mutation::OutcomeImages, 14)]),
     ];
     for (program, flaws) in made {
         for &(mutation, known) in flaws {

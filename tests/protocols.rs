@@ -11,9 +11,9 @@ mod sizes;
 use crate::seeds;
 use dedalus::program::{Fact, Program, Value, resolve};
 use dedalus::syntax::load::Input;
-use engine::reduce::symmetry::exchange;
 use engine::reduce::{Mutation, Reductions};
 use engine::system::asynchronous::{Asynchronous, Counting};
+use engine::tables::symmetry::exchange;
 use engine::tables::symmetry::{self, Difference};
 use engine::tables::{End, TableSearch};
 use generate::Protocol;
@@ -217,11 +217,11 @@ fn the_search_on_tables_reaches_the_same_snapshots() {
         program.properties.retain(|property| Some(property.relation) == unseen);
         (program.outputs, program.choices) = (Vec::new(), Vec::new());
         let budget = Budget { max_transitions: MAX_TRANSITIONS, ..Budget::default() };
-        let mut whole = Asynchronous::grounded(&program, None, &budget, &Counting::default(), Reductions::NONE);
+        let mut whole = Asynchronous::new(&program, &budget, &Counting::default());
         // A search that stops at a pumped message has seen only some of the snapshots.
-        let is_complete = search::explore::reference::explore(&mut whole, &budget).stopped.is_none();
+        let is_complete = search::explore::explore(&mut whole, &budget).stopped.is_none();
         let mut tables = TableSearch::new(&program, &budget, Reductions::ALL);
-        if tables.run(None, &mut |_| ControlFlow::Continue(())) != End::Complete {
+        if engine::tables::run(&mut tables, None, &mut |_| ControlFlow::Continue(())) != End::Complete {
             return 0;
         }
         let (right, given) = (whole.tested_snapshots(), tables.system().tested_snapshots());
@@ -266,7 +266,7 @@ fn random_protocols_detect_deliberate_bugs() {
         (Mutation::CoverUnseen, 15),
         (Mutation::CoverLedger, 93),
         (Mutation::CoverCopies, 31),
-        (Mutation::Capped, 107),
+        (Mutation::NeverLasting, 107),
         (Mutation::Overlooked(Difference::Facts), 63),
         (Mutation::Overlooked(Difference::Named), 14),
     ] {

@@ -62,11 +62,12 @@ fn limits_are_checked_while_levels_are_narrow() {
     let (program, _) = verify::read::read(&[input], &Default::default()).program.expect("a program");
     let budget = Budget { max_states: 20_000, ..Budget::default() };
     let counting = Default::default();
-    let mut system = engine::system::asynchronous::Asynchronous::new(&program, &budget, &counting, Reductions::NONE);
+    let mut system = engine::system::asynchronous::Asynchronous::new(&program, &budget, &counting);
     let (mut latest, mut longest) = (0, 0);
-    let found = search::explore::explore(&mut system, &budget, &mut |progress| {
+    let found = search::explore::explore_until(&mut system, &budget, None, &mut |progress| {
         longest = longest.max(progress.expanded - latest);
         latest = progress.expanded;
+        std::ops::ControlFlow::Continue(())
     });
     longest = longest.max(found.graph.expanded() - latest);
     assert!(longest <= 128, "{longest} states without a check");
@@ -77,7 +78,7 @@ fn forty_one_shot_messages_take_at_most_four_transitions_each() {
     for (nodes, rules, eager) in [(true, REMEMBERS, 40), (false, REMEMBERS, 40), (true, FIRST, 0)] {
         let found = reduced(&one_shots(40, nodes, rules));
         assert!(found.cut.is_none() && found.contested.is_empty() && found.undecided.is_empty());
-        assert_eq!(found.figures.eager_messages, eager);
+        assert_eq!(found.figures.tables.unwrap_or_default().early, eager);
         assert!(found.figures.transitions <= 160, "{} transitions", found.figures.transitions);
     }
 }
@@ -96,7 +97,7 @@ fn small_scatters_and_gathers_are_as_without_reductions() {
 #[test]
 fn what_a_latch_remembers_is_not_eager() {
     let latched = explored(&one_shots(2, false, FIRST));
-    assert_eq!((latched.figures.eager_messages, latched.contested.len()), (0, 2));
+    assert_eq!((latched.figures.tables.unwrap_or_default().early, latched.contested.len()), (0, 2));
 }
 
 /// Two of three votes are enough. It does not matter which two these are, or how they are counted.
@@ -112,10 +113,10 @@ fn a_threshold_is_seen_through() {
             done()@next :- enough(); done()@next :- done();"
         )
     };
-    assert_eq!(explored(&votes(">= 2")).figures.eager_messages, 3);
+    assert_eq!(explored(&votes(">= 2")).figures.tables.unwrap_or_default().early, 3);
     // The count can jump over exactly two.
     let exact = explored(&votes("== 2"));
-    assert_eq!((exact.figures.eager_messages, exact.contested.len()), (0, 1));
+    assert_eq!((exact.figures.tables.unwrap_or_default().early, exact.contested.len()), (0, 1));
 }
 
 /// A message that changes the state for one step only must not be dropped. The run of a witness must show this change.
@@ -125,7 +126,7 @@ fn a_message_that_is_carried_for_one_step_is_delivered() {
         a(#x)@async :- go(#y); b()@next :- a();
         m(#y)@async :- go(#y); s()@next :- m(), go2(); s()@next :- s();";
     let found = explored(text);
-    assert_eq!((found.contested.len(), found.figures.eager_messages), (1, 1));
+    assert_eq!((found.contested.len(), found.figures.tables.unwrap_or_default().early), (1, 1));
     let program = program(text);
     let analysis = analysis::analyse(&program);
     let options = verify::Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested);
@@ -160,7 +161,10 @@ fn what_is_answered_is_not_silent() {
         t()@next :- m(); ok() :- t(), z(); ok()@next :- ok();";
     let found = explored(text);
     assert_eq!(found.contested.len(), 1);
-    assert!(with_flaw(text, Mutation::Silent).contested.is_empty(), "silence that is not looked at would go unnoticed");
+    assert!(
+        with_flaw(text, Mutation::ShortLookAhead).contested.is_empty(),
+        "silence that is not looked at would go unnoticed"
+    );
 }
 
 /// Two messages that cause the same message are not eager. If they arrive in one step, they cause one copy. If they
@@ -177,9 +181,9 @@ fn causes_of_one_message_do_not_meet() {
         )
     };
     let found = explored(&text("q(#S)"));
-    assert_eq!((found.contested.len(), found.figures.eager_messages), (1, 0));
+    assert_eq!((found.contested.len(), found.figures.tables.unwrap_or_default().early), (1, 0));
     assert!(
-        with_flaw(&text("q(#S)"), Mutation::Coinciding).contested.is_empty(),
+        with_flaw(&text("q(#S)"), Mutation::EagerBatches).contested.is_empty(),
         "copies that are not counted would go unnoticed"
     );
     // The same is true of a rule that sends the message in a fixed step.
@@ -215,7 +219,10 @@ fn a_batch_that_sends_something_else_is_tried() {
         m(#s)@async :- go(#a); n(#s)@async :- go(#b);
         z(#d)@async :- m(#s), n(#s); ok() :- z(); ok()@next :- ok();";
     assert_eq!(explored(text).contested.len(), 1);
-    assert!(with_flaw(text, Mutation::Batches).contested.is_empty(), "sends that are not compared would go unnoticed");
+    assert!(
+        with_flaw(text, Mutation::DeadInBatch).contested.is_empty(),
+        "sends that are not compared would go unnoticed"
+    );
 }
 
 /// Two tokens move forever between two symmetric nodes, so each node has a token again and again. But a token that
@@ -226,13 +233,12 @@ fn states_that_recur_are_not_renamed() {
     let text = "output quiet; peer(#a, b); peer(#b, a); start(#a)@1; start(#b)@1;
         token(#Y)@async :- start(#X), peer(#X, Y); token(#Y)@async :- token(#X), peer(#X, Y);
         quiet(#X) :- peer(#X, Y), notin token(#X);";
-    let options = Options::default();
+    let options = Options { is_large: true, ..Options::default() };
     let found = explored_with(text, options);
-    assert!(found.contested.is_empty() && found.figures.searches == 2, "{found:?}");
-    let mutated =
-        Options { reductions: Reductions { mutation: Some(Mutation::Folded), ..options.reductions }, ..options };
-    let mutated = explore_instance(&program(text), &Budget::default(), mutated, &mut |_| ());
-    assert!(!mutated.contested.is_empty() || !mutated.undecided.is_empty(), "loops that are folded would go unnoticed");
+    assert!(
+        found.contested.is_empty() && found.figures.tables.is_some_and(|savings| savings.symmetric == 2),
+        "{found:?}"
+    );
 }
 
 /// Observer rules have no effect if no property depends on them.
@@ -297,4 +303,12 @@ fn order_recording(n: usize) -> String {
 fn pairs_of_messages_decide_their_order() {
     let found = explored(&order_recording(3));
     assert_eq!((found.contested.len(), found.models_found, found.models_complete), (6, 13, true));
+}
+
+/// The sum overflows only in a step before `k` arrives, so `k` must not be early.
+#[test]
+fn an_early_message_hides_no_limit_of_a_step() {
+    let text = "nodes a, b; keep k; output k, u; s(#a); d(#b, 9223372036854775807);
+        k(#b)@async :- s(); u(X + 1) :- d(X), notin k();";
+    assert_eq!(reduced(text).bound(), Some(semantics::budget::Bound::Integer));
 }

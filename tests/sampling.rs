@@ -6,13 +6,15 @@ use dedalus::program::{Order, resolve};
 use dedalus::syntax::load::Input;
 use engine::reduce::Reductions;
 use engine::system::asynchronous::Asynchronous;
+use engine::tables::{End, Search};
 use generator::Fragment;
 use search::explore::{Exploration, Supervisor, explore};
 use semantics::budget::{Bound, Budget};
 use semantics::violation::check_violation;
+use std::fmt::Debug;
 use verify::decision::{Context, decide_in};
 use verify::instance::Options;
-use verify::instance::searcher::{Alone, Searcher, Task};
+use verify::instance::searcher::{Alone, Searcher};
 use verify::knowledge::{Status, StopReason};
 use verify::plan::Until;
 use verify::read::read;
@@ -37,11 +39,15 @@ impl Searcher for GivingUp {
     fn explore(
         &mut self,
         system: &mut Asynchronous<'_>,
-        _: Task<'_>,
+        _: &dyn Debug,
         budget: &Budget,
         _: &mut Supervisor<'_>,
     ) -> Exploration {
-        explore(system, &Budget { max_states: 1, ..budget.clone() }, &mut |_| ())
+        explore(system, &Budget { max_states: 1, ..budget.clone() })
+    }
+
+    fn search(&mut self, _: &mut dyn Search, _: &dyn Debug, _: &mut Supervisor<'_>) -> End {
+        End::Bound(Bound::States)
     }
 }
 

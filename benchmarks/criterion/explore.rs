@@ -8,7 +8,6 @@ mod reading;
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use dedalus::program::{Fact, NodeId, Program, When};
 use engine::eval::seminaive::SemiNaive;
-use engine::reduce::Reductions;
 use engine::system::asynchronous::{Asynchronous, Counting};
 use family::Family;
 use search::explore::explore;
@@ -59,9 +58,8 @@ fn order_recording(criterion: &mut Criterion) {
         group.bench_function(BenchmarkId::from_parameter(messages), |bench| {
             bench.iter(|| {
                 let budget = Budget::default();
-                let mut system =
-                    Asynchronous::new(&program, &budget, &Counting { cap: 1, ..Counting::default() }, Reductions::NONE);
-                let found = explore(&mut system, &budget, &mut |_| {});
+                let mut system = Asynchronous::new(&program, &budget, &Counting { cap: 1, ..Counting::default() });
+                let found = explore(&mut system, &budget);
                 assert_eq!(found.graph.states.len() as u64, 2 * models + 1);
             });
         });

@@ -1,6 +1,6 @@
 //! Starts the workers of this process, and passes them the commands of the search in process 0.
 //!
-//! Each worker is a thread with its own copy of the system. Worker 0, in process 0, receives commands over a channel,
+//! Each worker is a thread with a part of the states. Worker 0, in process 0, receives commands over a channel,
 //! forwards them to all workers, and returns their replies. The thread that gives the commands never waits for the
 //! network itself, so it can always give up at a limit.
 //!
@@ -8,11 +8,10 @@
 //! closes. The states of the lost process exist nowhere else, so the search ends with [`Bound::Process`].
 
 use crate::dataflow::{Letter, Mail};
-use crate::store::Own;
-use crate::worker::{Command, Worker};
-use search::system::portable::Portable;
+use crate::store::{Own, Request};
 use semantics::budget::{Bound, Budget};
 use semantics::threads::{Threads, lock};
+use serde::{Deserialize, Serialize};
 use std::io;
 use std::net::TcpStream;
 use std::sync::atomic::Ordering;
@@ -25,6 +24,15 @@ use timely::communication::allocator::zero_copy::initialize::initialize_networki
 use timely::communication::{AllocatorBuilder, Hooks, WorkerGuards};
 use timely::execute::execute_from;
 
+/// A command of process 0 to all workers.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Command {
+    /// Work on the states of a search, and reply.
+    Store(Request),
+    /// End the process with this exit code.
+    Finish(u8),
+}
+
 /// The number of workers, and the connections between their processes.
 #[derive(Debug)]
 pub struct Layout {
@@ -36,9 +44,6 @@ pub struct Layout {
     pub connections: Vec<Option<TcpStream>>,
 }
 
-/// Creates a worker's copy of the system from the bytes that describe the task, and calls a function with it.
-pub type WithSystem = fn(&[u8], &Budget, &mut dyn FnMut(&mut dyn Portable));
-
 /// The workers of this process.
 pub struct Cluster {
     commands: Sender<Letter>,
@@ -49,8 +54,6 @@ pub struct Cluster {
     /// A second handle to each connection. It keeps the connection open if the threads of timely panic.
     connections: Vec<(usize, TcpStream)>,
     budget: Budget,
-    /// The limits on waiting for a round.
-    for_rounds: Budget,
     here: usize,
     workers: usize,
     /// When this process first noticed an interrupt.
@@ -102,7 +105,7 @@ impl Cluster {
     ///
     /// # Errors
     /// Returns an error if the operating system cannot start the threads or set up the connections.
-    pub fn start(layout: Layout, with_system: WithSystem, budget: &Budget) -> Result<Cluster, String> {
+    pub fn start(layout: Layout, budget: &Budget) -> Result<Cluster, String> {
         let Layout { workers, process, connections } = layout;
         let all = workers * connections.len().max(1);
         let open = connections.iter().enumerate().filter_map(|(process, stream)| Some((process, stream.as_ref()?)));
@@ -128,7 +131,7 @@ impl Cluster {
         let own = Budget { deadline: None, interrupted: Arc::default(), threads: Threads::default(), ..budget.clone() };
         let guards = execute_from(builders, others, WorkerConfig::default(), move |worker| {
             let coordinator = if worker.index() == 0 { lock(&channels).take() } else { None };
-            let _ = finish.send(Service { mail: Mail::new(worker), coordinator }.run(with_system, &own));
+            let _ = finish.send(Service { mail: Mail::new(worker), coordinator }.run(&own));
         })?;
         Ok(Cluster {
             commands,
@@ -137,7 +140,6 @@ impl Cluster {
             guards,
             connections: handles,
             budget: budget.clone(),
-            for_rounds: budget.clone(),
             here: workers,
             workers: all,
             interrupted: None,
@@ -161,20 +163,12 @@ impl Cluster {
         (self.failed == Some(Bound::Process)).then_some(&self.lost)
     }
 
-    /// Limits the wait for rounds to halfway between the deadline of a search and that of the answer.
-    pub(crate) fn begin_search(&mut self, deadline: Option<Instant>) {
-        let halfway = |(search, answer): (Instant, Instant)| search + answer.saturating_duration_since(search) / 2;
-        self.for_rounds.deadline = deadline.zip(self.budget.deadline).map(halfway);
-    }
-
     /// Sends a command to all workers, and returns their replies.
     pub(crate) fn ask(&mut self, command: &Command) -> Result<Vec<Letter>, Bound> {
         self.failed.map_or(Ok(()), Err)?;
-        let _ = self.commands.send(Letter::new(command, []));
-        // Workers end a round when the time for the search is over. If one stays silent, keep time for an answer.
-        let budget = if matches!(command, Command::Expand { .. }) { &self.for_rounds } else { &self.budget };
+        let _ = self.commands.send(Letter::new(command));
         let bound = loop {
-            match budget.check() {
+            match self.budget.check() {
                 Err(Bound::Time) => break Bound::Time,
                 Err(Bound::Interrupt) if self.interrupted.get_or_insert_with(Instant::now).elapsed() > PATIENCE => {
                     break Bound::Interrupt;
@@ -193,11 +187,6 @@ impl Cluster {
         Err(*self.failed.insert(bound))
     }
 
-    /// Checks the memory limit of this process.
-    pub(crate) fn check_memory(&self) -> Result<(), Bound> {
-        if self.budget.check() == Err(Bound::Memory) { Err(Bound::Memory) } else { Ok(()) }
-    }
-
     /// Returns the processes that have closed their connection. This discards all unread messages.
     fn closed(&self) -> Vec<usize> {
         let is_open = |mut stream: &TcpStream| {
@@ -209,7 +198,7 @@ impl Cluster {
 
     /// Ends all processes with this exit code. If the workers no longer reply, they end when this process does.
     pub fn finish(self, code: u8) {
-        let _ = self.commands.send(Letter::new(&Command::Finish(code), []));
+        let _ = self.commands.send(Letter::new(&Command::Finish(code)));
         let wait = if self.failed.is_some() { PATIENCE } else { LAST_WAIT };
         let ended = (0..self.here).all(|_| self.finished.recv_timeout(wait).is_ok());
         end(self.guards, ended);
@@ -279,43 +268,25 @@ struct Service<'w> {
 
 impl Service<'_> {
     /// Works on one search after another, until a command to finish arrives. Returns the exit code.
-    fn run(mut self, with_system: WithSystem, budget: &Budget) -> u8 {
-        let (mut command, mut store) = (self.next(&mut || false), Own::default());
+    fn run(mut self, budget: &Budget) -> u8 {
+        let mut store = Own::default();
         loop {
-            match std::mem::replace(&mut command, Command::End) {
-                Command::Start { task, setup } => with_system(&task, budget, &mut |system| {
-                    let mut worker = Worker::new(system, budget, &setup, &self.mail);
-                    let mut reply = Letter::default();
-                    command = loop {
-                        let next = self.reply(reply, &mut || worker.work_ahead());
-                        match worker.obey(next, &mut self.mail) {
-                            Ok(next) => reply = next,
-                            Err(last) => break last,
-                        }
-                    };
-                }),
-                Command::Store(request) => command = self.reply(store.obey(request, &self.mail, budget), &mut || false),
-                Command::End => command = self.reply(Letter::default(), &mut || false),
+            let reply = match self.next() {
+                Command::Store(request) => store.obey(request, &self.mail, budget),
                 Command::Finish(code) => return code,
-                _ => unreachable!("internal error: a command without a search"),
+            };
+            self.mail.send([reply]);
+            if let Some((_, replies)) = &self.coordinator {
+                let _ = replies.send(self.mail.receive_all());
             }
         }
     }
 
-    /// Replies to a command, and waits for the next one. For `work`, see [`Mail::receive`].
-    fn reply(&mut self, letter: Letter, work: &mut dyn FnMut() -> bool) -> Command {
-        self.mail.send([letter]);
-        if let Some((_, replies)) = &self.coordinator {
-            let _ = replies.send(self.mail.receive_all(work));
-        }
-        self.next(work)
-    }
-
-    fn next(&mut self, work: &mut dyn FnMut() -> bool) -> Command {
+    fn next(&mut self) -> Command {
         if let Some((commands, _)) = &self.coordinator {
-            let command = commands.recv().unwrap_or_else(|_| Letter::new(&Command::Finish(u8::MAX), []));
+            let command = commands.recv().unwrap_or_else(|_| Letter::new(&Command::Finish(u8::MAX)));
             self.mail.send(vec![command; self.mail.workers()]);
         }
-        self.mail.receive(0, work).value()
+        self.mail.receive(0).value()
     }
 }

@@ -15,49 +15,20 @@ use timely::dataflow::InputHandle;
 use timely::dataflow::channels::pact::Exchange;
 use timely::dataflow::operators::generic::Operator as _;
 
-/// A long list of words.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-enum Words {
-    /// A list that stays with its worker.
-    Plain(Vec<u32>),
-    /// 4 bytes for each word.
-    Packed(ByteBuf),
-}
-
-impl Words {
-    /// Converts the list to one block of bytes, which timely copies much faster than single numbers.
-    fn pack(&mut self) {
-        let Words::Plain(words) = self else { return };
-        *self = Words::Packed(words.iter().map(|word| word.to_le_bytes()).collect::<Vec<_>>().into_flattened().into());
-    }
-
-    fn unpack(self) -> Vec<u32> {
-        match self {
-            Words::Plain(words) => words,
-            Words::Packed(bytes) => bytes.as_chunks().0.iter().map(|&word| u32::from_le_bytes(word)).collect(),
-        }
-    }
-}
-
-/// A value of any type, and lists of words.
+/// A value of any type.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Letter {
     value: ByteBuf,
-    lists: Vec<Words>,
 }
 
 impl Letter {
-    pub fn new<const N: usize>(value: &impl Serialize, lists: [Vec<u32>; N]) -> Self {
+    pub fn new(value: &impl Serialize) -> Self {
         let value = postcard::to_stdvec(value).expect("internal error: a value that cannot be sent");
-        Letter { value: value.into(), lists: lists.map(Words::Plain).into() }
+        Letter { value: value.into() }
     }
 
     pub fn value<T: DeserializeOwned>(&self) -> T {
         postcard::from_bytes(&self.value).expect("internal error: workers are out of step")
-    }
-
-    pub fn lists<const N: usize>(self) -> [Vec<u32>; N] {
-        <[Words; N]>::try_from(self.lists).expect("internal error: workers are out of step").map(Words::unpack)
     }
 }
 
@@ -104,11 +75,10 @@ impl<'w> Mail<'w> {
     /// Sends the first letter to worker 0, the second to worker 1, and so on.
     pub fn send(&mut self, letters: impl IntoIterator<Item = Letter>) {
         let me = self.me();
-        for (to, mut letter) in letters.into_iter().enumerate() {
+        for (to, letter) in letters.into_iter().enumerate() {
             if to == me {
                 self.unread.borrow_mut()[me].push_back(letter);
             } else {
-                letter.lists.iter_mut().for_each(Words::pack);
                 self.input.send((me, to, letter));
             }
         }
@@ -117,40 +87,18 @@ impl<'w> Mail<'w> {
         self.worker.step();
     }
 
-    /// Waits for the next letter of a worker. Meanwhile calls `work`, as long as it returns true.
-    pub fn receive(&mut self, from: usize, work: &mut dyn FnMut() -> bool) -> Letter {
+    /// Waits for the next letter of a worker.
+    pub fn receive(&mut self, from: usize) -> Letter {
         let mut wait = Duration::ZERO;
         while self.unread.borrow()[from].is_empty() {
             self.worker.step_or_park(Some(wait));
-            if self.unread.borrow()[from].is_empty() && work() {
-                // The threads that read and write the connections may need this processor.
-                std::thread::yield_now();
-            } else {
-                wait = POLL_INTERVAL;
-            }
+            wait = POLL_INTERVAL;
         }
         self.unread.borrow_mut()[from].pop_front().expect("the loop ends with a letter")
     }
 
     /// Like [`Self::receive`], for the next letter of each worker.
-    pub fn receive_all(&mut self, work: &mut dyn FnMut() -> bool) -> Vec<Letter> {
-        (0..self.workers()).map(|from| self.receive(from, work)).collect()
-    }
-
-    /// Sends a letter to each worker, and returns the letter of each worker.
-    pub fn exchange(&mut self, letters: impl IntoIterator<Item = Letter>) -> Vec<Letter> {
-        self.send(letters);
-        self.receive_all(&mut || false)
-    }
-
-    /// Sends a value to all workers, and returns the value of each worker.
-    pub fn share<T: Serialize + DeserializeOwned>(&mut self, value: &T) -> Vec<T> {
-        self.exchange(vec![Letter::new(value, []); self.workers()]).iter().map(Letter::value).collect()
-    }
-
-    /// Sends words to all workers, and returns the words of all workers, one list after another.
-    pub fn share_words(&mut self, words: Vec<u32>) -> Vec<u32> {
-        let letters = self.exchange(vec![Letter::new(&(), [words]); self.workers()]);
-        letters.into_iter().flat_map(Letter::lists::<1>).collect::<Vec<_>>().concat()
+    pub fn receive_all(&mut self) -> Vec<Letter> {
+        (0..self.workers()).map(|from| self.receive(from)).collect()
     }
 }

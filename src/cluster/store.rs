@@ -1,12 +1,12 @@
-//! The states of a search for `never` ([`search::cover`]), stored by all workers.
+//! The states of a search ([`search::cover`]), stored by all workers.
 //!
 //! Process 0 expands the states, and needs its memory for the tables of the system. So if there are other processes, only their
-//! workers store states. Each stores some classes, and compares whole states, not fingerprints.
+//! workers store states. Each stores some classes.
 
 use crate::Cluster;
+use crate::cluster::Command;
 use crate::dataflow::{Letter, Mail};
-use crate::worker::Command;
-use search::cover::{Added, Address, Fetched, Offer, Order, Shards, Store};
+use search::cover::{Added, Address, Fetched, Offer, Order, Shards, Store, Word};
 use semantics::budget::{Bound, Budget};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Request {
     /// Start with an empty store, for states with these kinds of words. The workers before this one store nothing.
-    Open(Vec<Option<u32>>, usize),
+    Open(Vec<Word>, usize),
     /// Add these definitions to the order, and then see [`Store::offer`].
     Offer(Vec<u32>, Offer<'static>),
     /// See [`Store::fetch`].
@@ -33,13 +33,13 @@ impl Own {
             (Request::Open(kinds, first), own) => {
                 let shards = mail.me().checked_sub(first).map(|me| Shards::of(me, mail.workers() - first));
                 *own = shards.map(|shards| (shards, Order::new(kinds)));
-                Letter::new(&Ok::<(), Bound>(()), [])
+                Letter::new(&Ok::<(), Bound>(()))
             }
             (Request::Offer(definitions, offer), Some((shards, order))) => {
                 order.define(&definitions);
-                Letter::new(&shards.offer(order, &offer, &budget.search_share()), [])
+                Letter::new(&shards.offer(order, &offer, &budget.search_share()))
             }
-            (Request::Fetch(addresses), Some((shards, order))) => Letter::new(&shards.fetch(order, &addresses), []),
+            (Request::Fetch(addresses), Some((shards, order))) => Letter::new(&shards.fetch(order, &addresses)),
             (_, None) => Letter::default(),
         }
     }

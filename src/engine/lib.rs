@@ -1,6 +1,7 @@
 //! A Dedalus program as a transition system: fast evaluators of local steps, messages in flight, and reductions.
 
 pub mod eval;
+pub mod fair;
 pub mod log;
 pub mod network;
 pub mod reduce;

@@ -14,43 +14,33 @@
 //!
 //! So this system contains every exact run, with the same local steps. A message is in flight here exactly if it is
 //! in flight in the exact run. Conversely, a run of this system that never reaches ω is a run of the exact system,
-//! step by step. All this is also true if K is 0. Then a buffer only says whether it has none or some copies.
-//!
-//! Some messages are delivered at most once ([`crate::reduce::once`]). Then the buffer has a mark instead of a count,
-//! and drops further copies.
+//! step by step.
 
 pub(crate) mod fifo;
 pub(crate) mod traffic;
 
-use rustc_hash::FxHashSet;
 use search::checkpoint::{Reader, Writer};
 use search::system::{Copies, OMEGA, Stop};
-use search::words::{SharedSlices, Slices, growth_of, number};
+use search::words::{Slices, growth_of, number};
 use semantics::budget::{Bound, Budget};
 use std::io;
 
 /// The maximum number of deliveries to list for one buffer. If a buffer allows more, the search ends with
-/// [`Bound::Transitions`], unless a reduction removes some of them.
+/// [`Bound::Transitions`].
 pub const MAX_DELIVERIES: u64 = 1 << 20;
 
-/// The mark of a message that is delivered at most once, and was delivered. It stands in place of the number of copies.
-const DELIVERED: Copies = OMEGA - 1;
-
-/// All buffers that the search has met. Facts are numbers here; the caller knows their meaning. Clones share
-/// the numbers of buffers, but not those of sets of delivered facts.
+/// All buffers that the search has met. Facts are numbers here; the caller knows their meaning.
 #[derive(Debug, Clone)]
 pub struct Buffers {
-    /// For each buffer, alternating facts and numbers of copies or marks, sorted by fact.
-    slices: SharedSlices,
+    /// For each buffer, alternating facts and numbers of copies, sorted by fact.
+    slices: Slices,
     inboxes: Slices,
-    /// All deliveries listed so far, and the range of each buffer in this list, by kind of node. A range is `None`
+    /// All deliveries listed so far, and the range of each buffer in this list, by node. A range is `None`
     /// until it is needed.
     deliveries: Vec<Delivery>,
     listed: Vec<Vec<Option<(usize, usize)>>>,
-    /// Whether at most one copy is delivered at a time, by kind of node.
+    /// Whether at most one copy is delivered at a time, by node.
     serial: Vec<bool>,
-    /// The messages that are delivered at most once, by kind of node.
-    once: Vec<FxHashSet<u32>>,
     cap: Copies,
     budget: Budget,
     /// The maximum number of deliveries that are listed for a buffer. At first, this is [`MAX_DELIVERIES`].
@@ -58,17 +48,6 @@ pub struct Buffers {
     /// Whether a delivery takes only one copy of each message, and leaves ω as it is. Other deliveries of the same facts
     /// leave fewer messages in flight.
     pub(crate) is_sparing: bool,
-}
-
-/// How the copies of a message are counted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Count {
-    /// All copies are counted.
-    Exact,
-    /// Copies are counted up to the cap. A larger count becomes ω. This is for pumped messages.
-    UpToCap,
-    /// Copies are not counted. Whenever the addressee takes a step, all copies are delivered.
-    Presence,
 }
 
 /// One way to deliver messages from a buffer.
@@ -87,12 +66,11 @@ impl Buffers {
     /// Creates a collection that contains only the empty buffer. Pumped messages are counted up to `cap`.
     pub fn new(cap: Copies, budget: &Budget) -> Self {
         let mut buffers = Buffers {
-            slices: SharedSlices::new(&[], &budget.threads),
+            slices: Slices::starting_with(&[]),
             inboxes: Slices::default(),
             deliveries: Vec::new(),
             listed: Vec::new(),
             serial: Vec::new(),
-            once: Vec::new(),
             cap,
             budget: budget.clone(),
             max_deliveries: MAX_DELIVERIES,
@@ -102,34 +80,17 @@ impl Buffers {
         buffers
     }
 
-    /// Delivers at most one copy at a time to these kinds of node.
+    /// Delivers at most one copy at a time to these nodes.
     pub fn with_serial(self, serial: Vec<bool>) -> Self {
         Buffers { serial, ..self }
     }
 
-    /// Delivers these messages at most once to these kinds of node. Their copies must be counted with
-    /// [`Count::Presence`].
-    pub fn with_once(self, once: Vec<FxHashSet<u32>>) -> Self {
-        Buffers { once, ..self }
-    }
-
     /// Returns the facts in a buffer and their numbers of copies, sorted by fact.
     pub fn contents(&self, buffer: u32) -> impl Iterator<Item = (u32, Copies)> + '_ {
-        self.marked_contents(buffer).filter(|&(_, copies)| copies != DELIVERED)
-    }
-
-    /// Returns the facts in a buffer, sorted, with their numbers of copies, and also those that were delivered, with
-    /// their marks.
-    pub fn marked_contents(&self, buffer: u32) -> impl Iterator<Item = (u32, Copies)> + '_ {
         self.slices.get(buffer).chunks_exact(2).map(|pair| (pair[0], pair[1]))
     }
 
-    /// Whether the message was delivered, and further copies are dropped.
-    pub fn is_delivered(&self, buffer: u32, fact: u32) -> bool {
-        self.marked_contents(buffer).any(|marked| marked == (fact, DELIVERED))
-    }
-
-    /// Returns the number of the buffer with these marked contents: alternating facts and numbers of copies or marks,
+    /// Returns the number of the buffer with these contents: alternating facts and numbers of copies,
     /// sorted by fact.
     pub fn number_of(&mut self, contents: &[u32]) -> u32 {
         self.slices.intern(contents)
@@ -160,7 +121,7 @@ impl Buffers {
     /// # Errors
     /// Returns an error if writing fails.
     pub fn save(&self, to: &mut Writer) -> io::Result<()> {
-        self.slices.save(to)
+        to.put(&self.slices)
     }
 
     /// Restores what [`Self::save`] wrote. These buffers must be new, and have the same cap.
@@ -168,7 +129,8 @@ impl Buffers {
     /// # Errors
     /// Returns an error if reading fails.
     pub fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
-        self.slices.restore(from)
+        self.slices = from.get()?;
+        Ok(())
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
@@ -176,70 +138,52 @@ impl Buffers {
         self.slices.growth() + self.inboxes.growth() + growth_of(&self.deliveries)
     }
 
-    /// Returns the buffer with one more copy of each of `facts`, which must be sorted. `count` says how the copies of
-    /// a fact are counted.
-    pub fn add(&mut self, buffer: u32, facts: &[u32], count: impl Fn(u32) -> Count) -> u32 {
+    /// Returns the buffer with one more copy of each of `facts`, which must be sorted. Pumped facts are counted up to
+    /// the cap.
+    pub fn add(&mut self, buffer: u32, facts: &[u32], is_pumped: impl Fn(u32) -> bool) -> u32 {
         let mut pairs = self.slices.get(buffer).to_vec();
         for &fact in facts {
             let at = pairs.chunks_exact(2).position(|pair| pair[0] >= fact).unwrap_or(pairs.len() / 2) * 2;
             if pairs.get(at) == Some(&fact) {
                 let copies = &mut pairs[at + 1];
-                *copies = match (*copies, count(fact)) {
+                *copies = match (*copies, is_pumped(fact)) {
                     (OMEGA, _) => OMEGA,
-                    (DELIVERED, _) => DELIVERED,
-                    (n, Count::Presence) => n,
-                    (n, Count::UpToCap) if n >= self.cap => OMEGA,
+                    (n, true) if n >= self.cap => OMEGA,
                     (n, _) => n + 1,
                 };
             } else {
-                let is_above_cap = self.cap == 0 && count(fact) == Count::UpToCap;
-                pairs.splice(at..at, [fact, if is_above_cap { OMEGA } else { 1 }]);
+                pairs.splice(at..at, [fact, 1]);
             }
         }
         self.slices.intern(&pairs)
     }
 
-    /// Returns all deliveries from a buffer that include all copies of the `forced` facts. The order is always the
-    /// same, and starts with the smallest delivery. `kind` is a number for the set of forced facts, because
-    /// deliveries are stored for reuse.
+    /// Returns all deliveries from a buffer of a node. The order is always the same, and starts with the smallest delivery.
     ///
     /// # Errors
     /// Returns [`Bound::Transitions`] if there are more than [`MAX_DELIVERIES`] deliveries, or another limit that is
     /// reached.
     #[inline]
-    pub fn deliveries(&mut self, buffer: u32, kind: usize, forced: impl Fn(u32) -> bool) -> Result<&[Delivery], Stop> {
-        let known = self.listed.get(kind).and_then(|listed| listed.get(buffer as usize).copied().flatten());
+    pub fn deliveries(&mut self, buffer: u32, node: usize) -> Result<&[Delivery], Stop> {
+        let known = self.listed.get(node).and_then(|listed| listed.get(buffer as usize).copied().flatten());
         let (start, end) = match known {
             Some(range) => range,
-            None => self.list(buffer, kind, forced)?,
+            None => self.list(buffer, node)?,
         };
         Ok(&self.deliveries[start..end])
     }
 
     #[cold]
-    fn list(&mut self, buffer: u32, kind: usize, forced: impl Fn(u32) -> bool) -> Result<(usize, usize), Stop> {
-        if self.serial.get(kind) == Some(&true) {
-            return Ok(self.list_single(buffer, kind));
+    fn list(&mut self, buffer: u32, node: usize) -> Result<(usize, usize), Stop> {
+        if self.serial.get(node) == Some(&true) {
+            return Ok(self.list_single(buffer, node));
         }
-        let facts: Vec<u32> = self.marked_contents(buffer).map(|(fact, _)| fact).collect();
-        let is_once = |fact| self.once.get(kind).is_some_and(|once| once.contains(&fact));
-        let options: Vec<Vec<(bool, Copies)>> = self
-            .marked_contents(buffer)
-            .map(|(fact, copies)| match (copies, is_once(fact)) {
-                (DELIVERED, _) => vec![(false, DELIVERED)],
-                (_, true) if forced(fact) => vec![(true, DELIVERED)],
-                (_, true) => vec![(false, copies), (true, DELIVERED)],
-                _ if forced(fact) => vec![(true, 0)],
-                _ => self.options(copies),
-            })
-            .collect();
+        let facts: Vec<u32> = self.contents(buffer).map(|(fact, _)| fact).collect();
+        let options: Vec<Vec<(bool, Copies)>> = self.contents(buffer).map(|(_, copies)| self.options(copies)).collect();
         let total = options.iter().try_fold(1u64, |product, o| product.checked_mul(o.len() as u64));
         if total.is_none_or(|total| total > self.max_deliveries) {
             return Err(Stop::Bound(Bound::Transitions));
         }
-        assert!((self.marked_contents(buffer).zip(&options)).all(|((fact, copies), options)| forced(fact)
-            || copies == DELIVERED
-            || options.len() == self.ways(copies)));
         let mut digits = vec![0usize; options.len()];
         let start = self.deliveries.len();
         let (mut inbox, mut rest) = (Vec::new(), Vec::new());
@@ -261,7 +205,7 @@ impl Buffers {
                 self.budget.check()?;
             }
             let Some(at) = (0..digits.len()).find(|&at| digits[at] + 1 < options[at].len()) else {
-                return Ok(self.keep(buffer, kind, start));
+                return Ok(self.keep(buffer, node, start));
             };
             digits[at] += 1;
             digits[..at].fill(0);
@@ -269,11 +213,10 @@ impl Buffers {
     }
 
     /// Lists the deliveries of no message and of a single copy.
-    fn list_single(&mut self, buffer: u32, kind: usize) -> (usize, usize) {
+    fn list_single(&mut self, buffer: u32, node: usize) -> (usize, usize) {
         let start = self.deliveries.len();
         self.deliveries.push(Delivery { inbox: self.inboxes.intern(&[]), rest: buffer });
         let contents: Vec<(u32, Copies)> = self.contents(buffer).collect();
-        assert!(self.once.get(kind).is_none_or(FxHashSet::is_empty));
         for (at, &(fact, copies)) in contents.iter().enumerate() {
             // ω stands for more than the cap, so one copy less is ω or the cap.
             let mut lefts = if copies == OMEGA { vec![OMEGA, self.cap] } else { vec![copies - 1] };
@@ -287,34 +230,21 @@ impl Buffers {
                 self.deliveries.push(delivery);
             }
         }
-        self.keep(buffer, kind, start)
+        self.keep(buffer, node, start)
     }
 
     /// Remembers the deliveries from `start` on as those of a buffer.
-    fn keep(&mut self, buffer: u32, kind: usize, start: usize) -> (usize, usize) {
+    fn keep(&mut self, buffer: u32, node: usize, start: usize) -> (usize, usize) {
         let range = (start, self.deliveries.len());
-        if self.listed.len() <= kind {
-            self.listed.resize(kind + 1, Vec::new());
+        if self.listed.len() <= node {
+            self.listed.resize(node + 1, Vec::new());
         }
-        let listed = &mut self.listed[kind];
+        let listed = &mut self.listed[node];
         if listed.len() <= buffer as usize {
             listed.resize(buffer as usize + 1, None);
         }
         listed[buffer as usize] = Some(range);
         range
-    }
-
-    /// The number of ways to deliver none or some of `count` copies of one message.
-    ///
-    /// [`Self::deliveries`] lists all combinations of these ways, for the messages that are not forced. Delivery
-    /// number `d₁ + w₁·(d₂ + w₂·(…))` uses way dᵢ of the wᵢ ways for message i, in the order of the facts. Way 0
-    /// delivers no copy. If the count is not ω, way dᵢ delivers dᵢ copies.
-    pub fn ways(&self, count: Copies) -> usize {
-        match count {
-            _ if self.is_sparing => 2,
-            OMEGA => self.cap as usize + 3,
-            _ => count as usize + 1,
-        }
     }
 
     /// For each way to deliver `count` copies: whether any copy is delivered, and how many are left. The first way
@@ -332,12 +262,8 @@ impl Buffers {
     }
 
     /// If `later` covers `earlier`, returns the facts of which `later` has more copies. `later` covers `earlier` if
-    /// it has at least as many copies of each fact, and the same marks.
+    /// it has at least as many copies of each fact.
     pub fn covered(&self, earlier: u32, later: u32) -> Option<Vec<u32>> {
-        let marks = |buffer| self.marked_contents(buffer).filter(|&(_, copies)| copies == DELIVERED);
-        if !marks(earlier).eq(marks(later)) {
-            return None;
-        }
         let mut more = Vec::new();
         let mut old = self.contents(earlier).peekable();
         for (fact, count) in self.contents(later) {

@@ -15,7 +15,7 @@
 //! of the run are images of steps in the tables, and its snapshots are images of those that the search tests.
 
 mod places;
-mod renaming;
+pub(crate) mod renaming;
 mod runs;
 pub mod symmetry;
 mod system;
@@ -70,7 +70,7 @@ pub enum End {
 }
 
 /// What the reductions of a search have left out.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Savings {
     /// The number of stored states that were covered before their turn.
     pub covered: usize,
@@ -78,6 +78,99 @@ pub struct Savings {
     pub dead: usize,
     /// The number of nodes and values that are symmetric to others.
     pub symmetric: usize,
+    /// The number of distinct messages that arrive as soon as they are sent.
+    pub early: usize,
+    /// The number of relations with lasting messages, whose copies are not counted.
+    pub lasting: usize,
+    /// The number of states in which only an eager step was taken.
+    pub eager: usize,
+    /// The number of states in which only a persistent set of nodes moved.
+    pub persistent: usize,
+    /// The level of a search for fair runs, which is 1 or 2, and otherwise 0.
+    pub level: u8,
+}
+
+/// A search whose states are in a [`Store`]. Threads, checkpoints and other machines work the same way for all of them.
+pub trait Search {
+    /// The size of the search. The transitions include those before it last started over, and the steps in its tables.
+    fn progress(&self) -> Progress;
+
+    /// The progress that the supervisor saw last. A resumed search reports it again, so that other methods catch up.
+    fn reported(&mut self) -> &mut Option<Progress>;
+
+    /// Whether there is more to do, and this is a good time to ask the supervisor.
+    fn may_pause(&self) -> bool;
+
+    /// Does some work, and returns why the search has ended, if it has.
+    ///
+    /// # Errors
+    /// Returns a limit that was reached. With a greater one, the search can go on.
+    fn advance(&mut self, store: &mut dyn Store) -> Result<Option<End>, Bound>;
+
+    /// Reads what is needed later from the store. Returns `end`, or the limit that prevented this.
+    fn finish(&mut self, store: &mut dyn Store, end: End) -> End;
+
+    /// Saves everything but the store.
+    ///
+    /// # Errors
+    /// Returns an error if writing fails.
+    fn save(&self, to: &mut Writer) -> io::Result<()>;
+
+    /// Restores what [`Self::save`] wrote. This search must be new, and have the same arguments.
+    ///
+    /// # Errors
+    /// Returns an error if reading fails.
+    fn restore(&mut self, from: &mut Reader) -> io::Result<()>;
+}
+
+/// Runs a search in this process until there is a reason to end. With `saving`, it resumes from its checkpoint, and is saved.
+pub fn run(search: &mut dyn Search, saving: Option<Saving<'_>>, supervisor: &mut Supervisor<'_>) -> End {
+    let segment = saving.map(Saving::begin);
+    let mut store = Shards::default();
+    let restore = |from: &mut Reader| search.restore(from).and_then(|()| from.get()).map(|saved| store = saved);
+    if segment.is_some_and(|segment| !segment.resume(restore)) {
+        return End::Bound(Bound::Interrupt);
+    }
+    let save_if = |search: &dyn Search, store: &Shards, is_wanted| {
+        segment.iter().for_each(|to| to.save_if(is_wanted, |to| search.save(to).and_then(|()| to.put(store))));
+    };
+    let end = drive(search, &mut store, supervisor, &|search, store| save_if(search, store, Checkpoints::is_due));
+    let is_cut = matches!(end, End::Bound(bound) if bound != Bound::Copies);
+    save_if(search, &store, if is_cut { |_| true } else { Checkpoints::is_worth_keeping });
+    search.finish(&mut store, end)
+}
+
+/// Like [`run`], with the states in a store that must be empty, and is empty again afterwards. The search is not saved.
+pub fn run_with(search: &mut dyn Search, store: &mut impl Store, supervisor: &mut Supervisor<'_>) -> End {
+    let end = drive(search, store, supervisor, &|_, _| ());
+    let end = search.finish(store, end);
+    store.clear();
+    end
+}
+
+fn drive<S: Store>(
+    search: &mut dyn Search,
+    store: &mut S,
+    supervisor: &mut Supervisor<'_>,
+    after_turn: &dyn Fn(&dyn Search, &S),
+) -> End {
+    if search.reported().is_some_and(|progress| supervisor(progress).is_break()) {
+        return End::Dismissed;
+    }
+    loop {
+        if search.may_pause() {
+            let progress = search.progress();
+            *search.reported() = Some(progress);
+            if supervisor(progress).is_break() {
+                return End::Dismissed;
+            }
+        }
+        match search.advance(store) {
+            Err(bound) => return End::Bound(bound),
+            Ok(Some(end)) => return end,
+            Ok(None) => after_turn(search, store),
+        }
+    }
 }
 
 /// A search of all runs of a program for violations of its `never` properties.
@@ -91,7 +184,6 @@ pub struct TableSearch<'p> {
     confirm_at: usize,
     /// The work of the searches that had to start over.
     earlier: usize,
-    /// The progress that the supervisor saw last. A resumed search reports it again, so that other methods catch up.
     reported: Option<Progress>,
     /// The number of searches. Each wrong guess of dead messages starts another one.
     pub searches: usize,
@@ -101,123 +193,25 @@ impl<'p> TableSearch<'p> {
     /// Prepares a search. The program must have a node, and be within [`supports`].
     pub fn new(program: &'p Program, budget: &Budget, reductions: Reductions) -> Self {
         let counting = Counting { cap: 1, ..Counting::default() };
-        let system = Asynchronous::grounded(program, None, budget, &counting, Reductions::NONE);
+        let system = Asynchronous::new(program, budget, &counting);
         let mut places = Places::new(system, budget, reductions.mutation);
         if reductions.eager {
-            places.dead = DeadMessages::new(program, budget, reductions.mutation).map(DeadMessages::on_channels);
+            places.dead = DeadMessages::new(program, budget, reductions.mutation);
         }
         if reductions.symmetry {
             places.renaming = Renaming::new(&places.system, &symmetry::classes(program, reductions.mutation));
         }
         let mut tables = Tables::new(places);
-        let (cover, words) = (Cover::new(&mut tables), BTreeMap::new());
+        let cover = tables.start();
+        let words = BTreeMap::new();
         TableSearch { cover, words, tables, confirm_at: FIRST_CONFIRMATION, earlier: 0, reported: None, searches: 1 }
     }
 
-    /// Searches until there is a reason to end. With `saving`, the search resumes from its checkpoint, and is saved.
-    pub fn run(&mut self, saving: Option<Saving<'_>>, supervisor: &mut Supervisor<'_>) -> End {
-        let (segment, mut store) = (saving.map(Saving::begin), Shards::default());
-        if segment.is_some_and(|segment| !segment.resume(|from| self.restore(from).map(|saved| store = saved))) {
-            return End::Bound(Bound::Interrupt);
-        }
-        let save_if = |search: &Self, store: &Shards, is_wanted| {
-            segment.iter().for_each(|to| to.save_if(is_wanted, |to| search.save(store, to)));
-        };
-        let end = self.search(&mut store, supervisor, &|search, store| save_if(search, store, Checkpoints::is_due));
-        save_if(self, &store, if matches!(end, End::Bound(_)) { |_| true } else { Checkpoints::is_worth_keeping });
-        self.keep_states(&mut store, end)
-    }
-
-    /// Like [`Self::run`], with the states in a store that must be empty. The search is not saved.
-    pub fn run_with(&mut self, store: &mut impl Store, supervisor: &mut Supervisor<'_>) -> End {
-        let end = self.search(store, supervisor, &|_, _| ());
-        self.keep_states(store, end)
-    }
-
-    fn search<S: Store>(
-        &mut self,
-        store: &mut S,
-        supervisor: &mut Supervisor<'_>,
-        after_turn: &dyn Fn(&Self, &S),
-    ) -> End {
-        let budget = self.tables.places.budget.clone();
-        if self.reported.is_some_and(|progress| supervisor(progress).is_break()) {
-            return End::Dismissed;
-        }
-        loop {
-            let (violations, goals) = (&self.cover.violations, self.system().program().properties.len());
-            if violations.contains_key(&FAILURE) {
-                return End::Failure;
-            }
-            let may_pause = self.cover.is_between_turns() && self.cover.frontier() > 0 && violations.len() < goals;
-            if may_pause {
-                let progress = self.progress();
-                self.reported = Some(progress);
-                if supervisor(progress).is_break() {
-                    return End::Dismissed;
-                }
-            }
-            match if violations.len() == goals { Ok(false) } else { self.take_turn(store, &budget) } {
-                Err(bound) => return End::Bound(bound),
-                Ok(false) => return End::Complete,
-                Ok(true) => after_turn(self, store),
-            }
-        }
-    }
-
-    /// Takes the states that are needed later out of the store, and drops the others.
-    fn keep_states(&mut self, store: &mut dyn Store, end: End) -> End {
-        let paths = self.cover.violations.values().flat_map(|&state| self.cover.path(state));
-        let samples = variety::samples(self.cover.states()).filter(|_| matches!(end, End::Bound(_)));
-        let states: Vec<u32> = paths.chain(samples.map(|state| state as u32)).collect();
-        let fetched =
-            if states.is_empty() { Ok(Vec::new()) } else { self.cover.fetch(store, &states).map(|all| all.words) };
-        store.clear();
-        match fetched {
-            Ok(words) => {
-                let width = self.system().width();
-                self.words = states.into_iter().zip(words.chunks_exact(width).map(<[u32]>::to_vec)).insert_all();
-                end
-            }
-            Err(bound) => {
-                self.cover.violations.clear();
-                End::Bound(bound)
-            }
-        }
-    }
-
-    /// Returns whether there was something left to do.
-    fn take_turn(&mut self, store: &mut dyn Store, budget: &Budget) -> Result<bool, Bound> {
-        let is_complete = self.cover.is_complete();
-        // A violation is real even if the guess is wrong, and starting over would lose it.
-        let is_due = self.cover.states() >= self.confirm_at && self.cover.is_between_turns();
-        if is_complete || is_due && self.cover.violations.is_empty() {
-            let is_confirmed = self.confirm()?;
-            self.confirm_at = 2 * self.cover.states();
-            if !is_confirmed {
-                self.start_over();
-                store.clear();
-            } else if is_complete {
-                return Ok(false);
-            }
-        }
-        match self.cover.advance(&mut self.tables, store, budget) {
-            Err(Stop::Bound(bound)) => Err(bound),
-            Err(Stop::RuntimeError { .. }) => unreachable!("internal error: a runtime error without its step"),
-            Ok(()) => Ok(true),
-        }
-    }
-
-    fn save(&self, store: &Shards, to: &mut Writer) -> io::Result<()> {
-        self.tables.save(to)?;
-        to.put(&(&self.cover, self.confirm_at, self.earlier, self.reported, self.searches))?;
-        to.put(store)
-    }
-
-    fn restore(&mut self, from: &mut Reader) -> io::Result<Shards> {
-        self.tables.restore(from)?;
-        (self.cover, self.confirm_at, self.earlier, self.reported, self.searches) = from.get()?;
-        from.get()
+    /// Returns the end of a search whose violations leave nothing to find.
+    fn early_end(&self) -> Option<End> {
+        let violations = &self.cover.violations;
+        let are_all_violated = violations.len() == self.system().program.properties.len();
+        if violations.contains_key(&FAILURE) { Some(End::Failure) } else { are_all_violated.then_some(End::Complete) }
     }
 
     /// Returns whether all dropped messages are dead.
@@ -235,19 +229,7 @@ impl<'p> TableSearch<'p> {
         self.earlier = self.progress().transitions;
         self.searches += 1;
         self.tables.clear();
-        self.cover = Cover::new(&mut self.tables);
-    }
-
-    /// The size of the last search. The transitions are those of all searches, and include the steps in the tables.
-    pub fn progress(&self) -> Progress {
-        Progress {
-            states: self.cover.states(),
-            expanded: self.cover.states() - self.cover.frontier(),
-            transitions: self.earlier + self.cover.transitions + self.tables.places.work,
-            share: None,
-            violates_invariant: !self.cover.violations.is_empty(),
-            is_slow: true,
-        }
+        self.cover = self.tables.start();
     }
 
     /// Returns what varies most in the states of a search that has reached a limit. `None` if they are lost.
@@ -274,6 +256,7 @@ impl<'p> TableSearch<'p> {
             covered: (self.cover.states() - self.cover.frontier()).saturating_sub(self.cover.expanded),
             dead: dead.as_ref().map_or(0, DeadMessages::dropped),
             symmetric: renaming.as_ref().map_or(0, |renaming| renaming.values().len()),
+            ..Savings::default()
         }
     }
 
@@ -288,5 +271,87 @@ impl<'p> TableSearch<'p> {
         self.tables.places.set_budget(budget);
         let state = self.cover.violations.get(&goal);
         state.map(|&state| runs::run_to(&mut self.tables, (&self.cover, &self.words), state, goal)).transpose()
+    }
+}
+
+impl Search for TableSearch<'_> {
+    fn progress(&self) -> Progress {
+        Progress {
+            states: self.cover.states(),
+            expanded: self.cover.states() - self.cover.frontier(),
+            transitions: self.earlier + self.cover.transitions + self.tables.places.work,
+            violates_invariant: !self.cover.violations.is_empty(),
+        }
+    }
+
+    fn reported(&mut self) -> &mut Option<Progress> {
+        &mut self.reported
+    }
+
+    fn may_pause(&self) -> bool {
+        self.cover.is_between_turns() && self.cover.frontier() > 0 && self.early_end().is_none()
+    }
+
+    fn advance(&mut self, store: &mut dyn Store) -> Result<Option<End>, Bound> {
+        if let end @ Some(_) = self.early_end() {
+            return Ok(end);
+        }
+        let is_complete = self.cover.is_complete();
+        // A violation is real even if the guess is wrong, and starting over would lose it.
+        let is_due = self.cover.states() >= self.confirm_at && self.cover.is_between_turns();
+        if is_complete || is_due && self.cover.violations.is_empty() {
+            let is_confirmed = self.confirm()?;
+            self.confirm_at = 2 * self.cover.states();
+            if !is_confirmed {
+                self.start_over();
+                store.clear();
+            } else if is_complete {
+                return Ok(Some(End::Complete));
+            }
+        }
+        let budget = &self.tables.places.budget.clone();
+        match self.cover.advance(&mut self.tables, store, budget) {
+            Err(Stop::Bound(bound)) => Err(bound),
+            Err(Stop::RuntimeError { .. }) => unreachable!("internal error: a runtime error without its step"),
+            Ok(()) => Ok(None),
+        }
+    }
+
+    fn finish(&mut self, store: &mut dyn Store, end: End) -> End {
+        let paths = self.cover.violations.values().flat_map(|&state| self.cover.path(state));
+        let samples = variety::samples(self.cover.states()).filter(|_| matches!(end, End::Bound(_)));
+        let states: Vec<u32> = paths.chain(samples.map(|state| state as u32)).collect();
+        let fetched =
+            if states.is_empty() { Ok(Vec::new()) } else { self.cover.fetch(store, &states).map(|all| all.words) };
+        match fetched {
+            Ok(words) => {
+                let width = self.system().width();
+                self.words = states.into_iter().zip(words.chunks_exact(width).map(<[u32]>::to_vec)).insert_all();
+                end
+            }
+            Err(bound) => {
+                self.cover.violations.clear();
+                End::Bound(bound)
+            }
+        }
+    }
+
+    fn save(&self, to: &mut Writer) -> io::Result<()> {
+        self.tables.save(to)?;
+        to.put(&self.cover)?;
+        to.put(&self.confirm_at)?;
+        to.put(&self.earlier)?;
+        to.put(&self.reported)?;
+        to.put(&self.searches)
+    }
+
+    fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
+        self.tables.restore(from)?;
+        self.cover = from.get()?;
+        self.confirm_at = from.get()?;
+        self.earlier = from.get()?;
+        self.reported = from.get()?;
+        self.searches = from.get()?;
+        Ok(())
     }
 }

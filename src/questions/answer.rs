@@ -52,7 +52,6 @@ pub use why::{ClaimObject, WhyObject};
 use crate::check::Case;
 use crate::view::advice;
 use dedalus::program::{Program, Property};
-use engine::reduce::Reductions;
 use report::words::{shown, shown_models};
 use schemars::JsonSchema;
 use semantics::budget::Bound;
@@ -206,20 +205,23 @@ pub struct ReductionObject {
     pub eager_messages: usize,
     /// The number of partially expanded states, for each reduction.
     pub states_in_part: BTreeMap<&'static str, usize>,
-    /// The number of these states that were expanded in full later, because they are on a cycle.
-    pub expanded_again: usize,
-    /// The number of transitions to symmetric states: the search continued from a state in which equivalent values are
-    /// exchanged.
-    pub renamed: usize,
+    /// The number of stored states that another one covered before they were expanded.
+    pub covered: usize,
+    /// The number of distinct messages that were dropped because they can no longer have an effect.
+    pub dead_messages: usize,
+    /// The number of nodes and values that the search treated as interchangeable.
+    pub symmetric_values: usize,
 }
 
 impl ReductionObject {
     fn new(figures: &SearchStatistics) -> Self {
+        let savings = figures.tables.unwrap_or_default();
         ReductionObject {
-            eager_messages: figures.eager_messages,
-            states_in_part: Reductions::OF_STATES.into_iter().zip(figures.in_part).collect(),
-            expanded_again: figures.again,
-            renamed: figures.mapped,
+            eager_messages: savings.early,
+            states_in_part: [("eager", savings.eager), ("persistent", savings.persistent)].into(),
+            covered: savings.covered,
+            dead_messages: savings.dead,
+            symmetric_values: savings.symmetric,
         }
     }
 }

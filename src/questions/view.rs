@@ -173,21 +173,21 @@ pub fn search(statistics: &Statistics, figures: &SearchStatistics) -> Vec<Row> {
         ),
     )];
     let mut reductions = Vec::new();
-    if figures.eager_messages > 0 {
-        reductions.push(format!("{} delivered at once", counted(figures.eager_messages as u64, "message")));
-    }
-    let partial = figures.in_part.iter().sum::<usize>() - figures.again;
-    if partial > 0 {
-        reductions.push(format!("{} (partial-order reduction)", counted(partial as u64, "partially expanded state")));
-    }
-    if figures.mapped > 0 {
-        reductions.push(format!("{} to symmetric states", counted(figures.mapped as u64, "transition")));
-    }
-    if let Some(Savings { covered, dead, symmetric }) = figures.tables {
+    if let Some(Savings { covered, dead, symmetric, early, lasting, eager, persistent, level }) = figures.tables {
+        let counts = [
+            (covered, "covered state", ""),
+            (dead, "dead message", ""),
+            (early, "message", " delivered at once"),
+            (lasting, "relation", " with uncounted copies"),
+            (persistent, "state", " with a persistent set"),
+            (eager, "state", " with an eager step"),
+        ];
+        let used = counts.into_iter().filter(|&(count, ..)| count > 0);
         reductions.push("silent steps merged".to_string());
-        reductions.extend((covered > 0).then(|| counted(covered as u64, "covered state")));
-        reductions.extend((dead > 0).then(|| counted(dead as u64, "dead message")));
+        reductions.extend(used.map(|(count, noun, rest)| counted(count as u64, noun) + rest));
         reductions.extend((symmetric > 0).then(|| format!("{symmetric} symmetric nodes and values")));
+        let loops = format!("{} at level {level}", counted(figures.loop_states as u64, "state"));
+        rows.extend((level > 0).then(|| Row::new("loops", loops)));
     }
     if figures.cap > 0 {
         reductions.push(format!("message counts capped at {}", figures.cap));

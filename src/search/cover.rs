@@ -13,14 +13,18 @@
 //! state is the limit of reachable states, so it violates nothing that they do not. By Dickson's lemma, the search ends
 //! if the system has finitely many classes of states.
 //!
+//! **States can be joined** if a system allows it. A new state is then replaced by one that also covers a stored state, which
+//! may add runs but loses none.
+//!
 //! **Turns.** A turn expands the next states, and then offers all their successors to a [`Store`]. States of different
 //! classes do not affect each other, so threads or processes can each store some classes. All that changes the system
 //! happens on one thread, in the order of the states. So the result is the same for any number of threads and processes.
 
+mod index;
 mod order;
 mod store;
 
-pub use order::{Digest, Order};
+pub use order::{Digest, Order, Word};
 pub use store::{Added, Address, Fetched, Offer, Shards, Store};
 
 use crate::system::Stop;
@@ -28,15 +32,12 @@ use crate::words::{growth_of, number};
 use rustc_hash::FxHashMap;
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 /// A transition system with an order of its states. A state is a slice of words, and all have the same length.
 ///
-/// Some words stand for multisets. A state covers another if it includes their multisets, and all other words are equal.
+/// A state covers another if each of its [`Word`]s does.
 pub trait Monotone: Sync {
-    /// Returns the initial state.
-    fn initial(&mut self) -> Vec<u32>;
-
     /// Writes the successors of a state and the goals that it violates into `expansion`. It must be empty, or be what
     /// [`Self::try_expand`] has left.
     ///
@@ -47,15 +48,25 @@ pub trait Monotone: Sync {
     /// Like [`Self::expand`], as far as that does not change the system. Returns whether the expansion is complete.
     fn try_expand(&self, state: &[u32], expansion: &mut Expansion) -> bool;
 
-    /// Returns, for each word of a state that stands for a multiset, the kind of this multiset. Kinds are small numbers.
-    fn kinds(&self) -> Vec<Option<u32>>;
+    /// Returns how each word of a state is compared.
+    fn words(&self) -> Vec<Word>;
 
     /// Returns the multiset that a word of a kind stands for: its members in ascending order, each with its count.
     fn multiset(&self, kind: u32, word: u32) -> Vec<[u32; 2]>;
 
     /// Replaces `later`, which covers its ancestor `earlier`, by the limit of repeating the path between them. Returns
     /// whether that is another state.
-    fn accelerate(&mut self, earlier: &[u32], later: &mut [u32]) -> bool;
+    fn accelerate(&mut self, _earlier: &[u32], _later: &mut [u32]) -> bool {
+        false
+    }
+
+    /// Makes `new` cover `stored` too. The two differ only in words that are [`Word::Joined`] or ignored.
+    fn join(&mut self, _stored: &[u32], _new: &mut [u32]) {}
+
+    /// States with a lower number are expanded first, and those with the same number in the order of their discovery.
+    fn priority(&self, _state: &[u32]) -> u32 {
+        0
+    }
 
     /// The number of bytes that the system's own tables may allocate at their next growth.
     fn growth(&self) -> usize;
@@ -68,6 +79,17 @@ pub struct Expansion {
     pub successors: Vec<u32>,
     /// The goals that the state violates.
     pub violated: Vec<u32>,
+    /// What the system wants to find in [`Cover::notes`] about the state.
+    pub notes: Vec<Vec<u32>>,
+}
+
+impl Expansion {
+    /// Empties all lists.
+    pub fn clear(&mut self) {
+        self.successors.clear();
+        self.violated.clear();
+        self.notes.clear();
+    }
 }
 
 /// How the search has reached a state.
@@ -111,18 +133,22 @@ struct Candidates {
 }
 
 /// A search, without the words of its states. After a pause or a limit, it goes on as if it had never stopped.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Cover {
     order: Order,
     states: Vec<(Arrival, Address)>,
     /// For each accelerated state, the ancestors at which its loops start, in the order of the accelerations.
     loops: FxHashMap<u32, Vec<u32>>,
     candidates: Candidates,
-    /// The states before `next` have had their turn. Of those from there to `end`, this turn takes one in [`STRIDE`], from
-    /// the offset `phase` on.
-    next: u32,
-    end: u32,
-    phase: u32,
+    /// The states that wait for their turn, by priority.
+    queues: BTreeMap<u32, VecDeque<u32>>,
+    /// The states of the current turns. This one takes one in [`STRIDE`], from the offset `phase` on.
+    block: Vec<u32>,
+    phase: usize,
+    /// The number of states in the queues and in the block.
+    waiting: usize,
+    /// The notes of expansions, each with its state. The caller may take them.
+    pub notes: Vec<(u32, Vec<u32>)>,
     /// The accelerated states that wait. They go first, because they cover many others.
     urgent: Vec<u32>,
     /// For each violated goal, the first state that violates it.
@@ -137,24 +163,27 @@ pub struct Cover {
 }
 
 impl Cover {
-    /// Starts a search of `system`. Its store must be empty.
-    pub fn new(system: &mut dyn Monotone) -> Self {
-        let (words, mut order) = (system.initial(), Order::new(system.kinds()));
-        let digests = vec![order.learn(system, &words)];
-        Cover {
-            order,
-            states: Vec::new(),
-            loops: FxHashMap::default(),
-            candidates: Candidates { words, digests, arrivals: vec![Arrival::default()], ..Candidates::default() },
-            next: 0,
-            end: 0,
-            phase: 0,
-            urgent: Vec::new(),
-            violations: BTreeMap::new(),
-            expanded: 0,
-            transitions: 0,
-            prepared: Vec::new(),
-        }
+    /// Starts a search of `system` from the state with these words. Its store must be empty.
+    pub fn new(system: &dyn Monotone, initial: Vec<u32>) -> Self {
+        let mut cover = Cover { order: Order::new(system.words()), ..Cover::default() };
+        cover.add_candidate(system, &initial, Arrival::default());
+        cover
+    }
+
+    fn add_candidate(&mut self, system: &dyn Monotone, state: &[u32], arrival: Arrival) {
+        self.candidates.words.extend_from_slice(state);
+        self.candidates.digests.push(self.order.learn(system, state));
+        self.candidates.arrivals.push(arrival);
+    }
+
+    fn enqueue(&mut self, state: u32, priority: u32) {
+        self.queues.entry(priority).or_default().push_back(state);
+        self.waiting += 1;
+    }
+
+    /// Gives expanded states another turn, because the system now has more successors for them.
+    pub fn expand_again(&mut self, states: &[u32]) {
+        states.iter().for_each(|&state| self.enqueue(state, 0));
     }
 
     /// The number of stored states. It includes those that were covered later.
@@ -164,7 +193,7 @@ impl Cover {
 
     /// The number of stored states that have not had their turn.
     pub fn frontier(&self) -> usize {
-        self.states() - self.next as usize
+        self.waiting
     }
 
     /// Whether the search has begun, and no limit has ended the latest turn.
@@ -210,15 +239,22 @@ impl Cover {
             let fitting = MAX_SUCCESSORS * (self.expanded + 1) / (self.transitions + 1);
             let size = (self.states() / 128).min(fitting).clamp(1, MAX_TURN);
             if self.urgent.is_empty() {
-                if self.phase == 0 {
-                    self.end = self.next + number((STRIDE * size).min(self.frontier()));
+                if self.block.is_empty()
+                    && let Some(mut queue) = self.queues.first_entry()
+                {
+                    let count = queue.get().len().min(STRIDE * size);
+                    self.block.extend(queue.get_mut().drain(..count));
+                    if queue.get().is_empty() {
+                        queue.remove();
+                    }
                 }
-                let turn = (self.next + self.phase..self.end).step_by(STRIDE);
+                let turn = self.block.iter().copied().skip(self.phase).step_by(STRIDE);
                 let states: Vec<u32> = turn.filter(|state| !self.loops.contains_key(state)).collect();
                 self.expand(system, store, &states, budget)?;
                 self.phase += 1;
-                if self.phase as usize == STRIDE || self.next + self.phase >= self.end {
-                    (self.next, self.phase) = (self.end, 0);
+                if self.phase >= STRIDE.min(self.block.len()) {
+                    self.waiting -= self.block.drain(..).len();
+                    self.phase = 0;
                 }
             } else {
                 let states = self.urgent[..size.min(self.urgent.len())].to_vec();
@@ -254,7 +290,7 @@ impl Cover {
         let mut shares: Vec<_> = prepared.chunks_mut(SHARE).zip(waiting.chunks(SHARE)).collect();
         budget.threads.share(&mut shares, |_, (prepared, states)| {
             for (Prepared { is_complete, expansion, digests }, (_, state)) in prepared.iter_mut().zip(*states) {
-                expansion.successors.clear();
+                expansion.clear();
                 digests.clear();
                 *is_complete = reader.try_expand(state, expansion);
                 digests.extend(expansion.successors.chunks_exact(width).map_while(|next| order.digest(next)));
@@ -275,7 +311,8 @@ impl Cover {
                 return Err(Bound::Transitions.into());
             }
         }
-        for (Prepared { expansion, digests, .. }, &(parent, _)) in prepared.iter().zip(&waiting) {
+        for (Prepared { expansion, digests, .. }, &(parent, _)) in prepared.iter_mut().zip(&waiting) {
+            self.notes.extend(expansion.notes.drain(..).map(|note| (parent, note)));
             self.candidates.words.extend_from_slice(&expansion.successors);
             self.candidates.digests.extend_from_slice(digests);
             self.candidates.arrivals.extend((0..number(digests.len())).map(|successor| Arrival { parent, successor }));
@@ -296,10 +333,12 @@ impl Cover {
         self.candidates.offered = end;
         // Each new state with the ancestors that may be in its class.
         let mut repeating: Vec<(usize, Vec<u32>)> = Vec::new();
-        for Added { index, address, first } in added {
+        let (joinable, added): (Vec<Added>, Vec<Added>) = added.into_iter().partition(|added| added.is_joinable);
+        for Added { index, address, first, .. } in added {
             let (index, new) = (start + index as usize, number(self.states()));
             let arrival = self.candidates.arrivals[index];
             self.states.push((arrival, address));
+            self.enqueue(new, system.priority(&self.candidates.words[index * width..][..width]));
             if let Some(loops) = self.candidates.loops.remove(&index) {
                 self.loops.insert(new, loops);
                 self.urgent.push(new);
@@ -309,6 +348,15 @@ impl Cover {
             let alike: Vec<u32> =
                 ancestors.filter(|&other| self.states[other as usize].1.class == address.class).collect();
             repeating.extend((!alike.is_empty()).then_some((index, alike)));
+        }
+        if !joinable.is_empty() {
+            let stored = store.fetch(&self.order, &joinable.iter().map(|found| found.address).collect::<Vec<_>>())?;
+            for (found, stored) in joinable.iter().zip(stored.words.chunks_exact(width)) {
+                let index = start + found.index as usize;
+                let mut state = self.candidates.words[index * width..][..width].to_vec();
+                system.join(stored, &mut state);
+                self.add_candidate(system, &state, self.candidates.arrivals[index]);
+            }
         }
         if repeating.is_empty() { Ok(()) } else { self.accelerate(system, store, &repeating) }
     }
@@ -332,11 +380,8 @@ impl Cover {
                 }
             }
             if !loops.is_empty() {
-                let Candidates { words, digests, arrivals, loops: all, .. } = &mut self.candidates;
-                all.insert(arrivals.len(), loops);
-                arrivals.push(arrivals[*index]);
-                digests.push(self.order.learn(system, &state));
-                words.extend(state);
+                self.candidates.loops.insert(self.candidates.arrivals.len(), loops);
+                self.add_candidate(system, &state, self.candidates.arrivals[*index]);
             }
         }
         Ok(())

@@ -6,22 +6,12 @@
 //! A search sees states as words and choices as numbers. It learns just enough about a transition to decide which runs are
 //! fair and which facts become permanently true. Searches know nothing about Datalog. The implementation (in the crate
 //! `engine`) knows nothing about searches.
-//!
-//! Inside a system, reductions change what a search sees in four ways. [`System::enabled`] lists fewer choices,
-//! [`System::ample`] selects some of them, [`System::step`] drops messages without an effect, and [`System::represent`]
-//! returns one state for all states that are symmetric to it.
-
-pub mod portable;
-pub(crate) mod team;
 
 use crate::checkpoint::{Reader, Writer};
 use dedalus::program::RuleId;
 use semantics::budget::Bound;
 use semantics::eval::{EvalError, RuntimeError};
 use std::io;
-
-/// The names of the reductions that [`System::ample`] can return.
-pub const PARTIAL_REDUCTIONS: [&str; 3] = ["eager", "persistent", "batches"];
 
 /// The number of copies of one message in flight. [`OMEGA`] means "more than the cap".
 pub type Copies = u32;
@@ -88,8 +78,7 @@ impl From<EvalError> for Stop {
 
 /// A transition system with `never` properties.
 ///
-/// A state is a slice of [`System::width`] words. Equal states have equal words. Nothing may depend on which words
-/// these are, because threads assign them in any order.
+/// A state is a slice of [`System::width`] words. Equal states have equal words.
 pub trait System: Send + Sync {
     /// The number of words in a state.
     fn width(&self) -> usize;
@@ -107,19 +96,6 @@ pub trait System: Send + Sync {
     /// Returns an error if there are too many choices to list.
     fn enabled(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<(), Stop>;
 
-    /// Reduces `choices`, which must be all choices enabled in `state`, to a subset that is enough to explore there.
-    ///
-    /// Returns the name of the reduction that left out choices, or `None` if all choices are needed. The remaining
-    /// choices keep their order. The subset is enough only if no run passes `state` infinitely often; the caller must
-    /// check that. For the same state, the result is always the same.
-    ///
-    /// # Errors
-    /// Returns an error if a local step fails.
-    fn ample(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<Option<&'static str>, Stop> {
-        let _ = (state, choices);
-        Ok(None)
-    }
-
     /// Writes the state after `choice` into `next`, which is cleared first.
     ///
     /// Returns whether a `never` relation holds in the step or in the observers' snapshot after it.
@@ -132,29 +108,6 @@ pub trait System: Send + Sync {
     /// Lets [`System::enabled`] fail instead of listing more than about `max` choices of a node, until a call with `None`.
     /// This limits the cost of work that the search may never need.
     fn limit_choices(&mut self, _max: Option<usize>) {}
-
-    /// Like [`Self::step`], but returns whether the step leads back to `state`. In that case, `next` may have any
-    /// contents. Sets `violates_invariant` if a `never` relation holds.
-    ///
-    /// # Errors
-    /// Returns an error if the step fails.
-    fn loops(
-        &mut self,
-        state: &[u32],
-        choice: &Choice,
-        next: &mut Vec<u32>,
-        violates_invariant: &mut bool,
-    ) -> Result<bool, Stop> {
-        *violates_invariant |= self.step(state, *choice, next)?;
-        Ok(next == state)
-    }
-
-    /// May replace `next`, to which `choice` leads from `state`, by a state that stands for all that are symmetric to it.
-    /// Returns whether it applied a renaming.
-    fn represent(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> bool {
-        let _ = (state, choice, next);
-        false
-    }
 
     /// Returns which `never` relations hold in this transition, as sorted indices into the program's list of
     /// properties.
@@ -170,15 +123,6 @@ pub trait Outcomes: System {
     fn has_stopped(&self, state: &[u32], node: u32) -> bool {
         let _ = (state, node);
         false
-    }
-
-    /// Whether a fair run can take this transition infinitely often. A system that restricts its fair runs says no to some.
-    ///
-    /// # Errors
-    /// Returns an error if a local step fails.
-    fn may_repeat(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
-        let _ = (state, choice);
-        Ok(true)
     }
 
     /// Returns the weakly fair steps that are possible in `state`. Each counts as a message that is in flight there, and
@@ -245,14 +189,6 @@ pub trait Outcomes: System {
     /// Returns an error if the local step fails.
     fn outputs(&mut self, state: &[u32], choice: Choice) -> Result<OutputSet, Stop>;
 
-    /// Like [`Self::outputs`] for the step of a node that delivers nothing, in each of many states.
-    ///
-    /// # Errors
-    /// Returns an error if a step fails.
-    fn idle_outputs(&mut self, states: &[&[u32]], node: u32) -> Result<Vec<OutputSet>, Stop> {
-        states.iter().map(|state| self.outputs(state, Choice { node, inbox: 0, rest: 0, incidents: 0 })).collect()
-    }
-
     /// Appends the members of a set of output facts at `node` to `outputs`.
     fn members(&mut self, node: u32, set: OutputSet, outputs: &mut Vec<Output>);
 
@@ -303,9 +239,6 @@ pub trait Counted: System {
 
 /// The tables of a system, which a search can fill ahead, measure and save.
 pub trait Stored {
-    /// Announces that the choices of these states are taken next, in order. This affects only the speed.
-    fn prepare(&mut self, _states: &[&[u32]]) {}
-
     /// Frees the memory that only a search needs.
     fn release_caches(&mut self);
 
@@ -334,19 +267,8 @@ pub trait Stored {
     }
 }
 
-/// All that the general search needs.
-pub trait Explorable: Outcomes + Counted + Stored {
-    /// Returns a copy for another thread, or `None` if the system can be used by one thread only.
-    ///
-    /// States and sets of output facts have the same numbers in all forks, and a state has the same choices in the
-    /// same order. A [`Choice`], a [`Message`] and an [`Output`] have a meaning only for the fork that returned them.
-    fn fork<'s>(&self) -> Option<Box<dyn Explorable + 's>>
-    where
-        Self: 's,
-    {
-        None
-    }
-}
+/// All that the reference search needs.
+pub trait Explorable: Outcomes + Counted + Stored {}
 
 /// The parts of a transition that fairness and ultimate models depend on.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -23,12 +23,11 @@
 
 pub mod fairness;
 pub mod lasso;
-mod quiescent;
 mod rates;
 pub mod timely;
 
 use crate::system::{Explorable, NO_OUTPUTS, Output, OutputSet, Stop};
-use crate::words::Rows;
+use crate::words::Slices;
 use fairness::{Component, Region};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeMap;
@@ -57,11 +56,11 @@ impl Analysis {
     }
 }
 
-/// Distinct ultimate models, first those of quiescent states. Both kinds are in the order of their components.
+/// Distinct ultimate models, in the order of their components.
 #[derive(Debug)]
 pub struct Models {
     /// For each model, the set of facts of each node. The inputs follow, if the system has a number for them.
-    rows: Rows,
+    rows: Slices,
     nodes: usize,
     /// For each model, the smallest state of a component that has this model.
     first_states: Vec<u32>,
@@ -70,15 +69,8 @@ pub struct Models {
 }
 
 impl Models {
-    fn new(region: &mut Region<'_>) -> Self {
-        let nodes = region.system.nodes();
-        let has_inputs = !region.graph.states.is_empty() && region.system.inputs(region.graph.states.get(0)).is_some();
-        Models {
-            rows: Rows::new(nodes + usize::from(has_inputs), &region.budget.threads),
-            nodes,
-            first_states: Vec::new(),
-            complete: true,
-        }
+    fn new(region: &Region<'_>) -> Self {
+        Models { rows: Slices::default(), nodes: region.system.nodes(), first_states: Vec::new(), complete: true }
     }
 
     fn add(&mut self, region: &mut Region<'_>, model: &[OutputSet], state: u32) {
@@ -211,7 +203,7 @@ pub fn with_model(region: &mut Region<'_>, component: Component, model: &[Output
 pub fn analyse(region: &mut Region<'_>, most_models: usize) -> Result<Analysis, Stop> {
     let mut tally = Tally { models: Models::new(region), most_models };
     let mut contradicted = BTreeMap::new();
-    let mut components = quiescent::add_models(region, &mut tally.models, &mut contradicted)?;
+    let mut components = 0;
     for states in region.strongly_connected() {
         let whole = region.component(states)?;
         for part in region.fair_parts(whole)? {

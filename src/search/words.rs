@@ -5,14 +5,10 @@
 
 mod index;
 mod maps;
-mod rows;
-mod shared;
 
-pub use index::{Index, WINDOW, equal, hash, read_ahead};
+pub use index::{Index, equal, hash};
 pub use maps::{Map, Maps};
-pub use rows::{Batch, Rows};
 use serde::{Deserialize, Serialize};
-pub use shared::{Row, SharedRows, SharedSlices};
 
 /// The number of bytes that a vector allocates if it grows soon. The new memory has twice the capacity, and the old
 /// memory is in use until the contents are copied.
@@ -53,6 +49,18 @@ impl From<StoredSlices> for Slices {
 }
 
 impl Slices {
+    /// Creates a table in which `first` has number 0.
+    pub fn starting_with(first: &[u32]) -> Self {
+        let mut slices = Slices::default();
+        slices.intern(first);
+        slices
+    }
+
+    /// Returns the number of a slice, if it has one.
+    pub fn find(&self, slice: &[u32]) -> Option<u32> {
+        self.index.get(hash(slice), |id| equal(self.get(id), slice))
+    }
+
     /// Returns the number of a slice. A new slice is stored.
     pub fn intern(&mut self, slice: &[u32]) -> u32 {
         let next = number(self.ends.len());
@@ -70,6 +78,7 @@ impl Slices {
     }
 
     /// The slice with this number.
+    #[inline]
     pub fn get(&self, id: u32) -> &[u32] {
         slice_of(&self.words, &self.ends, id)
     }
@@ -85,6 +94,7 @@ impl Slices {
     }
 }
 
+#[inline]
 fn slice_of<'a>(words: &'a [u32], ends: &[usize], id: u32) -> &'a [u32] {
     let id = id as usize;
     let start = if id == 0 { 0 } else { ends[id - 1] };

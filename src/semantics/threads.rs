@@ -5,13 +5,7 @@
 //! must make sure that neither does.
 
 use std::num::NonZeroUsize;
-use std::ops::Range;
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
-
-/// A value that shares no cache line with another value. Threads that write to the same line slow each other down.
-#[derive(Debug, Default)]
-#[repr(align(64))]
-pub struct Padded<T>(pub T);
 
 /// Locks a mutex, even if another thread panicked while it held the lock. That panic reaches the caller anyway.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -86,13 +80,6 @@ impl Threads {
         });
     }
 
-    /// Calls `work` once on each thread that could be started, with the number of the thread and the element of `own`
-    /// at this index. The caller has number 0.
-    pub fn on_each<T: Send>(&self, own: &mut [T], work: impl Fn(usize, &mut T) + Sync) {
-        let own: Vec<Mutex<&mut T>> = own.iter_mut().map(Mutex::new).collect();
-        self.broadcast(&|thread| work(thread, &mut lock(&own[thread])));
-    }
-
     /// Calls `work` once for each element of `shares`, with its index, on all threads. Returns when all calls have
     /// returned.
     pub fn share<T: Send>(&self, shares: &mut [T], work: impl Fn(usize, &mut T) + Sync) {
@@ -102,29 +89,6 @@ impl Threads {
         }
         let next = queue(shares);
         self.broadcast(&|_| std::iter::from_fn(&next).for_each(|(at, share)| work(at, share)));
-    }
-
-    /// Appends the elements with the indices `new` to a list that is stored in chunks of `size` elements. `fill` appends
-    /// a range of them to one chunk.
-    pub fn fill_chunks<T: Send + Default>(
-        &self,
-        chunks: &mut Vec<T>,
-        size: usize,
-        new: Range<usize>,
-        fill: impl Fn(Range<usize>, &mut T) + Sync,
-    ) {
-        if new.is_empty() {
-            return;
-        }
-        let first = new.start / size;
-        chunks.resize_with(new.end.div_ceil(size), T::default);
-        self.share(&mut chunks[first..], |at, place| {
-            let start = (first + at) * size;
-            // Neighbors in `chunks` share a cache line.
-            let mut chunk = std::mem::take(place);
-            fill(start.max(new.start)..(start + size).min(new.end), &mut chunk);
-            *place = chunk;
-        });
     }
 }
 

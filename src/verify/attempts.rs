@@ -4,12 +4,12 @@
 //! this size. If that is not enough, it starts over with more work later. So an attempt that never helps costs a fixed share.
 //! Work is counted in transitions, so the same problem always gets the same answer.
 
-use crate::instance::searcher::{Searcher, Task};
+use crate::instance::searcher::Searcher;
 use crate::knowledge::Knowledge;
 use crate::simplify::Solver;
 use engine::network::MAX_DELIVERIES;
 use engine::system::asynchronous::Asynchronous;
-use engine::tables::{End, TableSearch};
+use engine::tables::{End, Search};
 use search::explore::{Exploration, Progress, Supervisor, explore_until};
 use search::system::System as _;
 use semantics::budget::Budget;
@@ -34,8 +34,6 @@ pub(crate) enum Attempt {
     Answers(Box<Knowledge>),
     /// An attempt with more work may give the answer.
     Unfinished,
-    /// There is nothing to attempt yet.
-    Waits,
     /// No attempt will give the answer.
     Useless,
 }
@@ -52,7 +50,7 @@ struct Work {
 
 impl Work {
     fn count(&mut self, now: Progress) -> usize {
-        let before = self.latest.replace(now).filter(|before| before.expanded <= now.expanded);
+        let before = self.latest.replace(now).filter(|before| before.transitions <= now.transitions);
         self.sum += before.map_or(0, |before| now.transitions.saturating_sub(before.transitions));
         self.sum
     }
@@ -68,7 +66,7 @@ impl Searcher for Limited {
     fn explore(
         &mut self,
         system: &mut Asynchronous<'_>,
-        _: Task<'_>,
+        _: &dyn Debug,
         budget: &Budget,
         supervisor: &mut Supervisor<'_>,
     ) -> Exploration {
@@ -76,21 +74,21 @@ impl Searcher for Limited {
         system.limit_choices(Some(budget.max_transitions.min(MAX_DELIVERIES as usize)));
         let found = explore_until(system, &budget, None, supervisor);
         system.limit_choices(None);
-        self.left = self.left.saturating_sub(found.statistics.taken);
+        self.left = self.left.saturating_sub(found.statistics.transitions);
         found
     }
 
-    fn search_tables(&mut self, search: &mut TableSearch<'_>, _: &dyn Debug, supervisor: &mut Supervisor<'_>) -> End {
-        search.run(None, supervisor)
+    fn search(&mut self, search: &mut dyn Search, _: &dyn Debug, supervisor: &mut Supervisor<'_>) -> End {
+        engine::tables::run(search, None, supervisor)
     }
 }
 
-/// Returns the result of `main`, or that of an attempt beside it. `attempt` also gets the work of the main search so far.
+/// Returns the result of `main`, or that of an attempt beside it.
 /// Its searches are dismissed as soon as they seem to violate a `never` property, and it is not made again.
 pub(crate) fn with_attempts(
     solver: &mut Solver<'_>,
     pace: Pace,
-    mut attempt: impl FnMut(&mut Solver<'_>, usize) -> Attempt,
+    mut attempt: impl FnMut(&mut Solver<'_>) -> Attempt,
     main: impl FnOnce(&mut Solver<'_>) -> Knowledge,
 ) -> Knowledge {
     let Solver { budget, options, simplifications, only_lists, .. } = *solver;
@@ -99,7 +97,7 @@ pub(crate) fn with_attempts(
     // The progress that the caller sees includes the attempts.
     let mut beside = Progress::default();
     let mut supervisor = |own: Progress| {
-        let report = |beside: Progress| Progress { share: own.share, ..own.after(beside.states, beside.transitions) };
+        let report = |beside: Progress| own.after(beside.states, beside.transitions);
         (solver.supervisor)(report(beside))?;
         let done = work.count(own) + options.head_start;
         if turn.is_some_and(|turn| done >= turn) && !own.violates_invariant && !is_needless() {
@@ -121,10 +119,9 @@ pub(crate) fn with_attempts(
             let budget = &Budget { max_transitions: allowance, ..budget.clone() };
             let searcher = &mut Limited { left: allowance };
             let side = &mut Solver { budget, options, simplifications, only_lists, searcher, supervisor: &mut watch };
-            match attempt(side, done) {
+            match attempt(side) {
                 Attempt::Answers(found) => (turn, answer) = (None, Some(*found)),
                 Attempt::Unfinished if !violates_invariant => turn = Some(done.saturating_mul(pace.growth)),
-                Attempt::Waits => {}
                 Attempt::Unfinished | Attempt::Useless => turn = None,
             }
             flow?;

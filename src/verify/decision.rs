@@ -6,6 +6,7 @@
 //! the same problem always gets the same answer.
 
 use crate::answer::{Answer, ReplayedViolation, RuntimeFailure, replay_violation};
+use crate::instance::Detail;
 use crate::instance::searcher::{Alone, Searcher};
 use crate::knowledge::{Knowledge, Status, StopReason};
 use crate::methods::{LARGE, Method, Request, Technique, Turn, cross_examined};
@@ -24,10 +25,10 @@ use std::ops::{ControlFlow, Range};
 /// moment, and finds shortest runs.
 const FIRST_TURN: usize = 1 << 13;
 
-/// A transition of a slow search takes about as long as this many others.
+/// The effort of one transition ([`Request::effort`]).
 const SLOW: usize = 8;
 
-/// A slow search with this many transitions has taken seconds, so a bug that it has not found is far from the start. Until
+/// A search with this many transitions has taken seconds, so a bug that it has not found is far from the start. Until
 /// that search is very long, random runs get this many times their share.
 const DEEP: (Range<usize>, usize) = (1 << 21..1 << 24, 4);
 
@@ -211,7 +212,12 @@ impl<'d> Decision<'d> {
         searcher: &mut dyn Searcher,
         watch: &mut dyn FnMut(Progress),
     ) -> (Knowledge, Option<usize>) {
-        let (program, before, options) = (&*self.problem.program, self.known.figures, self.plan.search);
+        let program = &*self.problem.program;
+        let before = self.known.figures;
+        let mut options = self.plan.search;
+        if self.plan.until == Until::AllContested {
+            options.detail = options.detail.max(Detail::Facts);
+        }
         let budget = self.budget.after(before.states, before.transitions);
         let (mut dismissed_at, only_lists) = (None, Cell::new(false));
         self.known.cut = None;
@@ -221,7 +227,7 @@ impl<'d> Decision<'d> {
             while progress.transitions >= self.next_turn {
                 let interval = (1 << self.next_turn.ilog2()) / 4;
                 let weight = if DEEP.0.contains(&self.next_turn) { DEEP.1 * SLOW } else { SLOW };
-                self.effort += interval * if progress.is_slow { weight } else { 1 };
+                self.effort += interval * weight;
                 self.take_turn(Turn::Beside(self.next_turn));
                 self.next_turn += interval;
             }
@@ -253,7 +259,7 @@ impl<'d> Decision<'d> {
     /// Returns what a search would be for: the open goals, and the outcome if its facts or models are to be listed.
     fn agenda(&self) -> Goals {
         let (goals, outcome) = (&self.problem.goals, &self.known.outcome);
-        let lists = self.plan.search.every_model || goals.outcome && self.plan.until == Until::AllContested;
+        let lists = self.plan.search.every_model() || goals.outcome && self.plan.until == Until::AllContested;
         let properties = goals.properties.iter().copied().filter(|&index| self.known.properties[index].is_open());
         Goals {
             outcome: goals.outcome && outcome.is_open() || lists && !outcome.holds(),

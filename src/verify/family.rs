@@ -124,7 +124,7 @@ impl<'f> Family<'f> {
             }
         }
         let (verdict, shown) = (answer.verdict, self.found.as_ref().map(|(answer, _)| answer.verdict));
-        self.is_over = !self.plan.search.every_model
+        self.is_over = !self.plan.search.every_model()
             && match self.plan.until {
                 Until::Refuted => !self.failing.is_empty(),
                 Until::Violated if verdict == Verdict::Violated => true,

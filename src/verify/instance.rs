@@ -1,6 +1,9 @@
 //! Searches the runs of one instance: a network with one set of facts.
 //!
-//! A search counts the copies of messages in flight exactly, until it finds a loop that adds copies of a message. From
+//! The search on tables goes first ([`fair`]). It has more runs than the program, so if it can neither show a goal nor replay a
+//! counterexample, the reference search decides.
+//!
+//! That search counts the copies of messages in flight exactly, until it finds a loop that adds copies of a message. From
 //! then on, only such a *pumped* message is counted up to a cap K ([`engine::network`]). The graph of this search is
 //! read in two ways:
 //!
@@ -9,34 +12,29 @@
 //!   is contested.
 //!
 //! If neither decides a fact, K grows, up to [`MAX_COPIES`], or further if a node is `serial`. If a limit then cuts the
-//! search, its exactly counted part still counts. Smaller searches are attempted beside it ([`coarse`]).
+//! search, its exactly counted part still counts.
 
-pub mod coarse;
+pub(crate) mod fair;
 pub mod figures;
 mod judge;
-mod orbits;
-mod recount;
 pub mod searcher;
 pub(crate) mod target;
 
-use crate::attempts::with_attempts;
-use crate::instance::coarse::Coarse;
+use crate::attempts::{Attempt, Pace, with_attempts};
 use crate::instance::figures::SearchStatistics;
 use crate::instance::judge::Judge;
-use crate::instance::searcher::{Alone, Searcher, Task};
+use crate::instance::searcher::{Alone, Searcher};
 use crate::instance::target::Target;
 use crate::knowledge::{Ending, Knowledge, Model, StopReason};
 use crate::simplify::{OF_RUNS, Solver, relaxation};
-use dedalus::program::{Feature, Program, RelationId};
+use dedalus::program::Program;
 use dedalus::schedule::Schedule;
-use engine::eval::ground::Ground;
+pub use engine::fair::Detail;
 use engine::reduce::Reductions;
 use engine::system::asynchronous::{Asynchronous, Counting};
 use search::explore::{Exploration, Progress, Stopped, explore_until};
-use search::system::{Stop, Stored as _};
+use search::system::Stored as _;
 use semantics::budget::{Bound, Budget};
-use std::cell::RefCell;
-use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::time::Instant;
 
@@ -60,17 +58,29 @@ pub struct Options {
     pub max_models: usize,
     /// Which reductions to use (`--reduce`, `--no-reduction`).
     pub reductions: Reductions,
-    /// Whether to search for all ultimate models, whatever it takes (`explore`). Otherwise, two different ones are enough.
-    pub every_model: bool,
+    /// How much to find out about outcomes. For a verdict, two different ones are enough.
+    pub detail: Detail,
     /// The number of transitions that a search seems to have at its start. With it, tests get the attempts that only large
     /// searches have beside them.
     pub head_start: usize,
+    /// Whether searches on tables start as if they were large ([`engine::fair::Options::is_large`]), for tests.
+    pub is_large: bool,
 }
 
 impl Options {
+    /// Returns whether all ultimate models are wanted, whatever it takes.
+    pub const fn every_model(&self) -> bool {
+        matches!(self.detail, Detail::Models)
+    }
+
     /// The options of a command line without options.
-    pub const DEFAULT: Options =
-        Options { max_models: 1000, reductions: Reductions::ALL, every_model: false, head_start: 0 };
+    pub const DEFAULT: Options = Options {
+        max_models: 1000,
+        reductions: Reductions::ALL,
+        detail: Detail::Verdict,
+        head_start: 0,
+        is_large: false,
+    };
 }
 
 impl Default for Options {
@@ -109,7 +119,7 @@ fn only_watching(watch: &mut dyn FnMut(Progress)) -> impl FnMut(Progress) -> Con
     }
 }
 
-/// Returns a fair run of `program` with exactly this ultimate model. The search does not use symmetry. The run
+/// Returns a fair run of `program` with exactly this ultimate model. The run
 /// has not been replayed yet.
 ///
 /// # Errors
@@ -133,41 +143,59 @@ pub(crate) fn run_ending_with(
     ending: Option<&Ending>,
     solver: &mut Solver<'_>,
 ) -> Result<Schedule, Option<StopReason>> {
-    let ground = Ground::new(program, solver.budget);
-    let target = Target { program, ground, wants_run: Some(model), wants_ending: ending };
-    let options = Options { reductions: Reductions { symmetry: false, ..solver.options.reductions }, ..solver.options };
+    let target = Target { program, wants_run: Some(model), wants_ending: ending };
     // An earlier search may be complete, and the last one may have ended at this time.
     let end = solver.budget.search_share().deadline;
-    let found = explore_target(&target, &mut Solver { options, searcher: &mut Alone::default(), ..solver.reborrow() });
+    let found = explore_target(&target, &mut Solver { searcher: &mut Alone::default(), ..solver.reborrow() });
     found
         .run
         .ok_or_else(|| found.cut.or(end.filter(|&end| Instant::now() >= end).map(|_| StopReason::Bound(Bound::Time))))
 }
 
-/// Searches the runs of an instance, with a coarse search beside it if that may help.
+/// Lasting messages can make a search on tables far larger than the reference search, or even infinite. That is rare, so the share
+/// of the reference search is small.
+const REFERENCE: Pace = Pace { first: 1 << 17, growth: 4, allowance: |work| work / 32 };
+
+/// Searches the runs of an instance.
 pub(crate) fn explore_target(target: &Target<'_>, solver: &mut Solver<'_>) -> Knowledge {
-    let program = target.program;
-    let is_about_fair_runs = program.has(Feature::Outcome) || program.has(Feature::Finally);
-    let is_wanted = is_about_fair_runs && target.wants_run.is_none() && solver.options.reductions != Reductions::NONE;
-    if !is_wanted || !program.is_within(coarse::supports) {
-        return count_copies(target, solver, &mut |_| ());
+    let attempt = |solver: &mut Solver<'_>| {
+        let mut found = count_copies(target, solver);
+        let is_refuted = found.has_violation() || found.outcome.fails() && solver.options.detail == Detail::Verdict;
+        match found.cut {
+            None if found.undecided.is_empty() && !found.has_open_property() => {}
+            Some(StopReason::RuntimeError { .. }) => {}
+            _ if is_refuted => found.cut = Some(StopReason::Dismissed),
+            _ => return Attempt::Unfinished,
+        }
+        Attempt::Answers(Box::new(found))
+    };
+    let unsupported = || Knowledge { cut: Some(StopReason::Bound(Bound::Copies)), ..Knowledge::open(target.program) };
+    let on_tables = |solver: &mut Solver<'_>| fair::search(target, None, solver).unwrap_or_else(unsupported);
+    let mut known = with_attempts(solver, REFERENCE, attempt, on_tables);
+    if known.bound() == Some(Bound::Copies) {
+        let SearchStatistics { searches, local_steps, .. } = known.figures;
+        let earlier =
+            Knowledge { cut: None, figures: SearchStatistics { searches, local_steps, ..Default::default() }, ..known };
+        known = count_copies(target, solver);
+        known.merge(earlier);
+        known.limit_models(solver.options.max_models);
+    } else if known.has_violation() {
+        shorten_violations(target, solver.budget, solver.options, &mut known);
     }
-    let (pumped, mut coarse) = (RefCell::new(BTreeSet::new()), Coarse::new(target, solver.options.reductions));
-    with_attempts(
-        solver,
-        coarse.pace(),
-        |solver, work| coarse.attempt(&pumped.borrow(), solver, work),
-        |solver| count_copies(target, solver, &mut |relation| _ = pumped.borrow_mut().insert(relation)),
-    )
+    known
 }
 
-/// Searches with growing caps. `on_pumped` gets the relation of each pumped message.
-fn count_copies(target: &Target<'_>, solver: &mut Solver<'_>, on_pumped: &mut dyn FnMut(RelationId)) -> Knowledge {
+/// Runs the reference search with growing caps.
+fn count_copies(target: &Target<'_>, solver: &mut Solver<'_>) -> Knowledge {
     let (budget, options) = (solver.budget, solver.options);
-    let mut searches = Searches::new(target, options.reductions);
+    let mut searches = Searches {
+        program: target.program,
+        counting: Counting { cap: 1, ..Counting::default() },
+        figures: SearchStatistics::default(),
+    };
     let mut best: Option<Knowledge> = None;
     loop {
-        let (system, found) = searches.next(solver, best.as_ref().is_some_and(Knowledge::has_violation), on_pumped);
+        let (system, found) = searches.next(solver, best.as_ref().is_some_and(Knowledge::has_violation));
         if let (Some(stopped), Some(best)) = (&found.stopped, &mut best) {
             // The exactly counted part of a cut search consists of real runs. All that the complete search with a smaller
             // cap has found stays valid, so the answer does not mention the cut.
@@ -182,7 +210,7 @@ fn count_copies(target: &Target<'_>, solver: &mut Solver<'_>, on_pumped: &mut dy
             break;
         }
         let cap = if searches.counting.is_exact() { 0 } else { searches.counting.cap };
-        let figures = searches.figures.with_search(&system, &found, cap);
+        let figures = searches.figures.with_search(&found, cap);
         let budget_to_judge = budget.after_interrupt();
         let best = best.insert(Judge { target, budget: &budget_to_judge, options, system, found, figures }.knowledge());
         searches.figures = best.figures;
@@ -204,9 +232,6 @@ fn count_copies(target: &Target<'_>, solver: &mut Solver<'_>, on_pumped: &mut dy
     } else {
         best.busy.clear();
     }
-    if options.reductions != Reductions::NONE && best.has_violation() {
-        shorten_violations(target, budget, options, &mut best);
-    }
     best
 }
 
@@ -225,81 +250,30 @@ fn relax(target: &Target<'_>, solver: &mut Solver<'_>, known: &mut Knowledge) ->
     known.outcome.holds() && !known.has_open_property()
 }
 
-/// The searches of one program. Each of them learns from those before it how to count messages, and which reductions fail.
+/// The reference searches of one program. Each learns from those before it which messages are pumped.
 struct Searches<'p> {
-    target: &'p Target<'p>,
+    program: &'p Program,
     counting: Counting,
-    reductions: Reductions,
     figures: SearchStatistics,
 }
 
 impl<'p> Searches<'p> {
-    fn new(target: &'p Target<'p>, reductions: Reductions) -> Self {
-        let counting = Counting { cap: 1, ..Counting::default() };
-        Searches { target, counting, reductions, figures: SearchStatistics::default() }
-    }
-
-    /// Searches with the current cap, and starts over as long as a search cannot be judged. `violates_invariant` says that an earlier
+    /// Searches with the current cap, and starts over whenever a further message is pumped. `is_violated` says that an earlier
     /// search has found a violation.
-    fn next(
-        &mut self,
-        solver: &mut Solver<'_>,
-        violates_invariant: bool,
-        on_pumped: &mut dyn FnMut(RelationId),
-    ) -> (Asynchronous<'p>, Exploration) {
+    fn next(&mut self, solver: &mut Solver<'_>, is_violated: bool) -> (Asynchronous<'p>, Exploration) {
         loop {
-            let (target, counting, reductions) = (self.target, &self.counting, self.reductions);
-            let mut system = target.system(solver.budget, counting, reductions);
-            let options = Options { reductions, ..solver.options };
-            let task = Task { program: target.program, ground: target.ground.as_ref(), counting, options };
+            let mut system = Asynchronous::new(self.program, solver.budget, &self.counting);
             let mut supervisor = |now: Progress| {
-                (solver.supervisor)(Progress {
-                    violates_invariant: violates_invariant || now.violates_invariant,
-                    ..now
-                })
+                (solver.supervisor)(Progress { violates_invariant: is_violated || now.violates_invariant, ..now })
             };
-            let found = solver.searcher.explore(&mut system, task, &solver.budget.search_share(), &mut supervisor);
+            let identity = (self.program, &self.counting);
+            let found = solver.searcher.explore(&mut system, &identity, &solver.budget.search_share(), &mut supervisor);
             system.release_caches();
             self.figures.searches += 1;
-            self.figures.local_steps += found.statistics.taken as u64;
-            if !self.starts_over(&mut system, &found) {
-                return (system, found);
-            }
-            self.counting.pumped.iter().for_each(|(_, message)| on_pumped(message.fact.relation));
+            self.figures.local_steps += found.statistics.transitions as u64;
+            let Some(Stopped::Pumped(messages)) = &found.stopped else { return (system, found) };
+            self.counting.pumped.extend(messages.iter().map(|&key| system.sent_message(key)));
         }
-    }
-
-    /// Returns whether a search must be repeated, and changes how.
-    fn starts_over(&mut self, system: &mut Asynchronous<'_>, found: &Exploration) -> bool {
-        let (statistics, is_symmetric) = (found.statistics, system.symmetric().is_some());
-        match &found.stopped {
-            // With persistent sets, a node that resends messages may take many steps before their addressee takes one.
-            // The search would then miss loops with exact message counts.
-            Some(Stopped::Pumped(messages)) => {
-                let sent = orbits::messages(system.symmetric(), messages.iter().map(|&key| system.sent_message(key)));
-                self.counting
-                    .recurring
-                    .extend(sent.iter().map(|(_, message)| Some(message.fact.relation)).chain([None]));
-                self.counting.pumped.extend(sent);
-                self.reductions.persistent = false;
-            }
-            // Without persistent sets and symmetry, the search may find the loop that adds copies sooner. A renamed state
-            // may not cover the states before it.
-            Some(Stopped::At { stop: Stop::Bound(Bound::States | Bound::Transitions), .. })
-                if statistics.grew && (self.reductions.persistent || is_symmetric) =>
-            {
-                (self.reductions.persistent, self.reductions.symmetry) = (false, false);
-            }
-            None | Some(Stopped::At { stop: Stop::Bound(Bound::States | Bound::Transitions), .. }) if is_symmetric => {
-                match orbits::recurring(system, &found.graph) {
-                    Ok(None) => return false,
-                    Ok(Some(relations)) => self.counting.recurring.extend(relations),
-                    Err(_) => self.reductions.symmetry = false,
-                }
-            }
-            _ => return false,
-        }
-        true
     }
 }
 
@@ -320,7 +294,7 @@ pub(crate) fn shorten_violations(target: &Target<'_>, budget: &Budget, options: 
         ..budget.half()
     };
     let counting = Counting { cap: 1, ..Counting::default() };
-    let mut system = target.system(&short, &counting, Reductions::NONE);
+    let mut system = Asynchronous::new(target.program, &short, &counting);
     let is_single = known.properties.iter().filter(|status| !status.holds()).count() == 1;
     let mut supervisor = |now: Progress| {
         if now.violates_invariant && is_single { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }

@@ -5,27 +5,19 @@
 use crate::instance::figures::SearchStatistics;
 use crate::problem::Goal;
 use analysis::Theorem;
-use dedalus::program::{LocatedFact, NodeId, Program, RelationId};
+use dedalus::program::{LocatedFact, Program, RelationId};
 use dedalus::schedule::Schedule;
+pub use engine::fair::Ending;
 pub use engine::system::asynchronous::variety::Variety;
 use logic::semantic::Semantic;
 use search::system::Stop;
 use semantics::budget::Bound;
+use semantics::simulate::Impossible;
+use semantics::violation::failing_step;
 use std::collections::BTreeSet;
 
 /// An ultimate model: the output facts that become permanently true in a run.
 pub type Model = BTreeSet<LocatedFact>;
-
-/// How some fair runs end.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Ending {
-    /// The nodes that crash.
-    pub crashed: BTreeSet<NodeId>,
-    /// The inputs from `may` rules, as [`Schedule::inputs`] returns them.
-    pub inputs: Vec<LocatedFact>,
-    /// The ultimate model.
-    pub model: Model,
-}
 
 /// Why a goal holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -148,6 +140,14 @@ pub enum StopReason {
 }
 
 impl StopReason {
+    /// Returns the runtime error of a finite run, if the reference evaluator finds one.
+    pub(crate) fn of_failing(program: &Program, mut schedule: Schedule) -> Option<StopReason> {
+        let step = failing_step(program, &schedule).filter(|step| step.why.bound().is_none())?;
+        let (Impossible::Eval(error) | Impossible::Observe(error)) = step.why else { return None };
+        schedule.stem.truncate(step.index + 1);
+        Some(StopReason::RuntimeError { error: error.into(), schedule })
+    }
+
     /// Returns the cut that matters more for an answer. Of two limits, that is the first one.
     pub fn worse(one: Option<StopReason>, other: Option<StopReason>) -> Option<StopReason> {
         let rank = |cut: &Option<StopReason>| match cut {

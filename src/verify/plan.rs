@@ -1,6 +1,6 @@
 //! How a problem is decided: which methods take part, and when to stop. Commands differ only in this and in their goals.
 
-use crate::instance::Options;
+use crate::instance::{Detail, Options};
 use crate::methods::{Technique, proof, run_axioms, sampling, short_search, theorem};
 
 /// When to stop, unless a limit is reached first. A greater value stops later.
@@ -50,7 +50,7 @@ impl Plan {
         until: Until::AllContested,
         generalizes: false,
         cross_examines: true,
-        search: Options { every_model: true, ..Options::DEFAULT },
+        search: Options { detail: Detail::Models, ..Options::DEFAULT },
     };
 
     /// The plan of `prove`.
@@ -85,6 +85,7 @@ impl Plan {
     /// Searches with other options. A plan that lists all ultimate models still does.
     #[must_use]
     pub const fn searching(self, options: Options) -> Plan {
-        Plan { search: Options { every_model: self.search.every_model || options.every_model, ..options }, ..self }
+        let detail = if self.search.every_model() { Detail::Models } else { options.detail };
+        Plan { search: Options { detail, ..options }, ..self }
     }
 }

@@ -3,7 +3,6 @@
 //! Here, a problem is a program: its goals are its properties and, if it has outputs, its outcome. Each file says why its
 //! answer is the same, and which results carry over. To add a simplification, write its file, and name it in [`ALL`].
 
-pub(crate) mod bounded;
 pub(crate) mod choice;
 mod initial;
 mod invariants;
@@ -19,10 +18,9 @@ use crate::instance::{Options, explore_target};
 use crate::knowledge::Knowledge;
 use dedalus::program::Program;
 use dedalus::program::feature::Supports;
-use engine::eval::ground::Ground;
 use search::explore::{Progress, Supervisor};
 use semantics::budget::Budget;
-use std::cell::{Cell, OnceCell};
+use std::cell::Cell;
 
 /// The simplifications that are tried before a search, in this order.
 pub const ALL: &[Simplification] = &[
@@ -32,12 +30,11 @@ pub const ALL: &[Simplification] = &[
     relevant::SIMPLIFICATION,
     tables::SIMPLIFICATION,
     choice::SIMPLIFICATION,
-    bounded::SIMPLIFICATION,
     relaxation::SIMPLIFICATION,
 ];
 
 /// The simplifications that leave the question as it is: they ignore `choice`, and keep all faults.
-pub const OF_RUNS: &[Simplification] = &[bounded::SIMPLIFICATION, relaxation::SIMPLIFICATION];
+pub const OF_RUNS: &[Simplification] = &[relaxation::SIMPLIFICATION];
 
 /// One way to solve a problem by solving smaller ones.
 #[derive(Debug, Clone, Copy)]
@@ -46,36 +43,14 @@ pub struct Simplification {
     pub name: &'static str,
     /// The features that it supports. It is off for a program with any other.
     pub supports: Supports,
-    /// Returns the knowledge about the subject, or `None` if the simplification does not help.
-    solve: fn(&Subject<'_>, &mut Solver<'_>) -> Option<Knowledge>,
+    /// Returns the knowledge about the program, or `None` if the simplification does not help.
+    solve: fn(&Program, &mut Solver<'_>) -> Option<Knowledge>,
 }
 
 impl Simplification {
-    /// Solves the subject with this simplification, if it supports the subject and helps.
-    pub(crate) fn apply(&self, subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
-        if subject.program.is_within(self.supports) { (self.solve)(subject, solver) } else { None }
-    }
-}
-
-/// A program to solve.
-pub(crate) struct Subject<'p> {
-    pub program: &'p Program,
-    ground: OnceCell<Option<Ground>>,
-}
-
-impl<'p> Subject<'p> {
-    pub fn new(program: &'p Program) -> Self {
-        Subject { program, ground: OnceCell::new() }
-    }
-
-    /// Returns the subject for a program that differs only in its restrictions, and so has the same ground rules.
-    fn with_network<'o>(&self, program: &'o Program) -> Subject<'o> {
-        Subject { program, ground: self.ground.clone() }
-    }
-
-    /// Returns the ground rules, or `None` if there are too many.
-    fn ground(&self, budget: &Budget) -> Option<&Ground> {
-        self.ground.get_or_init(|| bounded::ground(self.program, budget)).as_ref()
+    /// Solves the program with this simplification, if it supports the program and helps.
+    pub(crate) fn apply(&self, program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
+        if program.is_within(self.supports) { (self.solve)(program, solver) } else { None }
     }
 }
 
@@ -103,20 +78,15 @@ impl<'s> Solver<'s> {
 
     /// Returns what the first simplification that helps finds out, or else what a search does.
     pub fn solve(&mut self, program: &Program) -> Knowledge {
-        self.solve_subject(Subject::new(program))
-    }
-
-    fn solve_subject(&mut self, subject: Subject<'_>) -> Knowledge {
         for (index, simplification) in self.simplifications.iter().enumerate() {
             let later = &self.simplifications[index + 1..];
             if let Some(found) =
-                simplification.apply(&subject, &mut Solver { simplifications: later, ..self.reborrow() })
+                simplification.apply(program, &mut Solver { simplifications: later, ..self.reborrow() })
             {
                 return found;
             }
         }
-        subject.ground(self.budget);
-        explore_target(&Target::new(subject.program, subject.ground.into_inner().flatten()), self)
+        explore_target(&Target::new(program), self)
     }
 
     /// Returns a copy that can have other settings.

@@ -3,7 +3,6 @@
 
 use crate::answer_sets::asp::{fact_term, value_term};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, When};
-use engine::reduce::Reductions;
 use engine::system::asynchronous::{Asynchronous, Counting};
 use search::system::{Effect, Outcomes as _, System};
 use semantics::budget::Budget;
@@ -127,7 +126,7 @@ pub fn by_explorer(program: &Program, limits: (usize, usize)) -> (usize, BTreeSe
     let mut all = program.clone();
     all.outputs = (0..program.relations.len() as u32).map(RelationId).collect();
     let budget = Budget { max_facts: 1000, ..Budget::default() };
-    let mut system = Asynchronous::new(&all, &budget, &Counting::default(), Reductions::NONE);
+    let mut system = Asynchronous::new(&all, &budget, &Counting::default());
     let (mut words, mut choices, mut effect) = (Vec::new(), Vec::new(), Effect::default());
     let mut derived = Vec::new();
     system.initial(&mut words);

@@ -2,7 +2,6 @@
 
 use super::text::{given, node, program};
 use dedalus::program::{Fact, NodeId, Program, Value};
-use engine::eval::ground::{Ground, GroundStep};
 use engine::eval::seminaive::SemiNaive;
 use engine::eval::store::FactId;
 use semantics::budget::{Bound, Budget};
@@ -101,27 +100,4 @@ fn recursive_bodies_of_a_thousand_atoms_are_planned() {
     let input = given(&program, NodeId(0), 1);
     let outcome = SemiNaive::new(&program, Budget::default()).step(NodeId(0), &input).expect("no errors");
     assert_eq!(outcome.derived.len(), 6);
-}
-
-/// The speed of a search depends on the steps of this program. The test checks exactly what it is grounded to.
-#[test]
-fn order_recording_is_one_word_of_state() {
-    let mut text = String::from(
-        "m(#S, X)@async :- go(#C, S, X); seen(X) :- m(X); seen(X)@next :- seen(X);
-         before(X, Y) :- seen(X), all(Y), notin seen(Y); before(X, Y)@next :- before(X, Y); up(#s);",
-    );
-    (0..8).for_each(|i| text += &format!("go(#c, s, x{i})@1; all(#s, x{i});"));
-    let program = program(&text);
-    let ground = Ground::new(&program, &Budget::default()).expect("it has neither aggregates nor arithmetic");
-    let (client, server) = (node(&program, "c"), node(&program, "s"));
-    assert_eq!((ground.carried_atoms(server), ground.carried_words(server)), (8 + 56, 1));
-    assert_eq!((ground.atoms(server).len(), ground.words(server)), (64 + 8 + 8 + 1, 2));
-    assert_eq!(ground.messages(client).len(), 8);
-    let mut outcome = GroundStep::default();
-    let due: Vec<u32> = ground.events(client).iter().map(|&(_, atom)| atom).collect();
-    ground.step(client, &[], &[], &due, &mut outcome);
-    assert_eq!(outcome.sent, (0..8).collect::<Vec<u32>>());
-    let (_, first) = ground.messages(client)[0];
-    ground.step(server, &[0], &[first], &[], &mut outcome);
-    assert_eq!(outcome.next.iter().map(|word| word.count_ones()).sum::<u32>(), 1 + 7);
 }

@@ -1,9 +1,8 @@
 //! Evaluates single steps of programs that are given as text, and returns the results as text.
 
 use dedalus::program::resolve::{Options, resolve};
-use dedalus::program::{Fact, LocatedFact, NodeId, Program, When};
+use dedalus::program::{Fact, NodeId, Program, When};
 use dedalus::syntax::load::{Input, load};
-use engine::eval::ground::{Ground, GroundStep};
 use engine::eval::seminaive::SemiNaive;
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
@@ -41,32 +40,7 @@ pub fn step_on(program: &Program, node: NodeId) -> Result<StepResult, EvalError>
     let outcome = Naive::new(program, MAX_FACTS).step(node, &input);
     let budget = Budget { max_facts: MAX_FACTS, ..Budget::default() };
     assert_eq!(SemiNaive::new(program, budget.clone()).step(node, &input), outcome);
-    if let Some(ground) = Ground::new(program, &budget) {
-        assert_eq!(Ok(ground_step(&ground, node, &[], &input)), outcome);
-    }
     outcome
-}
-
-/// Evaluates a step of a grounded program. Of the facts in `input`, those of the atoms `carried` are carried, and the
-/// others are delivered. Static facts hold in any case.
-pub fn ground_step(ground: &Ground, node: NodeId, carried: &[u32], input: &BTreeSet<Fact>) -> StepResult {
-    let mut words = vec![0; ground.carried_words(node)];
-    carried.iter().for_each(|&atom| words[atom as usize / 64] |= 1 << (atom % 64));
-    let arrives = |fact| ground.atom(node, fact).filter(|atom| !carried.contains(atom));
-    let arriving: Vec<u32> = input.iter().filter_map(arrives).collect();
-    let mut step = GroundStep::default();
-    ground.step(node, &words, &arriving, &[], &mut step);
-    let atoms = ground.atoms(node);
-    let set = |words: &[u64]| {
-        let holds = |atom: &usize| words[atom / 64] >> (atom % 64) & 1 == 1;
-        let held = (0..words.len() * 64).filter(holds).map(|atom| &atoms[atom]);
-        held.filter(|fact| ground.is_shown(fact)).cloned().collect()
-    };
-    let sent = step.sent.iter().map(|&message| {
-        let (addressee, atom) = ground.messages(node)[message as usize];
-        LocatedFact { node: addressee, fact: ground.atoms(addressee)[atom as usize].clone() }
-    });
-    StepResult { derived: set(&step.derived), next: set(&step.next), sent: sent.collect() }
 }
 
 /// Returns the results of a node's first step: the facts that it derives beyond its input and the built-in ones, those

@@ -186,7 +186,7 @@ fn copies_sent_before_and_after_a_step_are_no_mistake() {
 #[test]
 fn eager_delivery_that_overtakes_is_caught() {
     let is_caught = |seed: &u64| {
-        ordered(&random(*seed)).is_some_and(|program| reductions::is_caught_in(&program, Mutation::Channels))
+        ordered(&random(*seed)).is_some_and(|program| reductions::is_caught_in(&program, Mutation::EagerChannels))
     };
     let caught = (0..2000).find(is_caught);
     println!("caught by the program of seed {caught:?}");

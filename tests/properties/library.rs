@@ -95,8 +95,12 @@ pub fn budget() -> Budget {
 }
 
 /// Options for a search without reductions.
-pub const WHOLE: instance::Options =
-    instance::Options { max_models: 64, reductions: Reductions::NONE, every_model: true, ..instance::Options::DEFAULT };
+pub const WHOLE: instance::Options = instance::Options {
+    max_models: 64,
+    reductions: Reductions::NONE,
+    detail: instance::Detail::Models,
+    ..instance::Options::DEFAULT
+};
 
 /// Searches without reductions.
 pub fn explore(program: &Program) -> Knowledge {

@@ -244,7 +244,7 @@ fn reductions_keep_every_answer_of_merging_programs() {
     let tally =
         checked(seeds::size(30, 150), |text, tally| reductions::reductions_change_nothing_in(&restricted(text), tally));
     assert!(tally.of("eager leaves out transitions") * 10 >= tally.programs(), "too few programs are reduced");
-    let is_caught = |seed: &u64| reductions::is_caught_in(&restricted(&program(*seed)), Mutation::Absorbed);
+    let is_caught = |seed: &u64| reductions::is_caught_in(&restricted(&program(*seed)), Mutation::StagedVolatile);
     assert!((0..1000).into_par_iter().find_any(is_caught).is_some(), "forgotten facts are not noticed");
 }
 

@@ -19,7 +19,13 @@ pub fn explore(program: &Program, reductions: Reductions) -> Knowledge {
 }
 
 fn options(reductions: Reductions) -> instance::Options {
-    instance::Options { max_models: 64, reductions, every_model: true, ..instance::Options::DEFAULT }
+    instance::Options {
+        max_models: 64,
+        reductions,
+        detail: instance::Detail::Models,
+        is_large: reductions.symmetry,
+        ..instance::Options::DEFAULT
+    }
 }
 
 /// Returns the reductions to test, with their names.
@@ -62,7 +68,7 @@ pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Res
             _ => "all leave out transitions",
         };
         tally.count_if(reduced.transitions < whole.transitions, less);
-        if name == "symmetry" && found.figures.mapped > 0 {
+        if name == "symmetry" && found.figures.tables.is_some_and(|savings| savings.symmetric > 0) {
             tally.count("states renamed");
             tally.count_if(
                 program.rules.iter().any(|rule| rule.head.is_aggregated()),

@@ -4,38 +4,16 @@ use super::campaign::Tally;
 use super::{library, reductions, retries};
 use crate::seeds;
 use dedalus::program::{Order, Program};
-use engine::reduce::{Condition, Mutation};
 use rayon::prelude::*;
-
-/// The conditions of the reduction (`engine::reduce::once`). Each has the seed at which the search starts for a program
-/// whose answer is wrong without it.
-const NEEDED: [(Condition, u64); 10] = [
-    (Condition::Single, 1196),
-    (Condition::Down, 9),
-    (Condition::Sending, 23),
-    (Condition::Observers, 1234),
-    (Condition::Ending, 64),
-    (Condition::Behind, 67),
-    (Condition::Network, 0),
-    (Condition::Network, 3),
-    (Condition::Network, 9),
-    (Condition::Network, 18),
-];
 
 /// Programs for conditions that no program of [`retries`] needs. Node `b` reacts to messages in its first three steps
 /// only.
-const RARE: [(Condition, &str); 2] = [
+const RARE: [&str; 2] = [
     // If copies come in the second and in the third step, `missed` is never derived.
-    (
-        Condition::Positive,
-        "output missed; missed(#b)@next :- early(#b), notin here(#b); missed()@next :- missed(); here(#b)@1; here() :- m();",
-    ),
+    "output missed; missed(#b)@next :- early(#b), notin here(#b); missed()@next :- missed(); here(#b)@1; here() :- m();",
     // If `p` comes later, nothing is sent.
-    (
-        Condition::Growing,
-        "output sent; p(#b)@async :- go(#a); go(#a)@1; n(#a)@async :- p(#b), early(#b), notin done(#b);
+    "output sent; p(#b)@async :- go(#a); go(#a)@1; n(#a)@async :- p(#b), early(#b), notin done(#b);
         done(#b)@async :- n(#a); done()@next :- done(); sent()@next :- n(); sent()@next :- sent();",
-    ),
 ];
 
 /// What the programs of [`RARE`] have in common.
@@ -44,7 +22,7 @@ const RESENT: &str =
     one(#b)@1; two()@next :- one(); three()@next :- two(); over()@next :- three(); over()@next :- over();
     early(#b) :- up(#b), notin over(#b); up(#b);";
 
-/// Gives a program one of the restrictions and faults under which no message is repeatable.
+/// Gives a program a restriction or a fault.
 fn restrict(program: &mut Program, seed: u64) {
     match seed % 4 {
         0 => program.faults.omissions = 1,
@@ -54,7 +32,6 @@ fn restrict(program: &mut Program, seed: u64) {
     }
 }
 
-/// Most messages of these programs are repeatable, and many are answered (`engine::reduce::once`).
 #[test]
 fn reductions_keep_every_answer_of_retry_loops() {
     let count = seeds::count(seeds::size(30, 200));
@@ -62,7 +39,7 @@ fn reductions_keep_every_answer_of_retry_loops() {
         let (text, mut tally) = (retries::program(seed), Tally::default());
         let Ok(mut program) = library::program(&text) else { return [0; 4] };
         if seed % 4 == 3 {
-            program.faults.omissions = 1;
+            restrict(&mut program, seed / 4);
         }
         reductions::reductions_change_nothing_in(&program, &mut tally)
             .unwrap_or_else(|error| panic!("seed {seed}: {error}\n{text}"));
@@ -75,29 +52,11 @@ fn reductions_keep_every_answer_of_retry_loops() {
 }
 
 #[test]
-fn each_condition_is_needed() {
-    for (condition, first) in NEEDED {
-        let reveals = |seed| {
-            let Ok(mut program) = library::program(&retries::program(seed)) else { return false };
-            if condition == Condition::Network {
-                restrict(&mut program, seed);
-            }
-            reductions::reductions_change_nothing_in(&program, &mut Tally::default())
-                .unwrap_or_else(|error| panic!("seed {seed}: {error}"));
-            reductions::is_caught_in(&program, Mutation::Repeated(condition))
-        };
-        // Every fourth seed gets the same restriction.
-        assert!((first..).step_by(4).take(100).any(reveals), "no program from seed {first} on needs {condition:?}");
-    }
-}
-
-#[test]
-fn rarely_needed_conditions_are_needed() {
-    for (condition, text) in RARE {
+fn further_copies_of_a_message_can_matter() {
+    for text in RARE {
         let program = library::program(&format!("{text} {RESENT}")).expect("a valid program");
         reductions::reductions_change_nothing_in(&program, &mut Tally::default())
             .unwrap_or_else(|error| panic!("{error}"));
-        assert!(reductions::is_caught_in(&program, Mutation::Repeated(condition)), "{condition:?} is not caught");
     }
 }
 

@@ -1,6 +1,6 @@
-//! Compares the search on threads and the distributed search with the reference search.
+//! Compares the search on threads and the distributed search with the search on one thread.
 //!
-//! All findings and statistics must be equal, also if a limit cuts the search. On threads, the graphs must be equal too.
+//! All findings and statistics must be equal, also if a limit cuts the search.
 
 use super::campaign::{Tally, campaign};
 use super::model::Model;
@@ -10,59 +10,19 @@ use crate::seeds;
 use dedalus::program::{Order, Program, resolve};
 use dedalus::syntax::load::Input;
 use engine::reduce::Reductions;
-use engine::system::asynchronous::Asynchronous;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
-use search::explore::{Exploration, Statistics, Supervisor, reference};
 use semantics::budget::Budget;
 use semantics::threads::Threads;
 use std::hash::BuildHasher;
 use std::num::NonZeroUsize;
 use std::path::Path;
-use verify::Knowledge;
-use verify::instance::searcher::{Alone, Searcher, Task};
-use verify::instance::{Options, explore_instance_with};
+use verify::instance::searcher::{Alone, Searcher};
+use verify::instance::{Detail, Options, explore_instance_with};
 use verify::knowledge::Status;
 use verify::read::read;
 use watershed::commands::test::walk;
-
-/// Records the searches of a searcher. `None` stands for the reference search.
-#[derive(Default)]
-struct Recorder<'s> {
-    searcher: Option<&'s mut dyn Searcher>,
-    statistics: Vec<Statistics>,
-    /// The parent and the successors of each expanded state.
-    graphs: Vec<(u32, Vec<u32>)>,
-}
-
-impl Searcher for Recorder<'_> {
-    fn explore(
-        &mut self,
-        system: &mut Asynchronous<'_>,
-        task: Task<'_>,
-        budget: &Budget,
-        watch: &mut Supervisor<'_>,
-    ) -> Exploration {
-        let found = match &mut self.searcher {
-            Some(searcher) => searcher.explore(system, task, budget, watch),
-            None => reference::explore(system, budget),
-        };
-        let Exploration { graph, statistics, .. } = &found;
-        self.statistics.push(*statistics);
-        self.graphs.extend((0..graph.expanded() as u32).map(|at| (graph.parent(at), graph.successors(at).to_vec())));
-        found
-    }
-}
-
-impl Recorder<'_> {
-    /// Returns the findings, and a text with the findings and all statistics.
-    fn run(&mut self, program: &Program, budget: &Budget, options: Options) -> (Knowledge, String) {
-        let findings = explore_instance_with(program, budget, options, self, &mut |_| ());
-        let text = format!("{:?}, {findings:?}", self.statistics);
-        (findings, text)
-    }
-}
 
 /// Returns an error that shows the first difference of two texts.
 fn same(expected: &str, found: &str, setting: &str) -> Result<(), String> {
@@ -77,25 +37,22 @@ fn compare(program: &Program, budget: &Budget, options: Options, seed: u64, tall
     let [count, grain, workers] = [rng.random_range(1..4), 1 << rng.random_range(2..8), rng.random_range(2..4)]
         .map(|number| NonZeroUsize::new(number).expect("not 0"));
     let setting = format!("{options:?}, {} states, {} transitions", budget.max_states, budget.max_transitions);
-    let mut reference = Recorder::default();
-    let (findings, expected) = reference.run(program, budget, options);
-
+    let run = |searcher: &mut dyn Searcher, budget: &Budget| {
+        explore_instance_with(program, budget, options, searcher, &mut |_| ())
+    };
+    let findings = run(&mut Alone::default(), budget);
+    let expected = format!("{findings:?}");
     let budget = &Budget { threads: Threads::new(count).with_grain(grain), ..budget.clone() };
-    let mut threads = Recorder { searcher: Some(&mut Alone::default()), ..Recorder::default() };
-    same(&expected, &threads.run(program, budget, options).1, &format!("{count} threads, grain {grain}, {setting}"))?;
-    if threads.graphs != reference.graphs {
-        return Err(format!("{count} threads, grain {grain}, {setting}: the graphs differ"));
-    }
+    same(
+        &expected,
+        &format!("{:?}", run(&mut Alone::default(), budget)),
+        &format!("{count} threads, grain {grain}, {setting}"),
+    )?;
     #[cfg(feature = "timely")]
     {
         let layout = cluster::Layout { workers: workers.get(), process: 0, connections: vec![None] };
         let mut crew = cluster::Workers::start(budget, layout)?;
-        let mut distributed = Recorder { searcher: Some(&mut crew), ..Recorder::default() };
-        // A distributed search has no sample of its states, from which advice could say what varies most.
-        let text = |statistics, findings| format!("{statistics:?}, {:?}", Knowledge { variety: None, ..findings });
-        let (found, _) = distributed.run(program, budget, options);
-        let (expected, found) = (text(&reference.statistics, findings.clone()), text(&distributed.statistics, found));
-        tally.count_if(distributed.graphs.len() < reference.graphs.len(), "answered from an excerpt");
+        let found = format!("{:?}", run(&mut crew, budget));
         tally.count_if(crew.searched_alone, "not distributed");
         crew.cluster.finish(0);
         same(&expected, &found, &format!("{workers} workers, grain {grain}, {setting}"))?;
@@ -106,9 +63,8 @@ fn compare(program: &Program, budget: &Budget, options: Options, seed: u64, tall
     tally.count_if(!findings.contested.is_empty(), "diffluent");
     tally.count_if(findings.properties.iter().any(|found| matches!(found, Status::Fails(_))), "violated");
     tally.count_if(findings.figures.cap > 0, "pumped");
-    tally.count_if(findings.figures.mapped > 0, "symmetric");
+    tally.count_if(findings.figures.tables.is_some_and(|savings| savings.symmetric > 0), "symmetric");
     tally.count_if(findings.models_found > findings.models.len(), "more models than are listed");
-    tally.count_if(reference.statistics.iter().any(|search| search.again > 0), "cycle proviso");
     Ok(())
 }
 
@@ -119,7 +75,6 @@ fn compare_somehow(program: &Program, rng: &mut ChaCha8Rng, tally: &mut Tally) -
         0 => budget.max_states = rng.random_range(1..100),
         1 => budget.max_transitions = rng.random_range(1..500),
         2 => budget.max_facts = 20,
-        // The search first looks for cycles after 2,048 states.
         3 => (budget.max_states, budget.max_transitions) = (4_000, 16_000),
         _ => {}
     }
@@ -128,7 +83,8 @@ fn compare_somehow(program: &Program, rng: &mut ChaCha8Rng, tally: &mut Tally) -
         head_start: 0,
         max_models: *[1, 2, 64].choose(rng).expect("not empty"),
         reductions: *reductions.choose(rng).expect("not empty"),
-        every_model: rng.random(),
+        detail: if rng.random() { Detail::Models } else { Detail::Verdict },
+        is_large: rng.random(),
     };
     compare(program, &budget, options, rng.random(), tally)
 }
@@ -181,14 +137,6 @@ fn order_recording(messages: usize) -> Program {
         .to_string();
     (1..=messages).for_each(|x| text.push_str(&format!("go(#c, s, x{x})@1; all(#s, x{x});")));
     library::program(&text).expect("a program")
-}
-
-/// Steps are prepared only after thousands of them did not repeat, which the random programs are too small for.
-#[test]
-fn prepared_steps_lead_to_the_same_states() {
-    let (program, mut tally) = (order_recording(7), Tally::default());
-    compare(&program, &Budget::default(), library::WHOLE, 1, &mut tally).unwrap_or_else(|error| panic!("{error}"));
-    assert_eq!(tally.of("states"), 94_587);
 }
 
 #[test]

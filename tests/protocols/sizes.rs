@@ -5,6 +5,7 @@ use crate::seeds;
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::load::Input;
 use engine::reduce::Reductions;
+use engine::tables::Search as _;
 use engine::tables::{End, TableSearch};
 use rayon::prelude::*;
 use search::checkpoint::Checkpoints;
@@ -83,10 +84,14 @@ fn a_resumed_search_on_tables_ends_like_an_unbroken_one() {
             let checkpoints = Checkpoints::open(&directory.path().join(file), &[], Duration::MAX).expect("a file");
             let mut search = TableSearch::new(&program, &Budget { max_states, ..Budget::default() }, Reductions::ALL);
             let mut first = None;
-            let end = search.run(Some(Saving { checkpoints: &checkpoints, identity: 0 }), &mut |progress| {
-                first.get_or_insert(progress.states);
-                ControlFlow::Continue(())
-            });
+            let end = engine::tables::run(
+                &mut search,
+                Some(Saving { checkpoints: &checkpoints, identity: 0 }),
+                &mut |progress| {
+                    first.get_or_insert(progress.states);
+                    ControlFlow::Continue(())
+                },
+            );
             (first, (end, search.progress().states, search.progress().transitions, search.searches))
         };
         let (_, unbroken @ (_, states, ..)) = search("unbroken", usize::MAX);

@@ -12,12 +12,12 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::syntax::load::{Input, read_text};
 use engine::system::asynchronous::Asynchronous;
-use engine::tables::{End, TableSearch};
+use engine::tables::{End, Search};
 use search::explore::{Exploration, Supervisor};
 use semantics::budget::Budget;
 use std::fmt::Debug;
 use std::path::{Path, PathBuf};
-use verify::instance::searcher::{Alone, Searcher, Task};
+use verify::instance::searcher::{Alone, Searcher};
 
 /// Options that distribute a search among processes and machines.
 #[derive(Debug, Clone, Default, clap::Args)]
@@ -160,18 +160,15 @@ pub enum Role {
 }
 
 impl Cluster {
-    /// Says whether a process was lost, whether the others could not help, and whether the answer relies on fingerprints.
+    /// Says whether a process was lost, and whether the others could not help.
     pub fn diagnostics(&self) -> Vec<Diagnostic> {
         match self {
             Cluster::Alone(_) => Vec::new(),
             #[cfg(feature = "timely")]
             Cluster::Workers(workers, addresses) => {
-                let alone = "process 0 searched alone, because the facts of this program cannot be listed in advance, \
-                    or because it has `history`, `may`, `must` or `timely`";
-                let together = "states were compared by fingerprints; the probability of missing one is below 1e-19";
+                let alone = "process 0 searched alone, because the answer needs the reference search";
                 let mut found = Vec::new();
                 found.extend(workers.searched_alone.then(|| Diagnostic::new(codes::NOT_DISTRIBUTED, alone)));
-                found.extend(workers.searched_together.then(|| Diagnostic::new(codes::FINGERPRINTS, together)));
                 let Some(lost) = workers.cluster.lost() else { return found };
                 let name = |&process: &usize| format!("process {process} at {}", addresses[process]);
                 let names = lost.iter().map(name).collect::<Vec<_>>().join(" and ");
@@ -198,27 +195,22 @@ impl Searcher for Cluster {
     fn explore(
         &mut self,
         system: &mut Asynchronous<'_>,
-        task: Task<'_>,
+        identity: &dyn Debug,
         budget: &Budget,
         supervisor: &mut Supervisor<'_>,
     ) -> Exploration {
         match self {
-            Cluster::Alone(alone) => alone.explore(system, task, budget, supervisor),
+            Cluster::Alone(alone) => alone.explore(system, identity, budget, supervisor),
             #[cfg(feature = "timely")]
-            Cluster::Workers(workers, _) => workers.explore(system, task, budget, supervisor),
+            Cluster::Workers(workers, _) => workers.explore(system, identity, budget, supervisor),
         }
     }
 
-    fn search_tables(
-        &mut self,
-        search: &mut TableSearch<'_>,
-        identity: &dyn Debug,
-        supervisor: &mut Supervisor<'_>,
-    ) -> End {
+    fn search(&mut self, search: &mut dyn Search, identity: &dyn Debug, supervisor: &mut Supervisor<'_>) -> End {
         match self {
-            Cluster::Alone(alone) => alone.search_tables(search, identity, supervisor),
+            Cluster::Alone(alone) => alone.search(search, identity, supervisor),
             #[cfg(feature = "timely")]
-            Cluster::Workers(workers, _) => workers.search_tables(search, identity, supervisor),
+            Cluster::Workers(workers, _) => workers.search(search, identity, supervisor),
         }
     }
 

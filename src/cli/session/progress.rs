@@ -42,10 +42,9 @@ impl Watch {
             return;
         }
         self.shown = Instant::now();
-        let estimate = progress.share.map_or_else(String::new, |share| format!(", about {:.0} % done", 100.0 * share));
         let violation = if progress.violates_invariant { "; a violation was found, and Ctrl-C shows it" } else { "" };
         self.bar.set_message(format!(
-            "{} states, {} not yet expanded, {} transitions{estimate}{violation}",
+            "{} states, {} not yet expanded, {} transitions{violation}",
             HumanCount(progress.states as u64),
             HumanCount((progress.states - progress.expanded) as u64),
             HumanCount(progress.transitions as u64)

@@ -9,9 +9,6 @@
 //! takes some whole sets from the front, and possibly a part of the next set. Channels are run-length encoded: each
 //! entry (`Run`) consists of a set and the number of times that the set occurs in a row.
 //!
-//! Eager messages ([`crate::reduce::eager`]) are stored apart. They have their own channels, and each step delivers
-//! everything on these channels. So it is enough to know which eager facts are in flight.
-//!
 //! **Resends.** If a set is sent at every step, the count of its entry grows forever. As on the unordered network,
 //! counts are exact until a pumping loop is found. After that, an entry is counted only up to a cap K if all facts in
 //! its set are pumped. ω ([`OMEGA`]) stands for more. Let α replace each such count above K by ω. *Every transition
@@ -39,7 +36,7 @@ use rustc_hash::FxHashSet;
 use search::checkpoint::{Reader, Writer};
 use search::sorting::SharedSort;
 use search::system::{Copies, OMEGA, Stop};
-use search::words::{SharedSlices, Slices, growth_of};
+use search::words::{Slices, growth_of};
 use semantics::budget::{Bound, Budget};
 use std::io;
 
@@ -47,20 +44,20 @@ use std::io;
 pub const OVERFLOW: u32 = 1;
 
 /// The number of words of a buffer before its channels.
-const HEADER: usize = 3;
+const HEADER: usize = 2;
 
 /// An entry of a channel: a set of facts, and how often it occurs in a row.
 type Run = (u32, Copies);
 
 /// All buffers of ordered channels that the search has met. Facts and senders are numbers here; the caller knows
-/// their meaning. Clones share the numbers of buffers.
+/// their meaning.
 #[derive(Debug, Clone)]
 pub struct FifoBuffers {
     /// Sets of facts, sorted. Number 0 is the empty set.
-    sets: SharedSlices,
-    /// For each buffer: the set of eager facts, [`Self::most`] and [`Self::saturated`]. Then follow, for each channel,
+    sets: Slices,
+    /// For each buffer: [`Self::most`] and [`Self::saturated`]. Then follow, for each channel,
     /// the sender, the number of entries, and the entries. The overflow buffer has no words.
-    slices: SharedSlices,
+    slices: Slices,
     /// For each set of delivered facts: its size, the facts, and their senders as alternating senders and facts.
     inboxes: Slices,
     deliveries: Vec<Delivery>,
@@ -88,8 +85,8 @@ impl FifoBuffers {
     /// the pumped messages as sender, addressee and fact. They are counted up to `cap`.
     pub fn new(cap: Copies, pumped: FxHashSet<(u32, u32, u32)>, budget: &Budget) -> Self {
         let mut buffers = FifoBuffers {
-            sets: SharedSlices::new(&[], &budget.threads),
-            slices: SharedSlices::new(&[0; HEADER], &budget.threads),
+            sets: Slices::starting_with(&[]),
+            slices: Slices::starting_with(&[0; HEADER]),
             inboxes: Slices::default(),
             deliveries: Vec::new(),
             listed: Vec::new(),
@@ -109,10 +106,10 @@ impl FifoBuffers {
         FifoBuffers { serial, ..self }
     }
 
-    fn intern(&mut self, eager: u32, channels: &[(u32, Vec<Run>)]) -> u32 {
+    fn intern(&mut self, channels: &[(u32, Vec<Run>)]) -> u32 {
         let most = channels.iter().map(|(_, runs)| longest(runs)).max().unwrap_or(0);
         let is_saturated = channels.iter().flat_map(|(_, runs)| runs).any(|run| run.1 == OMEGA);
-        let mut words = vec![eager, most, u32::from(is_saturated)];
+        let mut words = vec![most, u32::from(is_saturated)];
         for (sender, runs) in channels.iter().filter(|(_, runs)| !runs.is_empty()) {
             words.extend([*sender, runs.len() as u32]);
             words.extend(runs.iter().flat_map(|&(set, copies)| [set, copies]));
@@ -120,11 +117,11 @@ impl FifoBuffers {
         self.slices.intern(&words)
     }
 
-    /// Returns the set of eager facts, and all channels that are not empty, sorted by sender. Returns nothing for the
+    /// Returns all channels that are not empty, sorted by sender. Returns nothing for the
     /// overflow buffer.
-    fn parts(&self, buffer: u32) -> (u32, Vec<(u32, Vec<Run>)>) {
-        let Some((&[eager, ..], mut words)) = self.slices.get(buffer).split_first_chunk::<HEADER>() else {
-            return (0, Vec::new());
+    fn parts(&self, buffer: u32) -> Vec<(u32, Vec<Run>)> {
+        let Some((_, mut words)) = self.slices.get(buffer).split_first_chunk::<HEADER>() else {
+            return Vec::new();
         };
         let mut channels = Vec::new();
         while let &[sender, runs, ref rest @ ..] = words {
@@ -132,19 +129,14 @@ impl FifoBuffers {
             channels.push((sender, here.chunks_exact(2).map(|run| (run[0], run[1])).collect()));
             words = behind;
         }
-        (eager, channels)
+        channels
     }
 
-    /// The eager facts in flight, sorted.
-    pub fn eager(&self, buffer: u32) -> &[u32] {
-        self.slices.get(buffer).first().map_or(&[], |&set| self.sets.get(set))
-    }
-
-    /// Returns the facts in flight that are not eager, each with its sender and its number of copies. They are sorted
+    /// Returns the facts in flight, each with its sender and its number of copies. They are sorted
     /// by sender and fact.
     pub fn contents(&self, buffer: u32) -> Vec<(u32, u32, Copies)> {
         let mut all = Vec::new();
-        for (sender, runs) in self.parts(buffer).1 {
+        for (sender, runs) in self.parts(buffer) {
             let start = all.len();
             for (set, copies) in runs {
                 all.extend(self.sets.get(set).iter().map(|&fact| (sender, fact, copies)));
@@ -164,8 +156,7 @@ impl FifoBuffers {
     /// Returns all facts in flight, sorted.
     pub fn facts(&self, buffer: u32) -> Vec<u32> {
         let channels = self.contents(buffer);
-        let mut facts: Vec<u32> =
-            channels.iter().map(|&(_, fact, _)| fact).chain(self.eager(buffer).to_vec()).collect();
+        let mut facts: Vec<u32> = channels.iter().map(|&(_, fact, _)| fact).collect();
         facts.sort_unstable();
         facts.dedup();
         facts
@@ -173,22 +164,19 @@ impl FifoBuffers {
 
     /// How often the most frequent set occurs in one channel, not counting ω.
     pub fn most(&self, buffer: u32) -> Copies {
-        self.slices.get(buffer).get(1).copied().unwrap_or(0)
+        self.slices.get(buffer).first().copied().unwrap_or(0)
     }
 
     /// Whether a count in the buffer is ω, or the buffer is the overflow buffer.
     pub fn saturated(&self, buffer: u32) -> bool {
-        self.slices.get(buffer).get(2) != Some(&0)
+        self.slices.get(buffer).get(1) != Some(&0)
     }
 
     /// Appends a buffer to `packed`, with the size and the facts of each set instead of its number.
     pub fn pack(&self, buffer: u32, packed: &mut Vec<u32>) {
-        if buffer == OVERFLOW {
-            return;
-        }
-        let (eager, channels) = self.parts(buffer);
+        let channels = self.parts(buffer);
         let entries = channels.iter().flat_map(|(sender, runs)| runs.iter().map(move |&run| (*sender, run)));
-        for (sender, (set, copies)) in std::iter::once((0, (eager, 0))).chain(entries) {
+        for (sender, (set, copies)) in entries {
             packed.extend([sender, copies, self.sets.get(set).len() as u32]);
             packed.extend_from_slice(self.sets.get(set));
         }
@@ -201,9 +189,8 @@ impl FifoBuffers {
             entries.push((sender, (self.sets.intern(&rest[..size as usize]), copies)));
             packed = &rest[size as usize..];
         }
-        let Some((&(_, (eager, _)), entries)) = entries.split_first() else { return OVERFLOW };
         let channel = |entries: &[(u32, Run)]| (entries[0].0, entries.iter().map(|entry| entry.1).collect());
-        self.intern(eager, &entries.chunk_by(|a, b| a.0 == b.0).map(channel).collect::<Vec<_>>())
+        self.intern(&entries.chunk_by(|a, b| a.0 == b.0).map(channel).collect::<Vec<_>>())
     }
 
     /// The delivered facts, sorted.
@@ -219,12 +206,12 @@ impl FifoBuffers {
 
     /// Returns a buffer with only the lanes that have no other facts than those for which `stays` is true.
     pub fn retain(&mut self, buffer: u32, stays: impl Fn(u32) -> bool) -> u32 {
-        let (eager, mut channels) = self.parts(buffer);
+        let mut channels = self.parts(buffer);
         channels.retain(|(_, runs)| runs.iter().flat_map(|run| self.sets.get(run.0)).all(|&fact| stays(fact)));
-        if buffer == OVERFLOW { OVERFLOW } else { self.intern(eager, &channels) }
+        if buffer == OVERFLOW { OVERFLOW } else { self.intern(&channels) }
     }
 
-    /// Returns the delivered facts that are not eager, with their senders: pairs of sender and fact, sorted.
+    /// Returns the delivered facts, with their senders: pairs of sender and fact, sorted.
     pub fn drawn(&self, inbox: u32) -> impl Iterator<Item = (u32, u32)> + '_ {
         let words = self.inboxes.get(inbox);
         words[1 + words[0] as usize..].chunks_exact(2).map(|pair| (pair[0], pair[1]))
@@ -235,8 +222,8 @@ impl FifoBuffers {
     /// # Errors
     /// Returns an error if writing fails.
     pub fn save(&self, to: &mut Writer) -> io::Result<()> {
-        self.sets.save(to)?;
-        self.slices.save(to)
+        to.put(&self.sets)?;
+        to.put(&self.slices)
     }
 
     /// Restores what [`Self::save`] wrote. These buffers must be new, and created with the same arguments.
@@ -244,8 +231,9 @@ impl FifoBuffers {
     /// # Errors
     /// Returns an error if reading fails.
     pub fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
-        self.sets.restore(from)?;
-        self.slices.restore(from)
+        self.sets = from.get()?;
+        self.slices = from.get()?;
+        Ok(())
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
@@ -262,19 +250,13 @@ impl FifoBuffers {
         if copies > self.cap && self.is_pumped(sender, addressee, set) { OMEGA } else { copies }
     }
 
-    /// Returns the buffer of `addressee` after a step in which `sender` sends it `eager` and `facts`. Both lists must
-    /// be sorted. `facts` are added to the end of the channel.
-    pub fn send(&mut self, buffer: u32, sender: u32, addressee: u32, eager: &[u32], facts: &[u32]) -> u32 {
+    /// Returns the buffer of `addressee` after a step in which `sender` sends it `facts`, which must
+    /// be sorted. They are added to the end of the channel.
+    pub fn send(&mut self, buffer: u32, sender: u32, addressee: u32, facts: &[u32]) -> u32 {
         if buffer == OVERFLOW {
             return OVERFLOW;
         }
-        let (mut aside, mut channels) = self.parts(buffer);
-        if !eager.is_empty() {
-            let mut all: Vec<u32> = self.sets.get(aside).iter().chain(eager).copied().collect();
-            all.sort_unstable();
-            all.dedup();
-            aside = self.sets.intern(&all);
-        }
+        let mut channels = self.parts(buffer);
         if !facts.is_empty() {
             let set = self.sets.intern(facts);
             let at = channels.partition_point(|&(other, _)| other < sender);
@@ -291,10 +273,10 @@ impl FifoBuffers {
                 return OVERFLOW;
             }
         }
-        self.intern(aside, &channels)
+        self.intern(&channels)
     }
 
-    /// Returns all deliveries to `addressee` that respect the order. Each one includes all eager facts. The order of
+    /// Returns all deliveries to `addressee` that respect the order. The order of
     /// the deliveries is always the same, and starts with the smallest. The overflow buffer has no deliveries.
     ///
     /// # Errors
@@ -316,7 +298,7 @@ impl FifoBuffers {
         if self.serial.get(addressee as usize) == Some(&true) {
             self.list_single(buffer, addressee);
         } else if buffer != OVERFLOW {
-            let (eager, channels) = self.parts(buffer);
+            let channels = self.parts(buffer);
             let sizes = channels.iter().map(|(_, runs)| self.ways(runs));
             let total = sizes.fold(1u64, u64::saturating_mul);
             if total > self.max_deliveries {
@@ -326,7 +308,7 @@ impl FifoBuffers {
                 channels.iter().map(|(sender, runs)| self.draws(*sender, addressee, runs)).collect();
             let mut digits = vec![0usize; draws.len()];
             loop {
-                let delivery = self.delivery(eager, &channels, &draws, &digits);
+                let delivery = self.delivery(&channels, &draws, &digits);
                 self.deliveries.push(delivery);
                 if self.deliveries.len().is_multiple_of(4096) {
                     self.budget.check()?;
@@ -349,12 +331,12 @@ impl FifoBuffers {
         Ok(range)
     }
 
-    /// Lists the deliveries of no message and of a single copy. Messages to such an addressee are never eager.
+    /// Lists the deliveries of no message and of a single copy.
     fn list_single(&mut self, buffer: u32, addressee: u32) {
         if buffer == OVERFLOW {
             return;
         }
-        let (_, channels) = self.parts(buffer);
+        let channels = self.parts(buffer);
         self.deliveries.push(Delivery { inbox: 0, rest: buffer });
         for (at, (lane, runs)) in channels.iter().enumerate() {
             let Some((&(set, copies), behind)) = runs.split_first() else { continue };
@@ -367,22 +349,16 @@ impl FifoBuffers {
                     let mut rest = channels.clone();
                     rest[at].1 = self.rest(*lane, addressee, &[(remains, remaining), (set, left)], behind);
                     let inbox = self.inboxes.intern(&[1, fact, *lane, fact]);
-                    let rest = self.intern(0, &rest);
+                    let rest = self.intern(&rest);
                     self.deliveries.push(Delivery { inbox, rest });
                 }
             }
         }
     }
 
-    fn delivery(
-        &mut self,
-        eager: u32,
-        channels: &[(u32, Vec<Run>)],
-        draws: &[Vec<Draw>],
-        digits: &[usize],
-    ) -> Delivery {
+    fn delivery(&mut self, channels: &[(u32, Vec<Run>)], draws: &[Vec<Draw>], digits: &[usize]) -> Delivery {
         let chosen = || channels.iter().zip(draws).zip(digits).map(|(((sender, _), of), &digit)| (*sender, &of[digit]));
-        let mut facts = self.sets.get(eager).to_vec();
+        let mut facts = Vec::new();
         let mut senders = Vec::new();
         for (sender, draw) in chosen() {
             for &fact in self.sets.get(draw.facts) {
@@ -395,7 +371,7 @@ impl FifoBuffers {
         facts.insert(0, facts.len() as u32);
         facts.extend(senders);
         let rest: Vec<(u32, Vec<Run>)> = chosen().map(|(sender, draw)| (sender, draw.rest.clone())).collect();
-        Delivery { inbox: self.inboxes.intern(&facts), rest: self.intern(0, &rest) }
+        Delivery { inbox: self.inboxes.intern(&facts), rest: self.intern(&rest) }
     }
 
     /// An upper bound for the number of ways to deliver messages from a channel.
@@ -488,10 +464,10 @@ impl FifoBuffers {
     /// Checks whether each channel of `later` becomes that of `earlier` if some sets are removed. If so, returns the
     /// senders and facts of the removed sets, sorted. A loop from `earlier` to `later` may pump these messages.
     pub fn covered(&self, earlier: u32, later: u32) -> Option<Vec<(u32, u32)>> {
-        if later == OVERFLOW || earlier == OVERFLOW || self.eager(earlier) != self.eager(later) {
+        if later == OVERFLOW || earlier == OVERFLOW {
             return None;
         }
-        let (old, new) = (self.parts(earlier).1, self.parts(later).1);
+        let (old, new) = (self.parts(earlier), self.parts(later));
         let mut more: Vec<(u32, u32)> = Vec::new();
         for (sender, _) in &old {
             new.binary_search_by_key(sender, |(other, _)| *other).ok()?;

@@ -1,7 +1,7 @@
 //! The messages in flight to all nodes, on an unordered network or on ordered channels, behind one interface.
 
 use super::fifo::{FifoBuffers, OVERFLOW};
-use super::{Buffers, Count, Delivery, EMPTY};
+use super::{Buffers, Delivery};
 use dedalus::program::{Program, RelationId};
 use search::checkpoint::{Reader, Writer};
 use search::sorting::SharedSort;
@@ -21,7 +21,7 @@ pub enum Traffic {
 /// The route of a message. Messages are numbered by their link and fact.
 ///
 /// On an unordered network, a link is an addressee. On ordered channels, it is a lane and an addressee, except for
-/// messages without an order: those that are eager, and those of relations without a connection. Their senders are not
+/// messages without an order: those of relations without a connection. Their senders are not
 /// distinguished, so their link is an addressee.
 pub type Link = u32;
 
@@ -66,12 +66,11 @@ impl Lanes {
 }
 
 impl Traffic {
-    /// Returns the link of a message. `lane` returns its lane, or `None` if it is delivered as soon as its addressee
-    /// takes a step.
-    pub fn link(&self, addressee: u32, lane: impl FnOnce(&Lanes) -> Option<u32>) -> Link {
+    /// Returns the link of a message. `lane` returns its lane.
+    pub fn link(&self, addressee: u32, lane: impl FnOnce(&Lanes) -> u32) -> Link {
         match self {
             Traffic::Any(_) => addressee,
-            Traffic::Fifo(_, lanes) => lane(lanes).map_or(addressee, |lane| lanes.link(lane, addressee)),
+            Traffic::Fifo(_, lanes) => lanes.link(lane(lanes), addressee),
         }
     }
 
@@ -102,7 +101,7 @@ impl Traffic {
     pub fn retain(&mut self, buffer: u32, stays: impl Fn(u32) -> bool) -> u32 {
         match self {
             Traffic::Any(buffers) => {
-                let contents = buffers.marked_contents(buffer).filter(|&(fact, _)| stays(fact));
+                let contents = buffers.contents(buffer).filter(|&(fact, _)| stays(fact));
                 buffers.number_of(&contents.flat_map(<[u32; 2]>::from).collect::<Vec<u32>>())
             }
             Traffic::Fifo(buffers, _) => buffers.retain(buffer, stays),
@@ -117,45 +116,34 @@ impl Traffic {
         }
     }
 
-    /// Returns all deliveries from the buffer of `addressee`. Each one includes all `forced` facts.
+    /// Returns all deliveries from the buffer of `addressee`.
     ///
     /// # Errors
     /// Returns an error if there are too many deliveries to list, or if another limit is reached.
     #[inline(always)]
-    pub fn deliveries(
-        &mut self,
-        buffer: u32,
-        addressee: u32,
-        forced: impl Fn(u32) -> bool,
-    ) -> Result<&[Delivery], Stop> {
+    pub fn deliveries(&mut self, buffer: u32, addressee: u32) -> Result<&[Delivery], Stop> {
         match self {
-            Traffic::Any(buffers) => buffers.deliveries(buffer, addressee as usize, forced),
+            Traffic::Any(buffers) => buffers.deliveries(buffer, addressee as usize),
             Traffic::Fifo(buffers, _) => buffers.deliveries(buffer, addressee),
         }
     }
 
-    /// Returns the buffer of `addressee` after a step that sends it `facts`. There must be at least one fact, and they
-    /// must be sorted. `count` says how the copies of each fact are counted. On ordered channels, it only matters
-    /// whether a fact is eager ([`Count::Presence`]), and `lane` returns the lane of a fact.
+    /// Returns the buffer of `addressee` after a step that sends it `facts`, which must be sorted. `is_pumped` is for an
+    /// unordered network, and `lane` for ordered channels.
     pub fn send(
         &mut self,
         buffer: u32,
         addressee: u32,
         facts: &[u32],
-        count: impl Fn(u32) -> Count,
+        is_pumped: impl Fn(u32) -> bool,
         lane: impl Fn(&Lanes, u32) -> u32,
     ) -> u32 {
         match self {
-            Traffic::Any(buffers) => buffers.add(buffer, facts, count),
+            Traffic::Any(buffers) => buffers.add(buffer, facts, is_pumped),
             Traffic::Fifo(buffers, lanes) => {
-                let (eager, others): (Vec<u32>, Vec<u32>) =
-                    facts.iter().partition(|&&fact| count(fact) == Count::Presence);
                 let mut by_lane: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
-                others.into_iter().for_each(|fact| by_lane.entry(lane(lanes, fact)).or_default().push(fact));
-                let start = if eager.is_empty() { buffer } else { buffers.send(buffer, 0, addressee, &eager, &[]) };
-                by_lane
-                    .into_iter()
-                    .fold(start, |buffer, (lane, facts)| buffers.send(buffer, lane, addressee, &[], &facts))
+                facts.iter().for_each(|&fact| by_lane.entry(lane(lanes, fact)).or_default().push(fact));
+                by_lane.into_iter().fold(buffer, |buffer, (lane, facts)| buffers.send(buffer, lane, addressee, &facts))
             }
         }
     }
@@ -173,7 +161,6 @@ impl Traffic {
         match self {
             Traffic::Any(buffers) => buffers.contents(buffer).for_each(|(fact, copies)| found(addressee, fact, copies)),
             Traffic::Fifo(buffers, lanes) => {
-                buffers.eager(buffer).iter().for_each(|&fact| found(addressee, fact, 1));
                 for (lane, fact, copies) in buffers.contents(buffer) {
                     found(lanes.link(lane, addressee), fact, copies);
                 }
@@ -181,20 +168,20 @@ impl Traffic {
         }
     }
 
-    /// Calls `found` with the link and the fact of each message delivered to `addressee`. `is_eager` says which facts
-    /// are eager.
+    /// Calls `found` with the link and the fact of each message delivered to `addressee`. `is_obligation` says which facts
+    /// come from `must` rules.
     pub fn delivered(
         &self,
         inbox: u32,
         addressee: u32,
-        is_eager: impl Fn(u32) -> bool,
+        is_obligation: impl Fn(u32) -> bool,
         mut found: impl FnMut(Link, u32),
     ) {
         match self {
             Traffic::Any(buffers) => buffers.inbox(inbox).iter().for_each(|&fact| found(addressee, fact)),
             Traffic::Fifo(buffers, lanes) => {
-                let eager = buffers.inbox(inbox).iter().filter(|&&fact| is_eager(fact));
-                eager.for_each(|&fact| found(addressee, fact));
+                let obligations = buffers.inbox(inbox).iter().filter(|&&fact| is_obligation(fact));
+                obligations.for_each(|&fact| found(addressee, fact));
                 for (lane, fact) in buffers.drawn(inbox) {
                     found(lanes.link(lane, addressee), fact);
                 }
@@ -247,23 +234,23 @@ impl Traffic {
         matches!(self, Traffic::Fifo(..)) && buffer == OVERFLOW
     }
 
-    /// Appends a buffer to `packed`, as words that have the same meaning in every process.
+    /// Appends a buffer to `packed`, as words that do not refer to other tables.
     pub fn pack(&self, buffer: u32, packed: &mut Vec<u32>) {
         match self {
-            Traffic::Any(buffers) => packed.extend(buffers.marked_contents(buffer).flat_map(<[u32; 2]>::from)),
+            Traffic::Any(buffers) => packed.extend(buffers.contents(buffer).flat_map(<[u32; 2]>::from)),
             Traffic::Fifo(buffers, _) => buffers.pack(buffer, packed),
         }
     }
 
     /// Returns the entries of a buffer, each as its lane, its number of copies and its facts. On an unordered network, each
-    /// fact has an entry, and is its own lane. There must be no eager messages and no marks.
+    /// fact has an entry, and is its own lane.
     fn entries(&self, buffer: u32) -> Vec<(u32, Copies, Vec<u32>)> {
         let mut packed = Vec::new();
         self.pack(buffer, &mut packed);
         if let Traffic::Any(_) = self {
             return packed.as_chunks().0.iter().map(|&[fact, copies]| (fact, copies, vec![fact])).collect();
         }
-        let (mut entries, mut words) = (Vec::new(), &packed[3..]);
+        let (mut entries, mut words) = (Vec::new(), &packed[..]);
         while let &[lane, copies, size, ref rest @ ..] = words {
             entries.push((lane, copies, rest[..size as usize].to_vec()));
             words = &rest[size as usize..];
@@ -283,13 +270,13 @@ impl Traffic {
             Traffic::Any(_) => entries.into_iter().flat_map(|(fact, copies, _)| [fact, copies]).collect(),
             Traffic::Fifo(..) => {
                 let words = |(lane, copies, facts): (_, _, Vec<u32>)| [vec![lane, copies, facts.len() as u32], facts];
-                [0; 3].into_iter().chain(entries.into_iter().flat_map(words).flatten()).collect()
+                entries.into_iter().flat_map(words).flatten().collect()
             }
         };
         self.unpack(&packed)
     }
 
-    /// Returns a buffer without these facts. Ordered channels must have no eager messages.
+    /// Returns a buffer without these facts.
     pub(crate) fn without(&mut self, buffer: u32, facts: &[u32]) -> u32 {
         if let Traffic::Any(_) = self {
             return self.retain(buffer, |fact| !facts.contains(&fact));
@@ -344,14 +331,6 @@ impl Traffic {
                 let grown = buffers.covered(earlier, later)?;
                 Some(grown.into_iter().map(|(lane, fact)| (lanes.link(lane, addressee), fact)).collect())
             }
-        }
-    }
-
-    /// Whether no message is in flight.
-    pub fn is_empty(&self, buffer: u32) -> bool {
-        match self {
-            Traffic::Any(buffers) => buffer == EMPTY || buffers.contents(buffer).next().is_none(),
-            Traffic::Fifo(..) => buffer == EMPTY,
         }
     }
 

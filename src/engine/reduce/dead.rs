@@ -1,7 +1,7 @@
 //! Dead messages: messages that can no longer have an effect, such as those of an earlier term.
 //!
 //! A message is *quiet* in a local state if the step that delivers it has the same result as the idle step: the same next
-//! local state, messages, snapshot, output facts and violations. It is *dead* there if it is quiet in this local state and in all that
+//! local state, messages, snapshot and violations. It is *dead* there if it is quiet in this local state and in all that
 //! follow it. A search drops dead messages.
 //!
 //! **Guess and check.** Which local states follow is known only after the search. So the search guesses from the steps
@@ -19,10 +19,9 @@
 //!
 //! **Ordered channels.** There, a dead message holds up others, so the program must deliver it. The first argument still
 //! applies. But a run of the search is one of the program only if the steps that deliver the dropped messages can be added
-//! to it. So a search must ask for this ([`DeadMessages::on_channels`]), and test its runs.
+//! to it. So a search must test its runs.
 
 use super::Mutation;
-use crate::eval::store::FactId;
 use crate::network::EMPTY;
 use crate::network::traffic::Traffic;
 use crate::system::local::LocalSteps;
@@ -50,8 +49,6 @@ enum Status {
 pub struct DeadMessages {
     /// For each node, whether it drops messages.
     drops: Vec<bool>,
-    /// For each relation, whether its messages may be dropped.
-    droppable: Vec<bool>,
     /// For each node and local state, the other local states that follow it after one step.
     next: Vec<Vec<Vec<u32>>>,
     steps: FxHashSet<[u32; 3]>,
@@ -60,7 +57,6 @@ pub struct DeadMessages {
     is_dropped: FxHashSet<Pair>,
     /// The results of [`Self::prune`], by node, local state and buffer.
     pruned: FxHashMap<[u32; 3], u32>,
-    compares_outputs: bool,
     epoch: u32,
     tests: u32,
     #[serde(skip)]
@@ -76,29 +72,20 @@ impl DeadMessages {
     pub fn new(program: &Program, budget: &Budget, mutation: Option<Mutation>) -> Option<Self> {
         let drops = |node: NodeId| program.is_serial(node) || is_planted(mutation, Mutation::DeadInBatch);
         let drops: Vec<bool> = program.node_ids().map(drops).collect();
-        let relations = (0..program.relations.len() as u32).map(dedalus::program::RelationId);
         drops.contains(&true).then(|| DeadMessages {
             next: vec![Vec::new(); drops.len()],
             drops,
-            droppable: relations.map(|relation| program.connection(relation).is_none()).collect(),
             steps: FxHashSet::default(),
             statuses: FxHashMap::default(),
             dropped: Vec::new(),
             is_dropped: FxHashSet::default(),
             pruned: FxHashMap::default(),
-            compares_outputs: !program.outputs.is_empty() && !is_planted(mutation, Mutation::DeadOutputs),
             epoch: 0,
             tests: 0,
             budget: budget.clone(),
             mutation,
             work: 0,
         })
-    }
-
-    /// Drops dead messages on ordered channels too.
-    #[must_use]
-    pub fn on_channels(self) -> Self {
-        DeadMessages { droppable: vec![true; self.droppable.len()], ..self }
     }
 
     /// Notes that a step of a node, with its faults, leads from one local state to another. Returns whether that is new.
@@ -136,7 +123,7 @@ impl DeadMessages {
         let mut dead = Vec::new();
         for fact in traffic.facts(buffer) {
             let pair = [node, local, fact];
-            if self.droppable[steps.fact(FactId(fact)).relation.0 as usize] && self.is_dead(steps, pair)? {
+            if self.is_dead(steps, pair)? {
                 dead.push(fact);
                 self.dropped.extend(self.is_dropped.insert(pair).then_some(pair));
             }
@@ -228,11 +215,7 @@ impl DeadMessages {
                 (idle.next, idle.sent) == (moved.next, moved.sent)
             }
             // Steps that violate properties may violate different ones.
-            (Ok(idle), Ok(moved)) => {
-                let shows_same =
-                    |steps: &mut LocalSteps| steps.outputs(node, local, &[]) == steps.outputs(node, local, &[fact]);
-                idle == moved && !moved.violates_invariant && (!self.compares_outputs || shows_same(steps))
-            }
+            (Ok(idle), Ok(moved)) => idle == moved && !moved.violates_invariant,
             _ => false,
         };
         let status = if is_quiet { Status::Quiet(0) } else { Status::Alive };

@@ -1,7 +1,6 @@
 //! What both kinds of search need for symmetry: the images of steps, and colors by which values are sorted.
 
-use crate::system::asynchronous::Asynchronous;
-use crate::system::asynchronous::parts::{Item, Part};
+use crate::system::asynchronous::parts::{Item, Part, Parts};
 use crate::tables::symmetry::renamed;
 use dedalus::program::{Affected, Fact, Fault, LocatedFact, NodeId, Program, Value};
 use dedalus::schedule::{Delivered, ScheduledStep};
@@ -89,9 +88,9 @@ fn mix(hash: u64, word: u64) -> u64 {
 
 impl Palette {
     /// Returns what a word of a state says about values.
-    pub fn colors(&self, system: &Asynchronous<'_>, part: Part, word: u32) -> Colors {
+    pub fn colors(&self, system: &dyn Parts, part: Part, word: u32) -> Colors {
         let (mut colors, mut values, mut open) = (Vec::<(u32, u64)>::new(), Vec::new(), Vec::new());
-        system.visit(part, word, |item: Item<'_>| {
+        system.visit(part, word, &mut |item: Item<'_>| {
             values.clear();
             values.extend(
                 [item.node, item.sender].into_iter().flatten().map(|node| system.program().nodes[node as usize]),

@@ -5,7 +5,6 @@
 
 use crate::eval::store::FactId;
 use crate::network::EMPTY;
-use crate::reduce::Reductions;
 use crate::system::asynchronous::ledger::Incidents;
 use crate::system::asynchronous::{Asynchronous, Counting, local};
 use crate::system::cache::Cache;
@@ -172,7 +171,7 @@ impl<'p> Run<'p> {
             None => Role::Cancellation,
         };
         Run {
-            system: Asynchronous::grounded(program, None, budget, &Counting::default(), Reductions::NONE),
+            system: Asynchronous::new(program, budget, &Counting::default()),
             budget: budget.clone(),
             state: Vec::new(),
             letters: Vec::new(),

@@ -8,26 +8,17 @@
 //! A local state contains the facts that the node carries to its next step. While events are still due, it also
 //! contains a clock: the number of the next step, up to one past the last event. Static facts are the same in all
 //! local states, so they are stored separately.
-//!
-//! There are two evaluators. If the program can be grounded, steps are evaluated on bits ([`ground`]). Otherwise,
-//! they are evaluated with semi-naive joins ([`relational`]). Both give the same results as the reference evaluator,
-//! and code outside this module cannot tell them apart.
 
-mod ground;
-mod memo;
 mod relational;
 mod shown;
 
 use super::cache::Cache;
-use crate::eval::ground::Ground;
 use crate::eval::store::FactId;
 use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId};
-pub use ground::GroundSteps;
-use memo::Memo;
 use relational::RelationalSteps;
 use search::checkpoint::{Reader, Writer};
 use search::system::{OutputBounds, OutputSet, Stop};
-use search::words::{SharedSlices, Slices};
+use search::words::Slices;
 use semantics::budget::Budget;
 use semantics::eval::RuntimeError;
 pub(crate) use shown::Observation;
@@ -71,91 +62,22 @@ struct Taken {
     violates_invariant: bool,
     /// The facts that observers read, sorted. Empty if there are no observers.
     observed: Vec<u32>,
-}
-
-/// An evaluator, with its tables of local states and facts.
-trait NodeSteps: std::fmt::Debug + Send + Sync {
-    /// Returns the local state in which a node starts: it carries no facts, and takes its first step next.
-    fn initial(&mut self, node: u32) -> u32;
-
-    /// Returns the local state after a restart: it carries only durable facts, and the next step also has the facts
-    /// with which the node boots.
-    fn restarted(&mut self, node: u32, local: u32) -> u32;
-
-    fn take(&mut self, node: u32, local: u32, delivered: &[u32], taken: &mut Taken) -> Result<(), Stop>;
-
-    /// Writes D of a step into `facts`, sorted. `facts` is cleared first.
-    fn derived(&mut self, node: u32, local: u32, delivered: &[u32], facts: &mut Vec<FactId>) -> Result<(), Stop>;
-
-    /// Returns the set of output facts that hold in a step. Each node has its own numbering of these sets.
-    fn outputs(&mut self, node: u32, local: u32, delivered: &[u32]) -> Result<OutputSet, Stop>;
-
-    /// Writes the facts of a set of output facts into `facts`, sorted. `facts` is cleared first.
-    fn members(&self, node: u32, set: OutputSet, facts: &mut Vec<FactId>);
-
-    /// Returns the intersection and the union of sets of output facts. There must be at least one set.
-    fn output_bounds(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds;
-
-    /// See [`search::system::Outcomes::common_outputs`].
-    fn common_outputs(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
-        self.output_bounds(node, sets)
-    }
-
-    /// Whether a node in local state `local` carries a fact, or a fact of the same cell with a greater value. Only the
-    /// relational evaluator supports this.
-    fn carries(&self, node: u32, local: u32, fact: FactId) -> bool {
-        let _ = (node, local, fact);
-        unreachable!("internal error: this evaluator has its own way to find absorbed messages");
-    }
-
-    /// Returns the clock and the facts of a local state.
-    fn contents(&self, node: u32, local: u32) -> (u32, Vec<FactId>);
-
-    /// The inverse of [`Self::contents`]. Only the relational evaluator supports this.
-    fn local_with(&mut self, node: u32, clock: u32, facts: &[FactId]) -> u32 {
-        let _ = (node, clock, facts);
-        unreachable!("internal error: this evaluator has its own way to rename local states");
-    }
-
-    fn fact_id(&mut self, fact: &Fact) -> FactId;
-
-    fn known_id(&self, fact: &Fact) -> Option<FactId>;
-
-    fn fact(&self, id: FactId) -> &Fact;
-
-    /// The number of rules and facts in all steps that were evaluated with joins.
-    fn work(&self) -> usize {
-        0
-    }
-
-    /// Returns `self` if this is the bit evaluator.
-    fn ground(&self) -> Option<&GroundSteps> {
-        None
-    }
-
-    fn ground_mut(&mut self) -> Option<&mut GroundSteps> {
-        None
-    }
-
-    fn save(&self, to: &mut Writer) -> io::Result<()>;
-
-    fn restore(&mut self, from: &mut Reader) -> io::Result<()>;
-
-    fn growth(&self) -> usize;
+    /// The output facts, sorted.
+    outputs: Vec<u32>,
 }
 
 /// The local steps of one program. They are evaluated when they are needed.
 #[derive(Debug)]
 pub struct LocalSteps {
-    steps: Box<dyn NodeSteps>,
+    steps: RelationalSteps,
     sends: Slices,
-    snapshots: SharedSlices,
+    snapshots: Slices,
     observes: bool,
     observation: Observation,
     /// The results of [`Self::idle_snapshot`].
     idle_snapshots: Cache<2, u32>,
-    memo: Memo,
-    nodes: usize,
+    /// The results of [`Self::moved`].
+    memo: Cache<3, Moved>,
     /// The timers that a rule may set at another node, each with this rule.
     misplaced: Vec<(RelationId, RuleId)>,
     taken: Taken,
@@ -164,8 +86,8 @@ pub struct LocalSteps {
 }
 
 impl LocalSteps {
-    /// Creates the local steps of `program`. `ground` contains its ground rules, if it could be grounded.
-    pub fn new(program: &Program, ground: Option<Ground>, budget: &Budget) -> Self {
+    /// Creates the local steps of `program`.
+    pub fn new(program: &Program, budget: &Budget) -> Self {
         let observation = Observation::of(program).unwrap_or_default();
         let mark = |relations: &mut dyn Iterator<Item = RelationId>| {
             let mut marks = vec![false; program.relations.len()];
@@ -180,13 +102,10 @@ impl LocalSteps {
             durable: mark(&mut program.durable.iter().copied()),
         };
         let observes = !watched.observed.is_empty();
-        let steps: Box<dyn NodeSteps> = match ground {
-            Some(ground) => Box::new(GroundSteps::new(program, ground, &watched, &budget.threads)),
-            None => Box::new(RelationalSteps::new(program, budget, watched)),
-        };
+        let steps = RelationalSteps::new(program, budget, watched);
         let mut sends = Slices::default();
         sends.intern(&[]);
-        let snapshots = SharedSlices::new(&[], &budget.threads);
+        let snapshots = Slices::starting_with(&[]);
         LocalSteps {
             steps,
             sends,
@@ -194,32 +113,13 @@ impl LocalSteps {
             observes,
             observation,
             idle_snapshots: Cache::default(),
-            memo: Memo::new(program.nodes.len()),
-            nodes: program.nodes.len(),
+            memo: Cache::default(),
             misplaced: (program.environment.timers.iter())
                 .filter_map(|&timer| Some((timer, program.misplacing_rule(timer)?)))
                 .collect(),
             taken: Taken::default(),
             evaluated: 0,
         }
-    }
-
-    /// Returns a copy that shares the tables of local states, snapshots and sets of output facts.
-    ///
-    /// Returns `None` if the program could not be grounded. Its facts are numbered during the search, and their numbers
-    /// determine the order of choices.
-    pub fn fork(&self) -> Option<Self> {
-        Some(LocalSteps {
-            steps: Box::new(self.ground()?.clone()),
-            sends: self.sends.clone(),
-            snapshots: self.snapshots.clone(),
-            observation: self.observation.clone(),
-            idle_snapshots: Cache::default(),
-            memo: Memo::new(self.nodes),
-            misplaced: self.misplaced.clone(),
-            taken: Taken::default(),
-            ..*self
-        })
     }
 
     /// Returns the number of the local state in which a node starts: it carries no facts, and takes its first step
@@ -235,22 +135,9 @@ impl LocalSteps {
         self.steps.restarted(node, local)
     }
 
-    /// The grounded program and its local states.
-    ///
-    /// # Panics
-    /// Panics if the program could not be grounded.
-    pub fn grounded(&mut self) -> &mut GroundSteps {
-        self.steps.ground_mut().expect("internal error: the program is not grounded")
-    }
-
     /// Returns the number of the snapshot with these facts, which must be sorted.
     pub fn snapshot_of(&mut self, facts: &[u32]) -> u32 {
         self.snapshots.intern(facts)
-    }
-
-    /// The grounded program and its local states. `None` if the program could not be grounded.
-    pub fn ground(&self) -> Option<&GroundSteps> {
-        self.steps.ground()
     }
 
     /// The number of rules and facts in all steps that were evaluated with joins.
@@ -268,22 +155,9 @@ impl LocalSteps {
         self.steps.fact_id(fact)
     }
 
-    /// Returns the number of a fact, if it has one.
-    pub fn known_id(&self, fact: &Fact) -> Option<FactId> {
-        self.steps.known_id(fact)
-    }
-
     /// The fact with this number.
     pub fn fact(&self, id: FactId) -> &Fact {
         self.steps.fact(id)
-    }
-
-    /// Whether a node in local state `local` carries a fact, or a fact of the same cell with a greater value.
-    ///
-    /// # Panics
-    /// Panics if the program could be grounded.
-    pub fn carries(&self, node: u32, local: u32, fact: FactId) -> bool {
-        self.steps.carries(node, local, fact)
     }
 
     /// Returns the clock and the facts of a local state.
@@ -291,7 +165,7 @@ impl LocalSteps {
         self.steps.contents(node, local)
     }
 
-    /// Returns the number of the local state with this clock and these facts. The program must not be grounded.
+    /// Returns the number of the local state with this clock and these facts.
     pub(crate) fn local_with(&mut self, node: u32, clock: u32, facts: &[FactId]) -> u32 {
         self.steps.local_with(node, clock, facts)
     }
@@ -313,23 +187,12 @@ impl LocalSteps {
     /// Returns an error if the step fails.
     #[inline(always)]
     pub fn moved(&mut self, node: u32, local: u32, inbox: u32, delivered: &[u32]) -> Result<Moved, Stop> {
-        self.moved_with([node, local, inbox], || delivered)
-    }
-
-    /// Like [`Self::moved`], but asks for the delivered facts only if the step is not remembered.
-    #[inline(always)]
-    pub(super) fn moved_with<'d>(
-        &mut self,
-        key @ [node, local, _]: [u32; 3],
-        delivered: impl FnOnce() -> &'d [u32],
-    ) -> Result<Moved, Stop> {
-        if let Some(moved) = self.memo.get(key) {
+        if let Some(moved) = self.memo.get([node, local, inbox]) {
             return Ok(moved);
         }
         self.evaluated += 1;
-        let moved = self.moved_anew(node, local, delivered())?;
-        self.memo.put(key, moved);
-        Ok(moved)
+        let moved = self.moved_anew(node, local, delivered)?;
+        Ok(self.memo.put([node, local, inbox], moved))
     }
 
     /// Like [`Self::moved`], but always evaluates the step. The step is neither remembered nor counted in the
@@ -370,34 +233,6 @@ impl LocalSteps {
         Moved { next: self.taken.next, sent, violates_invariant: self.taken.violates_invariant, ..Moved::default() }
     }
 
-    /// Whether [`Self::prepare`] probably saves time for a node.
-    pub(super) fn wants_preparation(&self, node: u32) -> bool {
-        self.memo.wants_prepared(node) && self.ground().is_some() && self.misplaced.is_empty() && !self.observes
-    }
-
-    /// Evaluates steps of a node that [`Self::moved`] is asked for next, in this order.
-    ///
-    /// If steps hardly ever repeat, most lead to a new local state, and numbering it waits for main memory. Here all are
-    /// numbered together, so the waits overlap. The program must be grounded, and have no observers.
-    pub(super) fn prepare<'d>(&mut self, node: u32, keys: &[[u32; 3]], delivered: impl Fn(u32) -> &'d [u32]) {
-        let (mut steps, mut rows, mut changed) =
-            (Vec::with_capacity(keys.len()), Vec::new(), Vec::with_capacity(keys.len()));
-        for &key @ [_, local, inbox] in keys {
-            let Some(ground) = self.steps.ground_mut() else { return };
-            let Ok(is_changed) = ground.take_into(node, local, delivered(inbox), &mut self.taken, &mut rows) else {
-                return;
-            };
-            if is_changed {
-                changed.push(steps.len());
-            }
-            steps.push((key, self.number_taken()));
-        }
-        let numbers = self.grounded().number_all(node, changed.len(), &rows);
-        changed.into_iter().zip(numbers).for_each(|(at, number)| steps[at].1.next = number);
-        self.evaluated += steps.len() as u64;
-        self.memo.put_prepared(node, steps);
-    }
-
     /// Returns D of a step, sorted. The step is always evaluated, because only the analysis after a search needs
     /// this.
     ///
@@ -433,13 +268,25 @@ impl LocalSteps {
         self.steps.common_outputs(node, sets)
     }
 
+    /// The output facts of the step that [`Self::moved_anew`] has just taken, sorted.
+    pub(crate) fn latest_outputs(&self) -> &[u32] {
+        &self.taken.outputs
+    }
+
+    /// Like [`Self::common_outputs`], with sorted facts instead of numbers. Returns the intersection and the union.
+    pub(crate) fn common_facts(&mut self, node: u32, sets: &[Vec<u32>]) -> [Vec<u32>; 2] {
+        let sets: Vec<OutputSet> = sets.iter().map(|facts| self.steps.output_sets(node).intern(facts)).collect();
+        let OutputBounds { intersection, union } = self.common_outputs(node, &sets);
+        [intersection, union].map(|set| self.steps.output_sets(node).members(set))
+    }
+
     /// Saves the tables whose numbers occur in states.
     ///
     /// # Errors
     /// Returns an error if writing fails.
     pub fn save(&self, to: &mut Writer) -> io::Result<()> {
         self.steps.save(to)?;
-        self.snapshots.save(to)
+        to.put(&self.snapshots)
     }
 
     /// Restores what [`Self::save`] wrote. These local steps must be new, and belong to the same program.
@@ -448,12 +295,13 @@ impl LocalSteps {
     /// Returns an error if reading fails.
     pub fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
         self.steps.restore(from)?;
-        self.snapshots.restore(from)
+        self.snapshots = from.get()?;
+        Ok(())
     }
 
     /// Forgets all remembered steps. They are evaluated again if they are needed.
     pub fn forget(&mut self) {
-        self.memo = Memo::new(self.nodes);
+        self.memo = Cache::default();
         self.idle_snapshots = Cache::default();
     }
 }

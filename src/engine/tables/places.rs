@@ -33,7 +33,7 @@ use crate::reduce::Mutation;
 use crate::reduce::dead::DeadMessages;
 use crate::reduce::observed::{Reading, is_seen_early, readings};
 use crate::system::asynchronous::Asynchronous;
-use crate::system::asynchronous::parts::Part;
+use crate::system::asynchronous::parts::{Part, Parts as _};
 use dedalus::mutation::is_planted;
 use dedalus::program::Rule;
 use rustc_hash::{FxHashMap, FxHashSet};

@@ -9,8 +9,7 @@
 
 use super::symmetry::renamed;
 use crate::reduce::names::{Colors, Palette};
-use crate::system::asynchronous::Asynchronous;
-use crate::system::asynchronous::parts::Part;
+use crate::system::asynchronous::parts::{Part, Parts};
 use dedalus::program::{Fact, Program, Value};
 use rustc_hash::FxHashMap;
 use search::sorting::SharedSort;
@@ -66,7 +65,7 @@ pub struct Renaming {
 
 impl Renaming {
     /// Returns `None` if there is no class.
-    pub fn new(system: &Asynchronous<'_>, classes: &[Vec<Value>]) -> Option<Self> {
+    pub fn new(system: &dyn Parts, classes: &[Vec<Value>]) -> Option<Self> {
         // Some members of a class are symmetric too. Nodes come first, because they have the most variants.
         let (mut classes, mut left) = (classes.to_vec(), MAX_VALUES);
         classes.shared_sort_by_key(|class| system.program().node_of(class[0]).is_none());
@@ -121,6 +120,24 @@ impl Renaming {
         renamed(value, &image)
     }
 
+    /// Returns the image of a fact under the permutation with this number.
+    pub fn fact(&self, permutation: u32, fact: &Fact) -> Fact {
+        Fact {
+            relation: fact.relation,
+            values: fact.values.iter().map(|&value| self.value(permutation, value)).collect(),
+        }
+    }
+
+    /// The image of each node under the permutation with this number.
+    pub fn nodes(&self, permutation: u32) -> &[u32] {
+        &self.permutations[permutation as usize].nodes
+    }
+
+    /// The numbers of the swaps that generate all permutations.
+    pub fn swaps(&self) -> Range<u32> {
+        1..1 + number(self.values.len() - self.classes.len())
+    }
+
     /// The number of bytes that the tables may allocate at their next growth.
     pub fn growth(&self) -> usize {
         map_growth(&self.images) + self.colors.iter().map(growth_of).sum::<usize>()
@@ -132,8 +149,8 @@ impl Renaming {
     }
 
     /// Returns the images of a node and two of its local states under the swaps that generate all permutations.
-    pub fn swapped_steps(&mut self, system: &mut Asynchronous<'_>, [node, from, to]: [u32; 3]) -> Vec<[u32; 3]> {
-        let swaps = 1..=number(self.values.len() - self.classes.len());
+    pub fn swapped_steps(&mut self, system: &mut dyn Parts, [node, from, to]: [u32; 3]) -> Vec<[u32; 3]> {
+        let swaps = self.swaps();
         let swapped = |swap: u32| {
             let [from, to] = [from, to].map(|local| self.image(system, [swap, 2 * node, local]));
             [self.permutations[swap as usize].nodes[node as usize], from, to]
@@ -141,16 +158,13 @@ impl Renaming {
         swaps.map(swapped).collect()
     }
 
-    fn image(&mut self, system: &mut Asynchronous<'_>, key @ [permutation, at, word]: [u32; 3]) -> u32 {
+    /// Returns the image under a permutation of the word at an index of a state.
+    pub fn image(&mut self, system: &mut dyn Parts, key @ [permutation, at, word]: [u32; 3]) -> u32 {
         if let Some(&image) = self.images.get(&key) {
             return image;
         }
-        let fact = |fact: &Fact| Fact {
-            relation: fact.relation,
-            values: fact.values.iter().map(|&value| self.value(permutation, value)).collect(),
-        };
-        let image =
-            system.renamed(self.parts[at as usize], word, &self.permutations[permutation as usize].nodes, &fact);
+        let image = system
+            .renamed(self.parts[at as usize], word, self.nodes(permutation), &|fact| self.fact(permutation, fact));
         self.images.insert(key, image);
         image
     }
@@ -187,7 +201,7 @@ impl Renaming {
     }
 
     /// Adds a result that was missing.
-    pub fn compute(&mut self, system: &mut Asynchronous<'_>, missing: Missing) {
+    pub fn compute(&mut self, system: &mut dyn Parts, missing: Missing) {
         match missing {
             Missing::Colors(at, word) => {
                 let colors = self.indices.colors(system, self.parts[at], word);

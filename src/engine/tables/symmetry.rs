@@ -173,3 +173,14 @@ pub(crate) fn each_symbol(value: Value, visit: &mut impl FnMut(Value)) {
         Value::Compound(compound) => compound.parts().iter().for_each(|&part| each_symbol(part, visit)),
     }
 }
+
+/// Returns the image of `value` under the exchange of two values.
+pub fn exchange((one, other): (Value, Value), value: Value) -> Value {
+    if value == one {
+        other
+    } else if value == other {
+        one
+    } else {
+        value
+    }
+}

@@ -15,11 +15,11 @@ use super::renaming::{Missing, Scratch};
 use crate::eval::store::FactId;
 use crate::network::traffic::Traffic;
 use crate::reduce::Mutation;
-use crate::system::asynchronous::parts::Part;
+use crate::system::asynchronous::parts::{Part, Parts as _};
 use dedalus::mutation::is_planted;
 use rustc_hash::FxHashMap;
 use search::checkpoint::{Reader, Writer};
-use search::cover::{Expansion, Monotone};
+use search::cover::{Cover, Expansion, Monotone, Word};
 use search::system::{OMEGA, Stop, System as _};
 use search::words::map_growth;
 use semantics::budget::Bound;
@@ -64,6 +64,13 @@ impl<'p> Tables<'p> {
             verdicts: FxHashMap::default(),
             scratch: Scratch::default(),
         }
+    }
+
+    /// Returns a search that starts in the initial state.
+    pub fn start(&mut self) -> Cover {
+        let mut state = Vec::new();
+        self.places.system.initial(&mut state);
+        Cover::new(self, state)
     }
 
     /// Forgets what depends on which messages are dead.
@@ -225,12 +232,6 @@ impl<'p> Tables<'p> {
 }
 
 impl Monotone for Tables<'_> {
-    fn initial(&mut self) -> Vec<u32> {
-        let mut state = Vec::new();
-        self.places.system.initial(&mut state);
-        state
-    }
-
     fn expand(&mut self, state: &[u32], expansion: &mut Expansion) -> Result<(), Stop> {
         self.retry(|tables| tables.judge(state, &mut expansion.violated))?;
         let mut scratch = std::mem::take(&mut self.scratch);
@@ -244,12 +245,12 @@ impl Monotone for Tables<'_> {
             && self.judge(state, &mut expansion.violated).is_ok()
     }
 
-    fn kinds(&self) -> Vec<Option<u32>> {
+    fn words(&self) -> Vec<Word> {
         let kind = |part: Part| match part {
-            Part::Buffer(_) if !self.places.system.is_ordered() => Some(BUFFER),
-            Part::Snapshot(_) => Some(SNAPSHOT),
-            Part::Ledger => Some(LEDGER),
-            Part::Local(_) | Part::Buffer(_) | Part::History => None,
+            Part::Buffer(_) if !self.places.system.is_ordered() => Word::More(BUFFER),
+            Part::Snapshot(_) => Word::More(SNAPSHOT),
+            Part::Ledger => Word::More(LEDGER),
+            Part::Local(_) | Part::Buffer(_) | Part::History => Word::Equal,
         };
         self.places.system.parts().into_iter().map(kind).collect()
     }

@@ -97,7 +97,7 @@ pub fn own_models(
     if before.known.models_complete && !program.faults.allow_any() {
         return as_shown(&before.known);
     }
-    let options = instance::Options { every_model: true, ..options };
+    let options = instance::Options { detail: instance::Detail::Models, ..options };
     // The plans need most of the time, and work without all models.
     let (program, half) =
         (Program { faults: FaultLimits::default(), properties: Vec::new(), ..program.clone() }, budget.half());

@@ -184,7 +184,7 @@ pub fn compare_by(
     options: instance::Options,
     watch: &mut dyn FnMut(Progress),
 ) -> Result<Compared, (usize, Box<RuntimeFailure>)> {
-    let options = instance::Options { every_model: true, ..options };
+    let options = instance::Options { detail: instance::Detail::Models, ..options };
     let plan = Plan::CHECK.without_proofs().until(Until::AllContested).searching(options);
     let mut found = Vec::new();
     let mut bound = None;

@@ -4,7 +4,6 @@
 
 use crate::reclaim::relations::Relations;
 use dedalus::program::{Fact, NodeId, Program, RelationId};
-use engine::reduce::Reductions;
 use engine::system::asynchronous::{Asynchronous, Counting};
 use search::explore::Stopped;
 use search::explore::explore;
@@ -71,8 +70,8 @@ fn explored(program: &Program, stored: &[RelationId], budget: &Budget) -> Option
     let budget = &Budget { max_states: STATES, max_transitions: TRANSITIONS, ..budget.clone() };
     let mut counting = Counting { cap: 1, ..Counting::default() };
     let (mut system, found) = loop {
-        let mut system = Asynchronous::new(program, budget, &counting, Reductions::NONE);
-        let found = explore(&mut system, budget, &mut |_| ());
+        let mut system = Asynchronous::new(program, budget, &counting);
+        let found = explore(&mut system, budget);
         match &found.stopped {
             Some(Stopped::Pumped(messages)) => {
                 counting.pumped.extend(messages.iter().map(|&message| system.sent_message(message)));
@@ -82,7 +81,7 @@ fn explored(program: &Program, stored: &[RelationId], budget: &Budget) -> Option
         }
     };
     let mut region = Region::new(&found.graph, &mut system, None, budget);
-    let mut forever = BTreeSet::from_iter(region.quiescent());
+    let mut forever = BTreeSet::new();
     for states in region.strongly_connected() {
         let whole = region.component(states).ok()?;
         forever.extend(region.fair_parts(whole).ok()?.into_iter().flat_map(|part| part.states));

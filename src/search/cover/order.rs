@@ -4,6 +4,31 @@ use super::Monotone;
 use crate::words::{growth_of, number};
 use serde::{Deserialize, Serialize};
 
+/// How a word of a state compares with the same word of a state that it covers. A number is the kind of multiset that the word
+/// stands for, and is small.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Word {
+    /// The words are equal.
+    Equal,
+    /// It includes the other multiset.
+    More(u32),
+    /// Like `More`, and states that differ only in such words are joined.
+    Joined(u32),
+    /// The other multiset includes it.
+    Fewer(u32),
+    /// The word is only stored.
+    Ignored,
+}
+
+impl Word {
+    fn kind(self) -> Option<u32> {
+        match self {
+            Word::More(kind) | Word::Joined(kind) | Word::Fewer(kind) => Some(kind),
+            Word::Equal | Word::Ignored => None,
+        }
+    }
+}
+
 /// If a state covers another, both have the same class, and it has all bits of the other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Digest {
@@ -19,10 +44,10 @@ const HEADER: usize = 7;
 const UNKNOWN: u32 = u32::MAX;
 
 /// The multisets that the words of states stand for.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Order {
-    /// See [`Monotone::kinds`].
-    kinds: Vec<Option<u32>>,
+    /// See [`Monotone::words`].
+    kinds: Vec<Word>,
     /// For each kind and word, where its definition starts.
     starts: Vec<Vec<u32>>,
     definitions: Vec<u32>,
@@ -34,8 +59,8 @@ fn mix(hash: u64, word: u32) -> u64 {
 
 impl Order {
     /// Creates the order of a system with these kinds of words. It knows no multiset yet.
-    pub fn new(kinds: Vec<Option<u32>>) -> Self {
-        let count = kinds.iter().flatten().max().map_or(0, |&last| last as usize + 1);
+    pub fn new(kinds: Vec<Word>) -> Self {
+        let count = kinds.iter().filter_map(|word| word.kind()).max().map_or(0, |last| last as usize + 1);
         Order { kinds, starts: vec![Vec::new(); count], definitions: Vec::new() }
     }
 
@@ -44,8 +69,8 @@ impl Order {
         self.kinds.len()
     }
 
-    /// See [`Monotone::kinds`].
-    pub fn kinds(&self) -> &[Option<u32>] {
+    /// See [`Monotone::words`].
+    pub fn kinds(&self) -> &[Word] {
         &self.kinds
     }
 
@@ -80,7 +105,9 @@ impl Order {
     /// Adds the multisets of a state, and returns its digest.
     pub fn learn(&mut self, system: &dyn Monotone, state: &[u32]) -> Digest {
         for (at, &word) in state.iter().enumerate() {
-            let Some(kind) = self.kinds[at].filter(|&kind| self.definition(kind, word).is_none()) else { continue };
+            let Some(kind) = self.kinds[at].kind().filter(|&kind| self.definition(kind, word).is_none()) else {
+                continue;
+            };
             let (members, mut bits) = (system.multiset(kind, word), 0u128);
             // A count has a bit for each of its first units.
             for &[member, count] in &members {
@@ -99,8 +126,10 @@ impl Order {
         let (mut class, mut bits) = (0, 0u128);
         for (&word, kind) in state.iter().zip(&self.kinds) {
             match *kind {
-                None => class = mix(class, word),
-                Some(kind) => {
+                Word::Equal => class = mix(class, word),
+                Word::Ignored => {}
+                Word::Fewer(kind) => _ = self.definition(kind, word)?,
+                Word::More(kind) | Word::Joined(kind) => {
                     let own = &self.definition(kind, word)?[HEADER - 4..HEADER];
                     bits = bits.rotate_left(37) | own.iter().rev().fold(0, |all, &word| all << 32 | u128::from(word));
                 }
@@ -125,6 +154,23 @@ impl Order {
             })
         };
         let mut words = greater.iter().zip(lesser).zip(&self.kinds);
-        words.all(|((&one, &other), kind)| one == other || kind.is_some_and(|kind| includes(kind, [one, other])))
+        words.all(|((&one, &other), &word)| match word {
+            _ if one == other => true,
+            Word::Equal => false,
+            Word::More(kind) | Word::Joined(kind) => includes(kind, [one, other]),
+            Word::Fewer(kind) => includes(kind, [other, one]),
+            Word::Ignored => true,
+        })
+    }
+
+    /// Whether states are ever joined.
+    pub fn joins(&self) -> bool {
+        self.kinds.iter().any(|word| matches!(word, Word::Joined(_)))
+    }
+
+    /// Whether two states differ only in words that are joined or ignored.
+    pub fn can_join(&self, one: &[u32], other: &[u32]) -> bool {
+        let mut words = one.iter().zip(other).zip(&self.kinds);
+        words.all(|((one, other), word)| one == other || matches!(word, Word::Joined(_) | Word::Ignored))
     }
 }

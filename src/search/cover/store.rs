@@ -1,5 +1,6 @@
 //! Stores the states of a search, and finds those that others cover.
 
+use super::index::Index;
 use super::order::{Digest, Order};
 use crate::sorting::SharedSort;
 use crate::words::{growth_of, map_growth, number};
@@ -30,12 +31,14 @@ pub struct Offer<'c> {
     pub may_add: bool,
 }
 
-/// A state of an offer that was stored.
+/// A state of an offer that nothing covers.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Added {
     /// Its index in the offer.
     pub index: u32,
-    /// Where it is now.
+    /// Whether it was not stored, because it can be joined with a stored state.
+    pub is_joinable: bool,
+    /// Where it is now, or else where that state is.
     pub address: Address,
     /// At least this many states were stored before the first one of its class.
     pub first: u32,
@@ -76,8 +79,7 @@ const SHARDS: usize = 32;
 struct Antichain {
     /// See [`Added::first`].
     first: u32,
-    /// The bits and the slot of each state, oldest first.
-    members: Vec<([u64; 2], u32)>,
+    members: Index,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -101,10 +103,6 @@ pub struct Shards {
     worker: (usize, usize),
 }
 
-fn includes(more: [u64; 2], fewer: [u64; 2]) -> bool {
-    (fewer[0] & !more[0]) | (fewer[1] & !more[1]) == 0
-}
-
 fn short(class: u64) -> u32 {
     (class >> 32) as u32
 }
@@ -119,25 +117,27 @@ impl Address {
 impl Shard {
     fn is_covered(&self, order: &Order, state: &[u32], digest: Digest) -> bool {
         let stored = |slot: u32| &self.words[slot as usize * state.len()..][..state.len()];
-        let covers = |&(bits, slot): &(_, u32)| includes(bits, digest.bits) && order.covers(stored(slot), state);
-        self.classes.get(&digest.class).is_some_and(|class| class.members.iter().rev().any(covers))
+        let covers = |slot| order.covers(stored(slot), state);
+        self.classes.get(&digest.class).is_some_and(|class| class.members.find_superset(digest.bits, &covers).is_some())
     }
 
     fn add(&mut self, order: &Order, state: &[u32], digest: Digest, (index, known): (u32, u32)) {
-        let empty = || Antichain { first: known, members: Vec::with_capacity(1) };
-        let (class, slot) = (self.classes.entry(digest.class).or_insert_with(empty), number(self.is_covered.len()));
-        class.members.retain(|&(bits, other)| {
-            let stored = || &self.words[other as usize * state.len()..][..state.len()];
-            let is_covered = includes(digest.bits, bits) && order.covers(state, stored());
-            if is_covered {
-                self.is_covered[other as usize] = true;
-            }
-            !is_covered
-        });
-        class.members.push((digest.bits, slot));
-        self.words.extend_from_slice(state);
-        self.is_covered.push(false);
-        self.added.push(Added { index, address: Address { class: short(digest.class), slot }, first: class.first });
+        let class =
+            self.classes.entry(digest.class).or_insert_with(|| Antichain { first: known, members: Index::new() });
+        let stored = |slot: u32| &self.words[slot as usize * state.len()..][..state.len()];
+        let is_partner = |slot| order.can_join(stored(slot), state) && !order.covers(state, stored(slot));
+        let partner = order.joins().then(|| class.members.find_superset([0; 2], &is_partner)).flatten();
+        let address = Address { class: short(digest.class), slot: partner.unwrap_or(number(self.is_covered.len())) };
+        self.added.push(Added { index, is_joinable: partner.is_some(), address, first: class.first });
+        if partner.is_none() {
+            class.members.remove_subsets(digest.bits, &mut |other| {
+                self.is_covered[other as usize] = order.covers(state, stored(other));
+                self.is_covered[other as usize]
+            });
+            class.members.insert(digest.bits, address.slot);
+            self.words.extend_from_slice(state);
+            self.is_covered.push(false);
+        }
     }
 }
 

@@ -8,52 +8,7 @@
 //! to states with higher numbers. For most states, all successors are then already closed, and the state is closed
 //! immediately. Long paths of open states are rare.
 
-use bitvec::vec::BitVec;
-use semantics::threads::Threads;
 use std::ops::Range;
-use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
-
-/// Returns for each of the states `0..count` whether it lies on a cycle of several states. Successors beyond `count`
-/// are ignored.
-///
-/// First, all threads *clear* states. A state is cleared only after all its successors except itself, so no state of
-/// a cycle is ever cleared. If all runs stabilize, that usually leaves nothing. [`components`] decides the rest, so
-/// the result does not depend on how far the threads got.
-pub fn on_cycles<'g>(count: usize, successors: impl Fn(u32) -> &'g [u32] + Sync, threads: &Threads) -> BitVec {
-    const UNSEEN: u8 = 0;
-    const CLEARED: u8 = 1;
-    const LEFT: u8 = 2;
-    /// A thread gives up on a path of this length, which may go around a cycle.
-    const DEPTH: usize = 64;
-    let marks: Vec<AtomicU8> = (0..count).map(|_| AtomicU8::new(UNSEEN)).collect();
-    let mark = |state: u32| marks.get(state as usize).map_or(CLEARED, |mark| mark.load(Relaxed));
-    let mut starts: Vec<usize> = (0..count).step_by(threads.grain()).rev().collect();
-    threads.for_work(count / 8).share(&mut starts, |_, &mut start| {
-        let mut path = Vec::with_capacity(DEPTH);
-        for root in (start as u32..count.min(start + threads.grain()) as u32).rev().filter(|&root| mark(root) == UNSEEN)
-        {
-            let mut last = Some((root, successors(root)));
-            while let Some((state, rest)) = last {
-                let Some(at) = rest.iter().position(|&next| (next != state) & (mark(next) != CLEARED)) else {
-                    marks[state as usize].store(CLEARED, Relaxed);
-                    last = path.pop();
-                    continue;
-                };
-                path.push((state, &rest[at + 1..]));
-                last = (path.len() < DEPTH && mark(rest[at]) != LEFT).then(|| (rest[at], successors(rest[at])));
-            }
-            path.drain(..).for_each(|(state, _)| marks[state as usize].store(LEFT, Relaxed));
-        }
-    });
-    let mut found = BitVec::repeat(false, count);
-    let is_left = |state| mark(state) != CLEARED;
-    if (0..count as u32).any(is_left) {
-        components(count, 0..count as u32, successors, is_left, |members| {
-            members.iter().for_each(|&state| found.set(state as usize, members.len() > 1));
-        });
-    }
-    found
-}
 
 /// Calls `found` with the members of each strongly connected component, sorted.
 ///

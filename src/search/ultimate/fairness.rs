@@ -8,7 +8,6 @@
 //!   never be delivered. If a message is absent from some state of E, all its copies have been delivered whenever the
 //!   run reaches that state. The same goes for a weakly fair step that is possible in all states.
 //! - If timeouts are eventually long enough, E fires a timer only where [`super::timely`] allows it.
-//! - The system lets each transition of E repeat ([`Outcomes::may_repeat`](crate::system::Outcomes::may_repeat)). The others are left out at the start.
 //! - Copies drawn from ω are sent at least as fast as they are delivered ([`super::rates`]).
 //!
 //! **Sufficient conditions.** Conversely, let E be strongly connected, with these properties and without ω. Repeat
@@ -23,7 +22,6 @@ use super::rates;
 use super::timely::WaitingParts;
 use crate::explore::Graph;
 use crate::explore::components::components;
-use crate::explore::label::Label;
 use crate::sorting::SharedSort;
 use crate::system::{Choice, Copies, Effect, Explorable, Message, OMEGA, OutputSet, Stop};
 use crate::words::Sets;
@@ -108,20 +106,16 @@ impl<'a> Region<'a> {
         self.graph.is_expanded(state) && self.within.is_none_or(|within| within[state as usize])
     }
 
-    /// Returns the quiescent states of the region, in ascending order. Each of them is a maximal fair component.
-    pub fn quiescent(&self) -> Vec<u32> {
-        self.graph.labeled(Label::is_quiescent).filter(|&state| self.has(state)).collect()
-    }
-
-    /// Returns the strongly connected components that contain all fair components, except the quiescent states. The
+    /// Returns the strongly connected components that contain all fair components. The
     /// components and their states are sorted.
     pub fn strongly_connected(&self) -> Vec<Vec<u32>> {
         let (graph, cycles) = (self.graph, self.graph.cycles());
-        let alone = graph.labeled(Label::may_stay).filter(|&state| self.has(state) && !cycles[state as usize]);
+        let alone = (0..graph.expanded() as u32)
+            .filter(|&state| graph.label(state).may_stay && self.has(state) && !cycles[state as usize]);
         let mut found: Vec<Vec<u32>> = alone.map(|state| vec![state]).collect();
         if cycles.any() {
             self.cycles_from(0..graph.expanded() as u32, |members| {
-                if members.len() > 1 || graph.label(members[0]).may_stay() {
+                if members.len() > 1 || graph.label(members[0]).may_stay {
                     found.push(members.to_vec());
                 }
             });
@@ -179,12 +173,9 @@ impl<'a> Region<'a> {
             if !obligations.is_empty() {
                 self.obligations.insert(state, obligations);
             }
-            self.graph.choices(self.system, state, &mut choices)?;
+            self.system.enabled(words, &mut choices)?;
             for (&choice, target) in choices.iter().zip(self.graph.successors(state)) {
                 let Ok(to) = states.binary_search(target) else { continue };
-                if !self.system.may_repeat(words, choice)? {
-                    continue;
-                }
                 self.system.effect(words, choice, &mut effect)?;
                 let list = if self.system.is_early(words, choice)? { &mut early } else { &mut edges };
                 list.push(Edge {

@@ -90,7 +90,7 @@ pub fn path_to(graph: &Graph, system: &mut dyn Explorable, parent: impl Fn(u32) 
     while state != 0 {
         let parent = parent(state);
         let at = graph.successors(parent).iter().position(|&target| target == state);
-        if graph.choices(system, parent, &mut choices).is_ok()
+        if system.enabled(graph.states.get(parent), &mut choices).is_ok()
             && let Some(at) = at
         {
             path.push((parent, choices[at]));

@@ -6,15 +6,13 @@
 //!
 //! **One component of the graph is enough.** Take a fair run that fires a timer in a state again and again, and insert
 //! the waiting loop each time. The result is a fair run too, so both loops lie in one strongly connected component.
-//! This is also true in a reduced graph, because the reductions that support `timely` change only a finite prefix of a
-//! run, and rename no state on a cycle.
 //!
 //! **Snapshots do not count.** A state may remember that a timer has just fired, and no waiting loop returns to that. But
 //! every node steps in the loop, so a second iteration ends with the snapshot of the first. So the component has a state
 //! on a waiting loop that differs only in its snapshot, and from which the same steps are possible.
 //!
 //! **Nor does history.** If a waiting loop records something, the run with the inserted loops ends in a component with a larger
-//! history than the run without them. So with history we collect the waiting parts of all components, and symmetry is off.
+//! history than the run without them. So with history we collect the waiting parts of all components.
 //!
 //! **Approximated counts.** A graph with ω contains every waiting loop of the program, so it keeps all timely runs. Its
 //! part without ω has only real loops, so its runs are timely.

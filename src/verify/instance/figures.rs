@@ -1,10 +1,8 @@
 //! Search statistics: how much work an answer took.
 
 use dedalus::program::NodeId;
-use engine::reduce::Reductions;
-use engine::system::asynchronous::Asynchronous;
 use engine::tables::Savings;
-use search::explore::Exploration;
+use search::explore::{Exploration, Progress};
 
 /// The statistics of one or several searches.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
@@ -22,22 +20,15 @@ pub struct SearchStatistics {
     pub local_steps: u64,
     /// The number of maximal fair components.
     pub components: usize,
-    /// The number of searches. Each pumped message, and each increase of the cap, starts another search.
+    /// The number of states in the graph of loops, which a search on tables judges after its other states.
+    pub loop_states: usize,
+    /// The number of searches. A wrong guess, a pumped message, and an increase of the cap each start another one.
     pub searches: usize,
     /// The node and the number of messages in flight to it, if their deliveries were too many to list and this ended
     /// the search.
     pub crowd: Option<(NodeId, usize)>,
-    /// The cap on copies of pumped messages in the last search. It is 0 if all messages were counted exactly. It is
-    /// also 1 if the search only told none from some copies.
+    /// The cap on copies of pumped messages in the last search. It is 0 if all messages were counted exactly.
     pub cap: u32,
-    /// The number of eager messages in the last search.
-    pub eager_messages: usize,
-    /// The number of partially expanded states in the last search, for each of [`Reductions::OF_STATES`].
-    pub in_part: [usize; Reductions::OF_STATES.len()],
-    /// How many of these states were later expanded in full, because they lie on cycles.
-    pub again: usize,
-    /// The number of transitions of the last search to states that were replaced by symmetric ones.
-    pub mapped: usize,
     /// What the last search has left out, if it was a search on tables of local steps.
     pub tables: Option<Savings>,
     /// The number of calls of a solver.
@@ -45,19 +36,29 @@ pub struct SearchStatistics {
 }
 
 impl SearchStatistics {
+    /// Returns the statistics of a search on tables that has taken this many moves since the last of its starts.
+    pub(crate) fn of_tables(progress: Progress, moves: usize, starts: usize, savings: Savings) -> SearchStatistics {
+        SearchStatistics {
+            states: progress.states,
+            frontier: progress.states - progress.expanded,
+            transitions: moves,
+            duplicates: (moves + 1).saturating_sub(progress.states),
+            local_steps: progress.transitions as u64,
+            searches: starts,
+            tables: Some(savings),
+            ..SearchStatistics::default()
+        }
+    }
+
     /// Returns the statistics of all searches, of which `found` is the last one. It has this cap.
-    pub(super) fn with_search(self, system: &Asynchronous<'_>, found: &Exploration, cap: u32) -> SearchStatistics {
+    pub(super) fn with_search(self, found: &Exploration, cap: u32) -> SearchStatistics {
         let statistics = found.statistics;
         SearchStatistics {
             states: statistics.states,
-            frontier: statistics.states - statistics.expanded(),
-            transitions: statistics.transitions(),
+            frontier: statistics.states - statistics.expanded,
+            transitions: statistics.transitions,
             // For each state but the first, there is one transition that led to a new state.
-            duplicates: (statistics.transitions() + 1).saturating_sub(statistics.states),
-            eager_messages: system.eager_messages(),
-            in_part: statistics.partial,
-            again: statistics.again,
-            mapped: statistics.mapped,
+            duplicates: (statistics.transitions + 1).saturating_sub(statistics.states),
             cap,
             ..self
         }

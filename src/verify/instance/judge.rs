@@ -2,17 +2,12 @@
 
 use crate::instance::Options;
 use crate::instance::figures::SearchStatistics;
-use crate::instance::orbits;
-use crate::instance::recount::completed;
 use crate::instance::target::Target;
 use crate::knowledge::{Divergence, Ending, Knowledge, Model, Status, StopReason};
 use crate::methods::LARGE;
 use bitvec::vec::BitVec;
-use dedalus::mutation::is_planted;
 use dedalus::program::{LocatedFact, NodeId, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-use engine::reduce::Mutation;
-use engine::reduce::names::Names;
 use engine::system::asynchronous::Asynchronous;
 use engine::system::asynchronous::variety::Variety;
 use search::explore::{Exploration, Stopped};
@@ -24,7 +19,7 @@ use search::ultimate::timely::waiting_loops;
 use search::ultimate::{Analysis, Models, analyse, common, keeping, with_model};
 use semantics::budget::{Bound, Budget};
 use semantics::violation::failing_step;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// A finished search, and what is needed to evaluate it.
 pub(super) struct Judge<'p> {
@@ -43,7 +38,7 @@ impl Judge<'_> {
         let mut known = Knowledge { cut, figures: self.figures, ..Knowledge::open(self.target.program) };
         let (exact, complete) = (self.exact_part(), known.cut.is_none());
         known.properties = self.nevers(exact.as_ref(), complete);
-        known.variety = (known.is_too_large() && !known.has_violation()).then(|| self.variety()).flatten();
+        known.variety = (known.is_too_large() && !known.has_violation()).then(|| self.variety());
         // The fair parts of a large graph take time, and a violation must not wait for them. If a search with properties is
         // dismissed before its end without one, a method has decided a goal.
         let is_overtaken =
@@ -70,7 +65,7 @@ impl Judge<'_> {
             known.busy = self.system.pumped_relations();
         }
         let whole = over.as_ref().unwrap_or(&under);
-        known.figures.components = whole.components + self.found.omitted.components;
+        known.figures.components = whole.components;
         self.eventual(&mut known.properties, exact.as_ref(), [&under, whole], known.cut.is_none());
         self.add_outcomes(&mut known, &under, over.as_ref());
         if let Some(model) = self.target.wants_run {
@@ -80,10 +75,10 @@ impl Judge<'_> {
         known.with_divergence(if wanted { self.divergence(&under, exact.as_ref()).ok().flatten() } else { None })
     }
 
-    /// Returns what varies most in the states, unless the graph is only an excerpt of a distributed search.
-    fn variety(&mut self) -> Option<Box<Variety>> {
-        let states = Some(&self.found.graph.states).filter(|states| states.len() == self.found.statistics.states)?;
-        Some(Box::new(self.system.variety(states.len(), &|state| states.get(state as u32))))
+    /// Returns what varies most in the states.
+    fn variety(&mut self) -> Box<Variety> {
+        let states = &self.found.graph.states;
+        Box::new(self.system.variety(states.len(), &|state| states.get(state as u32)))
     }
 
     /// Adds the certain and contested facts and the models. `under` describes runs with exact counts, and `over` all runs
@@ -98,7 +93,7 @@ impl Judge<'_> {
         // because all its loops may lead above the cap.
         let only = over.map(|over| &over.models).filter(|models| is_decided && models.complete && models.len() == 1);
         let listed = only.unwrap_or(&under.models);
-        known.models_found = self.found.omitted.all_models.unwrap_or(listed.len());
+        known.models_found = listed.len();
         known.models_complete = complete
             && is_decided
             && listed.complete
@@ -112,12 +107,6 @@ impl Judge<'_> {
                 known.endings.insert(self.ending(listed, model));
             }
         }
-        if let Some(symmetric) = self.system.symmetric() {
-            let (images, whole) = orbits::models(symmetric, models, self.options.max_models);
-            known.models_found = known.models_found.max(images.len());
-            known.models_complete &= whole;
-            models = images.into_iter().collect();
-        }
         known.models = models;
         known.models.sort();
         // Models that differ only in their inputs, or in which nodes have crashed, have the same facts.
@@ -126,16 +115,9 @@ impl Judge<'_> {
         known.models_found -= count - known.models.len();
     }
 
-    /// Returns the facts that become permanently true in all runs of a reading and of their images, and those that do in some.
+    /// Returns the facts that become permanently true in all runs of a reading, and those that do in some.
     fn certain_and_contested(&self, reading: &Analysis) -> (Vec<LocatedFact>, Vec<LocatedFact>) {
-        let Some(symmetric) = self.system.symmetric() else {
-            return (self.facts(&reading.certain), self.facts(&reading.contested()));
-        };
-        let plain = |outputs: &[Output]| outputs.iter().map(|&output| self.system.output(output)).collect::<Vec<_>>();
-        let always = orbits::kept(symmetric, &plain(&reading.certain));
-        let mut possible = orbits::images(symmetric, &plain(&reading.possible));
-        possible.retain(|fact| always.binary_search(fact).is_err());
-        (always, possible)
+        (self.facts(&reading.certain), self.facts(&reading.contested()))
     }
 
     /// Returns how the runs with a model end.
@@ -181,7 +163,7 @@ impl Judge<'_> {
                 let _ = self.system.enabled(words, &mut choices);
                 let fails = |&choice: &Choice| self.system.step(words, choice, &mut Vec::new()) == Err(stop);
                 path.extend(choices.into_iter().find(fails).map(|choice| (state, choice)));
-                let schedule = self.schedule(&path, &[], None).unwrap_or_default();
+                let schedule = self.schedule(&path, &[]).unwrap_or_default();
                 // If the path has approximated message counts, the error may not occur in any real run.
                 let real = failing_step(self.target.program, &schedule).is_some();
                 Some(if real {
@@ -240,7 +222,7 @@ impl Judge<'_> {
         let paths: Vec<_> = real.into_iter().zip(possible).collect();
         (paths.iter().zip(&properties))
             .map(|(paths, property)| match paths {
-                (Some(path), _) => self.schedule(path, &[], None).map_or(Status::Open, Status::Fails),
+                (Some(path), _) => self.schedule(path, &[]).map_or(Status::Open, Status::Fails),
                 (None, None) if is_known && is_decided(property) => Status::EXPLORED,
                 _ => Status::Open,
             })
@@ -281,7 +263,7 @@ impl Judge<'_> {
         let Some((stem, _)) = lasso::stem(region.graph, region.system, exact, |other| other == state) else {
             return Ok(None);
         };
-        Ok(self.schedule(&stem, &cycle, None))
+        Ok(self.schedule(&stem, &cycle))
     }
 
     /// Returns a shortest path to a violation for each `never` property, if one is found. Also returns whether the
@@ -296,14 +278,14 @@ impl Judge<'_> {
         let (mut choices, mut next) = (Vec::new(), Vec::new());
         for at in 0..count {
             let state = reached.as_ref().map_or(at as u32, |reached| reached.order[at]);
-            if !graph.is_expanded(state) || !graph.label(state).violates_invariant() {
+            if !graph.is_expanded(state) || !graph.label(state).violates_invariant {
                 continue;
             }
             if found.iter().flatten().count() == nevers {
                 break;
             }
             let words = graph.states.get(state);
-            if self.budget.check().is_err() || graph.choices(&mut self.system, state, &mut choices).is_err() {
+            if self.budget.check().is_err() || self.system.enabled(words, &mut choices).is_err() {
                 return (found, false);
             }
             for &choice in &choices {
@@ -331,7 +313,7 @@ impl Judge<'_> {
     /// Returns two runs with different outcomes. If possible, they have the two ultimate models that are nearest to the
     /// initial state.
     fn divergence(&mut self, under: &Analysis, exact: Option<&BitVec>) -> Result<Option<Divergence>, Stop> {
-        let Some(nearest) = under.models.nearest_two() else { return self.divergence_of_images(under, exact) };
+        let Some(nearest) = under.models.nearest_two() else { return Ok(None) };
         let contested = under.contested();
         let Some((fact, output, holds, lacks)) = self.difference(under, nearest).or_else(|| {
             // The two nearest models may differ only in facts of nodes that have crashed in one of the runs.
@@ -347,8 +329,8 @@ impl Judge<'_> {
             (self.run_to(under, exact, holds)?, self.run_to(under, exact, lacks)?)
         } else {
             (
-                self.lasso(exact, under.models.first_state(holds), Some(output), Claim::Holds, None)?,
-                self.lasso(exact, under.models.first_state(lacks), None, Claim::Lacks(output), None)?,
+                self.lasso(exact, under.models.first_state(holds), Some(output), Claim::Holds)?,
+                self.lasso(exact, under.models.first_state(lacks), None, Claim::Lacks(output))?,
             )
         };
         Ok(holds.zip(lacks).map(|(holds, lacks)| Divergence { fact, holds, lacks }))
@@ -371,28 +353,6 @@ impl Judge<'_> {
         };
         let found = differs(&one, &other, second).map(|(fact, output)| (fact, output, first, second));
         found.or_else(|| differs(&other, &one, first).map(|(fact, output)| (fact, output, second, first)))
-    }
-
-    /// Returns two runs with different outcomes if the search found only one ultimate model. The second run is a
-    /// renaming of a run with this model.
-    fn divergence_of_images(&mut self, under: &Analysis, exact: Option<&BitVec>) -> Result<Option<Divergence>, Stop> {
-        if under.models.is_empty() {
-            return Ok(None);
-        }
-        let facts = under.models.facts(&mut self.system, 0);
-        let model: BTreeSet<LocatedFact> = facts.iter().map(|&output| self.system.output(output)).collect();
-        let swaps = self.system.symmetric().map_or_else(Vec::new, |symmetric| symmetric.swaps().cloned().collect());
-        // A swap is its own inverse. So if the model lacks the image of a fact, the image of the model lacks the fact.
-        let lacking = swaps.iter().enumerate().find_map(|(at, swap)| {
-            let fact = model.iter().find(|fact| !model.contains(&swap.located(fact)))?;
-            Some((at, fact.clone(), swap.located(fact)))
-        });
-        let Some((at, fact, image)) = lacking else { return Ok(None) };
-        let (output, lacked) = (self.system.output_of(&fact), self.system.output_of(&image));
-        let state = under.models.first_state(0);
-        let holds = self.lasso(exact, state, Some(output), Claim::Holds, None)?;
-        let lacks = self.lasso(exact, state, None, Claim::Lacks(lacked), Some(at))?;
-        Ok(holds.zip(lacks).map(|(holds, lacks)| Divergence { fact, holds, lacks }))
     }
 
     /// Returns a run with exactly this ultimate model, if the search found the model.
@@ -424,18 +384,17 @@ impl Judge<'_> {
                 break;
             }
         }
-        Ok(found.and_then(|(stem, cycle)| self.schedule(&stem, &cycle, None)))
+        Ok(found.and_then(|(stem, cycle)| self.schedule(&stem, &cycle)))
     }
 
     /// Returns a run with a loop in the maximal fair component around `anchor`. With `keep`, the loop stays in the part
-    /// of the component where this fact always holds. With `swap`, returns the image of this run under the swap.
+    /// of the component where this fact always holds.
     fn lasso(
         &mut self,
         exact: Option<&BitVec>,
         anchor: u32,
         keep: Option<Output>,
         claim: Claim,
-        swap: Option<usize>,
     ) -> Result<Option<Schedule>, Stop> {
         let mut region = Region::new(&self.found.graph, &mut self.system, exact, self.budget);
         let states = region.strongly_connected_with(anchor);
@@ -453,44 +412,36 @@ impl Judge<'_> {
             part = inner;
         }
         let found = path_into(&mut region, exact, &part, claim);
-        Ok(found.and_then(|(stem, cycle)| self.schedule(&stem, &cycle, swap)))
+        Ok(found.and_then(|(stem, cycle)| self.schedule(&stem, &cycle)))
     }
 
-    /// Returns the schedule of a path and a loop, with the copies that the program really delivers. With `swap`,
-    /// returns the image of the run under the swap.
-    fn schedule(&mut self, stem: &[(u32, Choice)], cycle: &[(u32, Choice)], swap: Option<usize>) -> Option<Schedule> {
-        let mut found = Schedule { stem: self.steps(stem, swap)?, cycle: self.steps(cycle, swap)? };
+    /// Returns the schedule of a path and a loop, with the waiting loops that it needs.
+    fn schedule(&mut self, stem: &[(u32, Choice)], cycle: &[(u32, Choice)]) -> Option<Schedule> {
+        let mut found = Schedule { stem: self.steps(stem), cycle: self.steps(cycle) };
         let graph = &self.found.graph;
         if cycle.iter().any(|&(state, choice)| self.system.is_early(graph.states.get(state), choice) != Ok(false)) {
             let exact = self.exact_part();
             let loops = waiting_loops(&mut Region::new(graph, &mut self.system, exact.as_ref(), self.budget), cycle);
             for (index, path) in loops.ok()? {
                 let needed = &mut found.cycle[index].waiting_loops;
-                needed.push(self.steps(&path, swap)?);
+                needed.push(self.steps(&path));
                 needed.sort();
                 needed.dedup();
             }
         }
-        Some(completed(self.target.program, &self.system, found))
+        Some(found)
     }
 
-    /// Converts a path of the search to the steps of a run. If there are symmetries, a state of the path stands for all
-    /// its renamings. Then the steps are renamed so that the run leads to the last state of the path, or to its image
-    /// under `swap`.
-    fn steps(&mut self, path: &[(u32, Choice)], swap: Option<usize>) -> Option<Vec<ScheduledStep>> {
-        let (graph, system, program) = (&self.found.graph, &mut self.system, self.target.program);
-        let mut renamings = system.renamings(path, |state| graph.states.get(state), swap).ok()?;
-        if is_planted(self.options.reductions.mutation, Mutation::Unrenamed) {
-            renamings.iter_mut().for_each(BTreeMap::clear);
-        }
-        let step = |(&(state, choice), images): (&(u32, Choice), _)| {
-            let (input, faults) = system.incidents(graph.states.get(state), choice);
-            let copies = system.delivered_copies(graph.states.get(state), choice).into_iter();
+    /// Converts a path of the search to the steps of a run.
+    fn steps(&mut self, path: &[(u32, Choice)]) -> Vec<ScheduledStep> {
+        let step = |&(state, choice): &(u32, Choice)| {
+            let words = self.found.graph.states.get(state);
+            let (input, faults) = self.system.incidents(words, choice);
+            let copies = self.system.delivered_copies(words, choice).into_iter();
             let deliver = copies.map(|(fact, from, copies)| Delivered { fact, from, copies });
-            let step = ScheduledStep::of(NodeId(choice.node), deliver).with_input(input).with_faults(faults);
-            Names { program, images }.step(step)
+            ScheduledStep::of(NodeId(choice.node), deliver).with_input(input).with_faults(faults)
         };
-        Some(path.iter().zip(renamings).map(step).collect())
+        path.iter().map(step).collect()
     }
 }
 

@@ -1,10 +1,7 @@
 //! Where a search runs: in this process, or on several machines.
 
-use crate::instance::Options;
-use dedalus::program::Program;
-use engine::eval::ground::Ground;
-use engine::system::asynchronous::{Asynchronous, Counting};
-use engine::tables::{End, TableSearch};
+use engine::system::asynchronous::Asynchronous;
+use engine::tables::{End, Search};
 use search::checkpoint::Checkpoints;
 use search::explore::{Exploration, Saving, Stopped, Supervisor, explore_until};
 use search::system::Stop;
@@ -12,39 +9,19 @@ use semantics::budget::{Bound, Budget};
 use std::fmt::Debug;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-/// What a system was created from, and what its search is for.
-#[derive(Debug, Clone, Copy)]
-pub struct Task<'a> {
-    /// The searched program.
-    pub program: &'a Program,
-    /// Its ground rules, if it could be grounded.
-    pub ground: Option<&'a Ground>,
-    /// How copies of messages are counted.
-    pub counting: &'a Counting,
-    /// The reductions of this search, and what is computed from its graph.
-    pub options: Options,
-}
-
 /// Runs searches.
 pub trait Searcher {
-    /// Explores `system`, which was created from `task`.
+    /// Runs the reference search. A checkpoint recognizes it by its identity.
     fn explore(
         &mut self,
         system: &mut Asynchronous<'_>,
-        task: Task<'_>,
+        identity: &dyn Debug,
         budget: &Budget,
         supervisor: &mut Supervisor<'_>,
     ) -> Exploration;
 
     /// Runs a search on tables of local steps. A checkpoint recognizes it by its identity.
-    fn search_tables(
-        &mut self,
-        search: &mut TableSearch<'_>,
-        _identity: &dyn Debug,
-        supervisor: &mut Supervisor<'_>,
-    ) -> End {
-        search.run(None, supervisor)
-    }
+    fn search(&mut self, search: &mut dyn Search, identity: &dyn Debug, supervisor: &mut Supervisor<'_>) -> End;
 
     /// Records that the latest search could go on with greater limits, although the answer may not say so.
     fn note_limit(&mut self) {}
@@ -72,11 +49,11 @@ impl Searcher for Alone {
     fn explore(
         &mut self,
         system: &mut Asynchronous<'_>,
-        task: Task<'_>,
+        identity: &dyn Debug,
         budget: &Budget,
         supervisor: &mut Supervisor<'_>,
     ) -> Exploration {
-        let found = explore_until(system, budget, self.saving(&task), supervisor);
+        let found = explore_until(system, budget, self.saving(identity), supervisor);
         if let Some(Stopped::At { stop: Stop::Bound(Bound::Time | Bound::Memory | Bound::Interrupt), .. }) =
             found.stopped
         {
@@ -85,13 +62,8 @@ impl Searcher for Alone {
         found
     }
 
-    fn search_tables(
-        &mut self,
-        search: &mut TableSearch<'_>,
-        identity: &dyn Debug,
-        supervisor: &mut Supervisor<'_>,
-    ) -> End {
-        let end = search.run(self.saving(identity), supervisor);
+    fn search(&mut self, search: &mut dyn Search, identity: &dyn Debug, supervisor: &mut Supervisor<'_>) -> End {
+        let end = engine::tables::run(search, self.saving(identity), supervisor);
         if let End::Bound(Bound::Time | Bound::Memory | Bound::Interrupt) = end {
             self.note_limit();
         }

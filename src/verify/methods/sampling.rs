@@ -45,7 +45,9 @@ fn allowance(request: &Request<'_>) -> usize {
     match request.turn {
         Turn::First => 0,
         // Runs cannot end a search for all models, so they matter only after a limit. A few beside it serve an interrupt.
-        Turn::Beside(transitions) if request.plan.search.every_model => usize::from(transitions >= LARGE) * LARGE / 16,
+        Turn::Beside(transitions) if request.plan.search.every_model() => {
+            usize::from(transitions >= LARGE) * LARGE / 16
+        }
         Turn::Beside(_) => share,
         Turn::Last(_) => share + LAST_WORK,
     }

@@ -9,8 +9,10 @@
 //! The search compares outputs and choices together, and finds their ultimate models. The answer follows from the list of
 //! all models, so it is open unless this list is complete. Results about properties carry over as they are.
 
-use super::{Simplification, Solver, Subject};
-use crate::instance::{Options, run_ending_with};
+use super::{Simplification, Solver};
+use crate::instance::figures::SearchStatistics;
+use crate::instance::target::Target;
+use crate::instance::{Detail, Options, fair, run_ending_with};
 use crate::knowledge::{Divergence, Ending, Knowledge, Model, Status, StopReason};
 use dedalus::program::{FaultLimits, Feature, LocatedFact, Program};
 use semantics::budget::Bound;
@@ -61,16 +63,24 @@ fn differences<'m>(program: &Program, models: impl Iterator<Item = &'m Model>) -
     (contested.into_iter().collect(), pair)
 }
 
-fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
-    let program = subject.program;
+fn solve(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
     if program.choices.is_empty() && !program.compares_inputs() {
         return None;
     }
-    let max_models = solver.options.max_models.max(MAX_MODELS);
-    let options = Options { max_models, every_model: true, ..solver.options };
-    let solver = &mut Solver { options, ..solver.reborrow() };
     let searched = compared(program);
+    let mut earlier = SearchStatistics::default();
+    if let Some(mut known) = compare_on_tables(program, &searched, solver) {
+        if known.bound() != Some(Bound::Copies) {
+            retain_outputs(program, &mut known);
+            return Some(known);
+        }
+        earlier.searches = known.figures.searches;
+    }
+    let max_models = solver.options.max_models.max(MAX_MODELS);
+    let options = Options { max_models, detail: Detail::Models, ..solver.options };
+    let solver = &mut Solver { options, ..solver.reborrow() };
     let mut known = solver.solve(&searched);
+    known.figures.add(&earlier);
     if matches!(known.cut, Some(StopReason::Dismissed | StopReason::RuntimeError { .. })) {
         return Some(known.without_outcome());
     }
@@ -96,10 +106,23 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
         known.undecided.extend(others);
         known.undecided.sort();
     }
+    retain_outputs(program, &mut known);
+    Some(known)
+}
+
+/// Lets the search on tables compare the outcomes, which does not need all of them to be real. An outcome with faults can be excused
+/// only by a real one without, so with both faults and choices this returns `None`.
+fn compare_on_tables(program: &Program, searched: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
+    if program.faults.allow_any() && !program.choices.is_empty() {
+        return None;
+    }
+    fair::search(&Target::new(searched), Some(&program.choices), solver)
+}
+
+fn retain_outputs(program: &Program, known: &mut Knowledge) {
     for facts in known.certain.iter_mut().chain([&mut known.undecided]) {
         facts.retain(|fact| program.outputs.contains(&fact.fact.relation));
     }
-    Some(known)
 }
 
 /// The status of the outcome, or why it is open.

@@ -3,9 +3,9 @@
 //! The searches test a snapshot after each step, so they need not know about counterexamples without steps. If there is one,
 //! the other goals stay open, and the caller asks again if it still wants them decided.
 
-use super::{Simplification, Solver, Subject};
+use super::{Simplification, Solver};
 use crate::knowledge::{Knowledge, Status, StopReason};
-use dedalus::program::PropertyKind;
+use dedalus::program::{Program, PropertyKind};
 use dedalus::schedule::Schedule;
 use semantics::simulate::Simulation;
 use semantics::snapshot::contradicts;
@@ -13,8 +13,7 @@ use semantics::snapshot::contradicts;
 /// The simplification. It asks the reference evaluator, which knows every feature.
 pub const SIMPLIFICATION: Simplification = Simplification { name: "initial state", supports: |_| true, solve };
 
-fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
-    let program = subject.program;
+fn solve(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
     program.properties.iter().find(|property| program.relation(property.relation).observer)?;
     let mut known = Knowledge::open(program);
     known.figures.states = 1;

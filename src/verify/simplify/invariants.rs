@@ -7,44 +7,37 @@
 //! evaluates the observer rules on all snapshots. If it is complete, no such rule fails in a run. So the second search needs
 //! only the snapshots that recur.
 
-use super::bounded::add_never;
 use super::relevant::needed_for;
-use super::tables::UNREDUCED;
-use super::{Simplification, Solver, Subject};
+use super::{Simplification, Solver};
 use crate::knowledge::{Knowledge, StopReason};
 use crate::problem::Goals;
-use dedalus::program::{Feature, Program};
+use dedalus::program::{Feature, Program, Property, PropertyKind, Relation};
+use engine::fair::monotonicity::needs_every_snapshot;
 
 /// The simplification.
 pub const SIMPLIFICATION: Simplification = Simplification { name: "invariants first", supports, solve };
 
-/// Returns whether the argument above covers programs with a feature, and whether the first search is small.
+/// Returns whether the argument above covers programs with a feature.
 fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
-        Serial | Drift | Omissions | Crashes | Restarts | Duplications => true,
+        Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
         Timers | Timely | Inputs | Must | History | SeenCrashes | Reachable => true,
-        // The search on tables gives up if a channel grows, and only that for fair runs tries the unordered network.
-        Fifo => false,
     }
 }
 
 /// Returns whether the search for fair runs then has to test only the snapshots that recur.
 fn helps(program: &Program) -> bool {
     let can_fail = program.observers.iter().any(|rule| rule.can_err);
-    if !program.has(Feature::Finally) {
-        return program.has(Feature::Outcome) && program.has(Feature::GlobalNever);
-    }
     // `finally` does not see crashed nodes, so its snapshots are not those of the first search.
-    let needs_snapshots = program.has(Feature::History) || can_fail && program.faults.crashes > 0;
-    !needs_snapshots && (can_fail || program.has(Feature::GlobalNever))
+    let fails_unseen = can_fail && program.has(Feature::Finally) && program.faults.crashes > 0;
+    (program.has(Feature::Outcome) || program.has(Feature::Finally)) && needs_every_snapshot(program) && !fails_unseen
 }
 
-fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
-    let (program, options) = (subject.program, solver.options);
-    let has_tables = options.reductions.tables && UNREDUCED.iter().any(|&feature| program.has(feature));
-    if !has_tables || !helps(program) {
+fn solve(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
+    let options = solver.options;
+    if !options.reductions.tables || !helps(program) {
         return None;
     }
     let (eventual, nevers) = (0..program.properties.len()).partition(|&at| program.properties[at].kind.is_eventual());
@@ -52,7 +45,11 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     let mut first = finite.program(program).into_owned();
     first.environment.timely = false;
     if !first.has(Feature::GlobalNever) {
-        add_never(&mut first, "observed", true, program.properties.first()?.span);
+        // A relation without rules makes the search evaluate the observers.
+        let span = program.properties.first()?.span;
+        let relation =
+            first.add_relation(Relation { observer: true, ..Relation::derived("observed".to_string(), 0, span) });
+        first.properties.push(Property { kind: PropertyKind::Never, relation, span, promise: None });
     }
     let found = solver.solve(&first);
     let is_complete = found.cut.is_none() && !found.has_open_property();
@@ -62,7 +59,9 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     }
     let mut second = fair.program(program).into_owned();
     second.observers.iter_mut().for_each(|rule| rule.can_err &= !is_complete);
-    second.observers = needed_for(&second, second.properties.iter().map(|property| property.relation)).observers;
+    // A loop must not add to the history, so its rules stay even if no goal reads it.
+    let read = second.properties.iter().map(|property| property.relation);
+    second.observers = needed_for(&second, read.chain(program.environment.history.iter().copied())).observers;
     let found = solver.after(known.figures, |solver| solver.solve(&second));
     known.merge(fair.widen(program, found));
     Some(known)

@@ -4,7 +4,7 @@
 //! each lost message stay in flight, and let each crashed node wait after its last step. This is a run without these
 //! faults, all nodes have taken the same steps, and so the last step violates the property too. All results carry over.
 
-use super::{Simplification, Solver, Subject};
+use super::{Simplification, Solver};
 use crate::knowledge::Knowledge;
 use dedalus::program::{FaultLimits, Feature, Program};
 
@@ -28,8 +28,7 @@ fn supports(feature: Feature) -> bool {
     }
 }
 
-fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
-    let program = subject.program;
+fn solve(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
     (program.faults.omissions + program.faults.crashes > 0).then(|| {
         let faults = FaultLimits { omissions: 0, crashes: 0, ..program.faults.clone() };
         solver.solve(&Program { faults, ..program.clone() })

@@ -15,7 +15,7 @@
 //! the other messages.
 
 use super::relevant::needed_for;
-use super::{OF_RUNS, Simplification, Solver, Subject};
+use super::{OF_RUNS, Simplification, Solver};
 use crate::attempts::{Attempt, Pace, with_attempts};
 use crate::instance::figures::SearchStatistics;
 use crate::knowledge::{Knowledge, Status, StopReason};
@@ -27,10 +27,7 @@ use semantics::budget::Bound;
 pub const SIMPLIFICATION: Simplification = Simplification { name: "relaxation", supports, solve };
 
 /// Many programs need their restrictions, and a transition with a batch costs more than others. So the share is small.
-const PACE: Pace = Pace { first: 1 << 14, growth: 4, allowance: |work| work / 32 };
-
-/// An attempt analyzes the ground rules. It waits until the search has taken this many transitions for each of them.
-const TRANSITIONS_PER_RULE: usize = 32;
+const PACE: Pace = Pace { first: 1 << 14, growth: 4, allowance: |work| work / 4 };
 
 /// Returns whether the argument above covers programs with a feature.
 fn supports(feature: Feature) -> bool {
@@ -74,8 +71,8 @@ fn relaxed(program: &Program) -> Vec<Program> {
 }
 
 /// Searches with the restrictions, and makes attempts without them.
-fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
-    let (program, reductions) = (subject.program, solver.options.reductions);
+fn solve(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
+    let reductions = solver.options.reductions;
     let is_about_fair_runs = program.has(Feature::Outcome) || program.has(Feature::Finally);
     if !is_about_fair_runs || reductions == Reductions::NONE {
         return None;
@@ -84,21 +81,16 @@ fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
     if relaxed.is_empty() {
         return None;
     }
-    let ground = subject.ground(solver.budget);
-    let rules: usize = ground.iter().flat_map(|ground| program.node_ids().map(|node| ground.rules(node).len())).sum();
-    let pace = Pace { first: PACE.first.max(TRANSITIONS_PER_RULE * rules), ..PACE };
-    Some(solve_beside(subject, &relaxed, pace, solver))
+    Some(solve_beside(program, &relaxed, solver))
 }
 
-fn solve_beside(subject: &Subject<'_>, relaxed: &[Program], pace: Pace, solver: &mut Solver<'_>) -> Knowledge {
+fn solve_beside(program: &Program, relaxed: &[Program], solver: &mut Solver<'_>) -> Knowledge {
     let Some((first, others)) = relaxed.split_first() else {
-        return solver.solve_subject(subject.with_network(subject.program));
+        return solver.solve(program);
     };
-    let attempt = |solver: &mut Solver<'_>, _| {
-        let has_same_rules = first.rules.len() == subject.program.rules.len();
-        let relaxed = if has_same_rules { subject.with_network(first) } else { Subject::new(first) };
-        let found = solver.solve_subject(relaxed);
-        let has_models = found.models_complete || !solver.options.every_model;
+    let attempt = |solver: &mut Solver<'_>| {
+        let found = solver.solve(first);
+        let has_models = found.models_complete || !solver.options.every_model();
         if found.outcome.holds() && has_models && found.properties.iter().all(Status::holds) {
             return Attempt::Answers(Box::new(found));
         }
@@ -106,7 +98,7 @@ fn solve_beside(subject: &Subject<'_>, relaxed: &[Program], pace: Pace, solver: 
         let is_cut = matches!(found.cut, Some(StopReason::Dismissed | StopReason::Bound(Bound::Transitions)));
         if is_cut && !is_refuted { Attempt::Unfinished } else { Attempt::Useless }
     };
-    with_attempts(solver, pace, attempt, |solver| solve_beside(subject, others, pace, solver))
+    with_attempts(solver, PACE, attempt, |solver| solve_beside(program, others, solver))
 }
 
 /// Returns what holds with fewer restrictions or rules, if there are any to leave out. No counterexample carries over.

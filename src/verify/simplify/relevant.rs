@@ -14,7 +14,7 @@
 //!
 //! Rules that can fail remain, because a program with an error has no answer.
 
-use super::{Simplification, Solver, Subject};
+use super::{Simplification, Solver};
 use crate::knowledge::Knowledge;
 use analysis::faultless::is_faultless;
 use dedalus::program::{Feature, Program, RelationId, Rule};
@@ -37,8 +37,8 @@ fn supports(feature: Feature) -> bool {
     }
 }
 
-fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
-    Some(solver.solve(&relevant(subject.program)?))
+fn solve(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
+    Some(solver.solve(&relevant(program)?))
 }
 
 /// Returns the part of `program` on which its `never` properties depend. Returns `None` if it has no such property, or

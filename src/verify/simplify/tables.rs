@@ -1,15 +1,13 @@
 //! Decides a problem that has only `never` properties by the search on tables of local steps ([`engine::tables`]).
 //!
-//! The general search remains for two kinds of program:
-//!
-//! - If a program is grounded and has none of [`UNREDUCED`], the reductions on ground rules can leave out far more. The
-//!   search on tables is then attempted beside it.
-//! - Only the general search can count messages that pile up on an ordered channel, or reduce very many batches.
+//! That search has no partial-order reduction, and tries all batches. So if messages can be staged, the search for fair runs
+//! ([`engine::fair`]) goes first, and this one is attempted beside it. That search also takes over if messages pile up on an ordered
+//! channel.
 //!
 //! The order of channels only removes runs. So a property that holds without it holds with it, and a search without it is
 //! attempted beside the other.
 
-use super::{Simplification, Solver, Subject, relaxation};
+use super::{Simplification, Solver, relaxation};
 use crate::attempts::{Attempt, Pace, with_attempts};
 use crate::instance::figures::SearchStatistics;
 use crate::instance::target::Target;
@@ -18,45 +16,38 @@ use crate::knowledge::{Knowledge, Status, StopReason};
 use dedalus::program::{Feature, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use engine::reduce::Reductions;
-use engine::tables::{End, TableSearch, supports};
+use engine::tables::{End, Search as _, TableSearch, supports};
 use search::system::Stop;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::ImpossibleStep;
 use semantics::simulate::{Impossible, Simulation};
-use semantics::violation::{failing_step, violating_part};
+use semantics::violation::violating_part;
 
 /// The simplification.
 pub const SIMPLIFICATION: Simplification = Simplification { name: "tables", supports, solve };
 
-/// The features with which reductions on ground rules leave out little.
-pub(super) const UNREDUCED: [Feature; 8] = {
-    use Feature::*;
-    [Serial, Fifo, Drift, Restarts, Duplications, Inputs, Must, History]
-};
-
 /// An ordered channel covers no other one. So the search without the order is often smaller.
 const UNORDERED: Pace = Pace { first: 1 << 14, growth: 4, allowance: |work| work / 2 };
 
-/// A transition between ground states costs a fraction of one on tables, so the share is small.
-const GROUNDED: Pace = Pace { first: 1 << 16, growth: 4, allowance: |work| work / 32 };
+/// Covering and symmetry can leave out more here, because no message has to arrive.
+const BESIDE_FAIR: Pace = Pace { first: 1 << 14, growth: 4, allowance: |work| work / 4 };
 
-fn solve(subject: &Subject<'_>, solver: &mut Solver<'_>) -> Option<Knowledge> {
-    let (program, options) = (subject.program, solver.options);
+fn solve(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
+    let options = solver.options;
     let is_wanted = options.reductions.tables && !program.properties.is_empty();
     if !is_wanted || program.nodes.is_empty() {
         return None;
     }
-    let is_reduced = options.reductions.persistent && !UNREDUCED.iter().any(|&feature| program.has(feature));
-    let general = |solver: &mut Solver<'_>| solver.solve_subject(subject.with_network(program));
-    if is_reduced && subject.ground(solver.budget).is_some() {
-        return Some(with_attempts(solver, GROUNDED, |solver, _| attempt(program, true, solver), general));
+    let general = |solver: &mut Solver<'_>| solver.solve(program);
+    if engine::fair::reduces_batches(program, options.reductions) {
+        return Some(with_attempts(solver, BESIDE_FAIR, |solver| attempt(program, true, solver), general));
     }
     if !program.has(Feature::Fifo) {
         return search(program, solver);
     }
     let unordered = relaxation::unordered(program);
     let ordered = |solver: &mut Solver<'_>| search(program, solver).unwrap_or_else(|| general(solver));
-    Some(with_attempts(solver, UNORDERED, |solver, _| attempt(&unordered, false, solver), ordered))
+    Some(with_attempts(solver, UNORDERED, |solver| attempt(&unordered, false, solver), ordered))
 }
 
 /// Tries to show that all properties hold, or with `may_refute`, that one is violated.
@@ -73,12 +64,12 @@ fn attempt(program: &Program, may_refute: bool, solver: &mut Solver<'_>) -> Atte
     }
 }
 
-/// Returns `None` if the program needs the general search.
+/// Returns `None` if the program needs another search.
 fn search(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
     let options = solver.options;
     let mut search = TableSearch::new(program, &solver.budget.search_share(), options.reductions);
-    let end = solver.searcher.search_tables(&mut search, &(program, options), solver.supervisor);
-    // Silent paths reach such limits of a step early. The general search may find a violation before them.
+    let end = solver.searcher.search(&mut search, &(program, options), solver.supervisor);
+    // Silent paths reach such limits of a step early. Another search may find a violation before them.
     if matches!(end, End::Bound(Bound::Copies | Bound::Facts | Bound::Integer | Bound::Value)) {
         return None;
     }
@@ -92,14 +83,15 @@ fn search(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
     known.variety = (known.is_too_large() && !known.has_violation()).then(|| search.variety().map(Box::new)).flatten();
     drop(search);
     if known.has_violation() {
-        shorten_violations(&Target::new(program, None), solver.budget, options, &mut known);
+        shorten_violations(&Target::new(program), solver.budget, options, &mut known);
     }
     Some(known)
 }
 
 /// Returns what a search has found, or `None` if one of its runs is no run of the program.
 fn judge(program: &Program, search: &mut TableSearch<'_>, end: End, budget: &Budget) -> Option<Knowledge> {
-    let mut known = Knowledge { figures: figures(search), ..Knowledge::open(program) };
+    let figures = SearchStatistics::of_tables(search.progress(), search.moves(), search.searches, search.savings());
+    let mut known = Knowledge { figures, ..Knowledge::open(program) };
     known.cut = match end {
         End::Complete | End::Failure => None,
         End::Dismissed => Some(StopReason::Dismissed),
@@ -121,12 +113,7 @@ fn judge(program: &Program, search: &mut TableSearch<'_>, end: End, budget: &Bud
                 }
                 Ok(part) => known.properties[index] = Status::Fails(part?),
             },
-            (Ok(Some(mut schedule)), None) => {
-                let step = failing_step(program, &schedule).filter(|step| step.why.bound().is_none())?;
-                let (Impossible::Eval(error) | Impossible::Observe(error)) = step.why else { return None };
-                schedule.stem.truncate(step.index + 1);
-                known.cut = Some(StopReason::RuntimeError { error: error.into(), schedule });
-            }
+            (Ok(Some(run)), None) => known.cut = Some(StopReason::of_failing(program, run)?),
         }
     }
     Some(known)
@@ -157,18 +144,4 @@ fn with_dead_messages(program: &Program, run: Schedule, budget: &Budget) -> Resu
 fn bound_of(stop: Stop) -> Bound {
     let Stop::Bound(bound) = stop else { panic!("internal error: a step of the tables fails when it is taken again") };
     bound
-}
-
-fn figures(search: &TableSearch<'_>) -> SearchStatistics {
-    let (progress, transitions) = (search.progress(), search.moves());
-    SearchStatistics {
-        states: progress.states,
-        frontier: progress.states - progress.expanded,
-        transitions,
-        duplicates: (transitions + 1).saturating_sub(progress.states),
-        local_steps: progress.transitions as u64,
-        searches: search.searches,
-        tables: Some(search.savings()),
-        ..SearchStatistics::default()
-    }
 }

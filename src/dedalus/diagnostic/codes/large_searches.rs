@@ -37,16 +37,11 @@ table! {
          wrong: process 1 is killed during the search\n\
          right: all processes run until process 0 has answered";
     NOT_DISTRIBUTED = "W0621", "a search that processes cannot share",
-        "To search for fair runs, processes must agree on all possible facts. That fails if the program has lattices,\n\
-         declared functions, rules that can fail, or too many values. The answer is the same as in one process.\n\n\
-         wrong: watershed check --processes 2 lattices.ded\n\
-         right: watershed check lattices.ded";
-    FINGERPRINTS = "N0622", "a search that compared fingerprints",
-        "Normally, no action is needed. Workers compare states by 128-bit hashes with a random key. With a\n\
-         probability below 1e-19, two states have the same hash, and a bug could be missed. Runs that are shown\n\
-         have been replayed. Only if you need a proof without any probability, search in one process:\n\n\
-         wrong: watershed check --workers 4 program.ded\n\
-         right: watershed check --threads 4 program.ded";
+        "Only the searches on tables store their states in other processes. The reference search runs in process 0 alone.\n\
+         It answers with `--no-reduction`, for fair runs with `drift`, and if copies of resent messages have to be counted.\n\
+         The answer is the same as in one process.\n\n\
+         wrong: watershed check --processes 2 --no-reduction program.ded\n\
+         right: watershed check --processes 2 program.ded";
     CHECKPOINT_NOT_WRITTEN = "W0630", "a checkpoint that cannot be written",
         "The search continues and its answer is the same, but it is not saved. The directory after `--checkpoint`\n\
          does not exist, watershed has no permission to write there, or the disk is full.\n\n\

@@ -4,26 +4,25 @@ use super::{Asynchronous, Stop};
 use crate::eval::store::FactId;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Rule, Term, Value};
 use search::sorting::InsertAll;
-use search::words::SharedSlices;
-use semantics::budget::Budget;
+use search::words::Slices;
 use semantics::eval::naive::Naive;
 use semantics::snapshot::Snapshot;
 use std::collections::BTreeSet;
 
-/// All histories that the search has met. Clones share their numbers.
+/// All histories that the search has met.
 #[derive(Debug, Clone)]
 pub struct Histories {
     /// Each fact is its relation, its number of values, and these values. Number 0 is the empty history.
-    pub table: SharedSlices,
+    pub table: Slices,
 }
 
 impl Histories {
     /// Creates the table for a program, if it has history.
-    pub fn new(program: &Program, budget: &Budget) -> Option<Histories> {
-        (!program.environment.history.is_empty()).then(|| Histories { table: SharedSlices::new(&[], &budget.threads) })
+    pub fn new(program: &Program) -> Option<Histories> {
+        (!program.environment.history.is_empty()).then(|| Histories { table: Slices::starting_with(&[]) })
     }
 
-    pub fn number(&self, facts: &BTreeSet<Fact>) -> u32 {
+    pub fn number(&mut self, facts: &BTreeSet<Fact>) -> u32 {
         let mut words = Vec::new();
         for Fact { relation, values } in facts {
             words.push(u64::from(relation.0) << 32 | values.len() as u64);
@@ -62,7 +61,7 @@ impl Asynchronous<'_> {
 
     /// Returns the history after a step.
     #[cold]
-    fn record_anew(&mut self, node: u32, shown: u32, next: &[u32]) -> Result<u32, Stop> {
+    pub(crate) fn record_anew(&mut self, node: u32, shown: u32, next: &[u32]) -> Result<u32, Stop> {
         let (program, mut history) = (self.program, next[3 * self.program.nodes.len()]);
         let ids = self.steps.snapshot(shown).to_vec();
         if let Some(histories) = self.histories.as_ref().filter(|_| self.may_record(node, shown)) {
@@ -70,7 +69,8 @@ impl Asynchronous<'_> {
             let latest = program.node_ids().map(|other| (other.0 == node).then_some(&facts)).collect();
             let snapshot = Snapshot { latest, crashed: self.crashed(next), history: &histories.facts(history) };
             let evaluator = &mut Naive::within(program, self.budget.clone());
-            history = histories.number(&snapshot.history_after(evaluator, NodeId(node))?);
+            let after = snapshot.history_after(evaluator, NodeId(node))?;
+            history = self.histories.as_mut().map_or(history, |histories| histories.number(&after));
             self.observing += program.observers.len() + ids.len() + snapshot.history.len();
         }
         Ok(history)
@@ -78,7 +78,7 @@ impl Asynchronous<'_> {
 
     /// Whether a step of `node` with the facts `shown` adds to some history. If not, no history rule can notice when it is
     /// taken: each of them is about another node, or needs a relation of which the step has no fact.
-    pub(super) fn may_record(&self, node: u32, shown: u32) -> bool {
+    pub(crate) fn may_record(&self, node: u32, shown: u32) -> bool {
         let program = self.program;
         let has = |relation| {
             self.steps.snapshot(shown).iter().any(|&fact| self.steps.fact(FactId(fact)).relation == relation)

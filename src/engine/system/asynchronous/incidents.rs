@@ -172,7 +172,7 @@ impl Asynchronous<'_> {
 
     /// Returns the inputs for which [`search::system::Outcomes::inputs`] has returned a number.
     pub fn inputs_of(&mut self, number: u32) -> Vec<LocatedFact> {
-        let words = self.ledger().entries().get(number).to_vec();
+        let words = self.ledger().entries.get(number).to_vec();
         let input =
             |&[node, fact]: &[u32; 2]| LocatedFact { node: NodeId(node), fact: self.steps.fact(FactId(fact)).clone() };
         words.as_chunks().0.iter().map(input).collect()

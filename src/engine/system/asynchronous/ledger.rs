@@ -8,10 +8,10 @@
 use crate::network::MAX_DELIVERIES;
 use crate::system::cache::Cache;
 use dedalus::program::{FaultLimits, NodeId, Program};
+use search::sorting::SharedSort;
 use search::system::Stop;
-use search::words::{SharedSlices, Slices};
+use search::words::Slices;
 use semantics::budget::Bound;
-use semantics::threads::Threads;
 
 /// A message as its addressee and its fact.
 pub type Addressed = [u32; 2];
@@ -57,13 +57,13 @@ impl Incidents {
     }
 }
 
-/// The entries, and the incidents that steps can have. Clones share the numbers of entries.
+/// The entries, and the incidents that steps can have.
 #[derive(Debug, Clone)]
 pub struct Ledger {
     /// Each entry has the numbers of omissions, duplications, restarts and crashes that are left. Then follow, for each
     /// node, 1 if it has crashed, and its lead. Then, for each `may` rule, how often it can still be applied. The rest are
     /// the inputs so far, as nodes and facts, if runs are compared by them.
-    entries: SharedSlices,
+    pub entries: Slices,
     /// Number 0 stands for no incident.
     incidents: Slices,
     /// The results of [`Self::after`].
@@ -83,7 +83,7 @@ const UNLIMITED: u32 = u32::MAX;
 
 impl Ledger {
     /// Creates the ledger of a program, if it needs one.
-    pub fn new(program: &Program, threads: &Threads) -> Option<Ledger> {
+    pub fn new(program: &Program) -> Option<Ledger> {
         let (limits, inputs) = (&program.faults, &program.environment.inputs);
         let drift = program.delivery.drift.filter(|_| program.nodes.len() > 1);
         if !limits.allow_any() && drift.is_none() && inputs.is_empty() {
@@ -96,7 +96,7 @@ impl Ledger {
         let mut incidents = Slices::default();
         incidents.intern(&Incidents::default().words());
         Some(Ledger {
-            entries: SharedSlices::new(&entry, threads),
+            entries: Slices::starting_with(&entry),
             incidents,
             later: Cache::default(),
             drift,
@@ -230,18 +230,26 @@ impl Ledger {
         words[..FAULTS].iter().chain(&words[self.inputs[0]..self.inputs[1]]).copied()
     }
 
-    /// Returns the entry in which each node has its image in `nodes` as its name. Inputs must not be recorded.
-    pub fn renamed(&self, entry: u32, nodes: &[u32]) -> u32 {
+    /// Returns the entry in which each node has its image in `nodes` as its name. `image` renames the facts of inputs.
+    pub fn renamed(&mut self, entry: u32, nodes: &[u32], image: &mut dyn FnMut(u32) -> u32) -> u32 {
         let (old, mut words) = (self.entries.get(entry), self.entries.get(entry).to_vec());
         for (from, &to) in nodes.iter().enumerate() {
             words[FAULTS + 2 * to as usize..][..2].copy_from_slice(&old[FAULTS + 2 * from..][..2]);
         }
+        let inputs = words[self.inputs[1]..].as_chunks_mut::<2>().0;
+        inputs.iter_mut().for_each(|input| *input = [nodes[input[0] as usize], image(input[1])]);
+        inputs.shared_sort_by_key(|input| input[0]);
         self.entries.intern(&words)
     }
 
-    /// The table of entries.
-    pub fn entries(&self) -> &SharedSlices {
-        &self.entries
+    /// The numbers of omissions, duplications, restarts and crashes that are left.
+    pub fn faults_left(&self, entry: u32) -> [u32; FAULTS] {
+        self.entries.get(entry).as_chunks().0[0]
+    }
+
+    /// The inputs so far as alternating nodes and facts. Empty if they are not recorded.
+    pub fn inputs_taken(&self, entry: u32) -> &[u32] {
+        &self.entries.get(entry)[self.inputs[1]..]
     }
 }
 

@@ -16,10 +16,6 @@ impl Outcomes for Asynchronous<'_> {
         }
     }
 
-    fn may_repeat(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
-        Ok(!self.is_renaming(state, choice)?)
-    }
-
     fn obligations(&mut self, state: &[u32]) -> Result<Vec<Message>, Stop> {
         let mut obligations = Vec::new();
         for node in 0..self.program.nodes.len() as u32 {
@@ -65,19 +61,17 @@ impl Outcomes for Asynchronous<'_> {
         let delivered = self.traffic.inbox(inbox);
         let moved = self.steps.moved(node, local(state, node), inbox, delivered)?;
         effect.delivered.clear();
-        let (traffic, reduced, steps) = (&self.traffic, &self.reduced, &self.steps);
-        let messages = &mut self.messages;
-        // Like an eager message, an obligation comes from no channel.
-        let is_eager =
-            |fact| reduced.is_eager(node, fact) || self.program.is_obligation(steps.fact(FactId(fact)).relation);
+        let Asynchronous { traffic, steps, messages, .. } = self;
+        // An obligation comes from no channel.
+        let is_obligation = |fact| self.program.is_obligation(steps.fact(FactId(fact)).relation);
         let note = |link, fact| effect.delivered.push(messages.intern((link, fact)));
-        traffic.delivered(inbox, node, is_eager, note);
+        traffic.delivered(inbox, node, is_obligation, note);
         effect.delivered.sort_unstable();
         effect.sent.clear();
-        effect.sent.extend(self.steps.sent(moved.sent).chunks_exact(2).map(|pair| {
+        effect.sent.extend(steps.sent(moved.sent).chunks_exact(2).map(|pair| {
             let (to, fact) = (pair[0], pair[1]);
             let lane = |lanes: &Lanes| lanes.of(node, steps.fact(FactId(fact)).relation, fact);
-            let link = traffic.link(to, |lanes| (!reduced.is_eager(to, fact)).then(|| lane(lanes)));
+            let link = traffic.link(to, lane);
             messages.intern((link, fact))
         }));
         effect.sent.sort_unstable();
@@ -92,14 +86,6 @@ impl Outcomes for Asynchronous<'_> {
             Some(known) => Ok(known),
             None => Ok(self.caches.outputs.put(key, self.steps.outputs(node, key[1], self.traffic.inbox(inbox))?)),
         }
-    }
-
-    fn idle_outputs(&mut self, states: &[&[u32]], node: u32) -> Result<Vec<OutputSet>, Stop> {
-        let locals = states.iter().map(|state| local(state, node));
-        if self.steps.ground().is_none() {
-            return locals.map(|local| self.steps.outputs(node, local, &[])).collect();
-        }
-        Ok(self.steps.grounded().idle_outputs(node, &locals.collect::<Vec<_>>()))
     }
 
     fn members(&mut self, node: u32, set: OutputSet, outputs: &mut Vec<Output>) {
@@ -140,7 +126,7 @@ impl Counted for Asynchronous<'_> {
     }
 
     fn at_rest(&self, state: &[u32]) -> bool {
-        self.program.node_ids().all(|node| self.traffic.is_empty(buffer(state, node.0)))
+        self.program.node_ids().all(|node| buffer(state, node.0) == crate::network::EMPTY)
     }
 
     fn saturated(&self, state: &[u32]) -> bool {

@@ -43,33 +43,33 @@ pub(crate) struct Item<'f> {
     pub amount: u32,
 }
 
-impl<'p> Asynchronous<'p> {
-    pub(crate) fn program(&self) -> &'p Program {
+/// A system whose states can be renamed word by word.
+pub(crate) trait Parts {
+    fn program(&self) -> &Program;
+
+    /// Returns what each word of a state stands for.
+    fn parts(&self) -> Vec<Part>;
+
+    /// Calls `each` with the contents of a word.
+    fn visit(&self, part: Part, word: u32, each: &mut dyn FnMut(Item<'_>));
+
+    /// Returns the word for the image of a part under a symmetry. `nodes` has the image of each node.
+    fn renamed(&mut self, part: Part, word: u32, nodes: &[u32], image: &dyn Fn(&Fact) -> Fact) -> u32;
+}
+
+impl Parts for Asynchronous<'_> {
+    fn program(&self) -> &Program {
         self.program
     }
 
-    pub(crate) fn local_steps(&self) -> &LocalSteps {
-        &self.steps
-    }
-
-    pub(crate) fn traffic(&self) -> &Traffic {
-        &self.traffic
-    }
-
-    pub(crate) fn tables_mut(&mut self) -> (&mut LocalSteps, &mut Traffic) {
-        (&mut self.steps, &mut self.traffic)
-    }
-
-    /// Returns what each word of a state stands for.
-    pub(crate) fn parts(&self) -> Vec<Part> {
+    fn parts(&self) -> Vec<Part> {
         let nodes = || 0..self.nodes() as u32;
         let own = nodes().flat_map(|node| [Part::Local(node), Part::Buffer(node)]);
         let shared = [self.histories.as_ref().map(|_| Part::History), self.ledger.as_ref().map(|_| Part::Ledger)];
         own.chain(nodes().filter(|_| self.observers).map(Part::Snapshot)).chain(shared.into_iter().flatten()).collect()
     }
 
-    /// Calls `each` with the contents of a word.
-    pub(crate) fn visit(&self, part: Part, word: u32, mut each: impl FnMut(Item<'_>)) {
+    fn visit(&self, part: Part, word: u32, each: &mut dyn FnMut(Item<'_>)) {
         let fact = |id: u32| Some(self.steps.fact(FactId(id)));
         let at = |node| Item { node: Some(node), sender: None, fact: None, amount: 0 };
         match (part, &self.histories, &self.ledger) {
@@ -96,15 +96,13 @@ impl<'p> Asynchronous<'p> {
         }
     }
 
-    /// Returns the word for the image of a part under a symmetry. `nodes` has the image of each node. For a local state,
-    /// the program must not be grounded.
-    pub(crate) fn renamed(&mut self, part: Part, word: u32, nodes: &[u32], image: &dyn Fn(&Fact) -> Fact) -> u32 {
+    fn renamed(&mut self, part: Part, word: u32, nodes: &[u32], image: &dyn Fn(&Fact) -> Fact) -> u32 {
         let steps = &mut self.steps;
         let rename = |steps: &mut LocalSteps, id: u32| {
             let fact = image(steps.fact(FactId(id)));
             steps.fact_id(&fact).0
         };
-        match (part, &self.histories, &self.ledger) {
+        match (part, &mut self.histories, &mut self.ledger) {
             (Part::Local(node), ..) => {
                 let (clock, carried) = steps.carried(node, word);
                 let carried: Vec<FactId> = carried.into_iter().map(|id| FactId(rename(steps, id.0))).collect();
@@ -118,9 +116,27 @@ impl<'p> Asynchronous<'p> {
                 steps.snapshot_of(&facts) + 1
             }
             (Part::History, Some(histories), _) => histories.number(&histories.facts(word).iter().map(image).collect()),
-            (Part::Ledger, _, Some(ledger)) => ledger.renamed(word, nodes),
+            (Part::Ledger, _, Some(ledger)) => ledger.renamed(word, nodes, &mut |id| rename(steps, id)),
             _ => word,
         }
+    }
+}
+
+impl<'p> Asynchronous<'p> {
+    pub(crate) fn program(&self) -> &'p Program {
+        self.program
+    }
+
+    pub(crate) fn local_steps(&self) -> &LocalSteps {
+        &self.steps
+    }
+
+    pub(crate) fn traffic(&self) -> &Traffic {
+        &self.traffic
+    }
+
+    pub(crate) fn tables_mut(&mut self) -> (&mut LocalSteps, &mut Traffic) {
+        (&mut self.steps, &mut self.traffic)
     }
 
     /// Whether it matters for history when a step is taken, even if the step adds nothing to it now.

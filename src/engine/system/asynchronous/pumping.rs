@@ -1,41 +1,32 @@
 //! Finds the messages of which a loop adds copies ([`crate::network`]).
 
 use super::{Asynchronous, buffer, local};
-use crate::eval::store::FactId;
 use crate::network::EMPTY;
 use dedalus::program::{LocatedFact, NodeId, RelationId};
 use search::system::{Copies, MessageKey};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// How copies of messages are counted ([`crate::network`]), and what else states leave out.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+/// How copies of messages are counted ([`crate::network`]).
+#[derive(Debug, Clone, Default)]
 pub struct Counting {
     /// The messages that were found to be pumped. They are counted up to `cap`. On ordered channels, each one comes
     /// with its sender.
     pub pumped: BTreeSet<(Option<NodeId>, LocatedFact)>,
-    /// The relations of which all messages count as pumped. This is only for the unordered network.
-    pub relations: BTreeSet<RelationId>,
     /// The greatest count of a pumped message that is not ω.
     pub cap: Copies,
-    /// Whether states with ω have no choices. Then the system has only real runs, but not all of them.
-    pub ends_at_cap: bool,
-    /// The relations that steps on cycles deliver, and `None` if such a step delivers nothing. States are renamed only after
-    /// other steps ([`super::symmetric`]). Timers always count as recurring.
-    pub recurring: BTreeSet<Option<RelationId>>,
 }
 
 impl Counting {
     /// Returns whether all copies are counted.
     pub fn is_exact(&self) -> bool {
-        self.pumped.is_empty() && self.relations.is_empty()
+        self.pumped.is_empty()
     }
 }
 
 impl Asynchronous<'_> {
     /// Whether the copies of a message are counted only up to the cap.
-    pub(super) fn is_pumped(&self, message @ (_, fact): MessageKey) -> bool {
-        self.pumped.contains(&message) || self.pumped_relations.contains(&self.steps.fact(FactId(fact)).relation)
+    pub(super) fn is_pumped(&self, message: MessageKey) -> bool {
+        self.pumped.contains(&message)
     }
 
     /// Returns the relations of the messages that were found to be pumped.

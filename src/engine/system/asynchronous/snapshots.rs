@@ -2,7 +2,6 @@
 
 use super::Asynchronous;
 use crate::eval::store::FactId;
-use crate::reduce::observed;
 use dedalus::program::{Fact, Feature, Program, PropertyKind};
 use rustc_hash::FxHashMap;
 use search::sorting::InsertAll;
@@ -40,15 +39,6 @@ impl Asynchronous<'_> {
         Ok(self.contradictions(state)?.iter().filter(is_eventual).copied().collect())
     }
 
-    /// Whether observers may find less if the step of `node` from `state` to `next` is taken before steps of other
-    /// nodes.
-    pub(super) fn is_seen_early(&self, state: &[u32], next: &[u32], node: u32) -> bool {
-        let Some(readings) = self.reduced.observed().filter(|_| self.observers) else { return false };
-        // If a snapshot is undefined, the search ends with an error in any order.
-        let shown = |state| self.steps.snapshot(self.snapshots(state)[node as usize].saturating_sub(1));
-        observed::is_seen_early(readings, shown(state), shown(next), |fact| self.steps.fact(FactId(fact)).relation)
-    }
-
     /// For each node, the number of its part of the snapshot plus 1, or 0 if that is undefined.
     pub(super) fn snapshots<'s>(&self, state: &'s [u32]) -> &'s [u32] {
         let nodes = self.program.nodes.len();
@@ -76,7 +66,7 @@ impl Asynchronous<'_> {
 
     /// Returns the properties that the snapshot of a state contradicts, as sorted indices. Results are stored for reuse.
     #[inline]
-    pub(super) fn contradictions(&mut self, state: &[u32]) -> Result<&[u32], Stop> {
+    pub(crate) fn contradictions(&mut self, state: &[u32]) -> Result<&[u32], Stop> {
         // The ledger matters only because it says which nodes have crashed.
         let unseen = usize::from(self.ledger.is_some() && self.program.faults.crashes == 0);
         let key = &state[2 * self.program.nodes.len()..state.len() - unseen];

@@ -32,6 +32,15 @@ pub struct Variety {
     pub growing: BTreeSet<(RelationId, usize)>,
 }
 
+/// What is examined of one state.
+#[derive(Debug, Default)]
+pub(crate) struct Sample {
+    /// The local state of each node that has one.
+    pub locals: Vec<Option<u32>>,
+    /// Each message in flight, as a number for its route, its fact, and a number for its copies.
+    pub in_flight: Vec<[u32; 3]>,
+}
+
 /// For each thing, its distinct contents, each with the number of samples that have it.
 type Contents<K> = BTreeMap<K, BTreeMap<Vec<[u32; 3]>, usize>>;
 
@@ -49,7 +58,23 @@ impl Asynchronous<'_> {
     /// search has found them. Only the local states and the buffers are read. Local states are left out if their idle step
     /// fails, or once a limit is reached.
     pub fn variety<'s>(&mut self, count: usize, state: &dyn Fn(usize) -> &'s [u32]) -> Variety {
-        let (program, states) = (self.program, count.min(MAX_STATES));
+        let sample = |state: &[u32]| {
+            let mut sample = Sample::default();
+            for node in 0..self.program.nodes.len() as u32 {
+                sample.locals.push(Some(local(state, node)));
+                self.traffic.messages(buffer(state, node), node, |link, fact, copies| {
+                    sample.in_flight.push([link, fact, copies])
+                });
+            }
+            sample
+        };
+        self.variety_of(&samples(count).map(state).map(sample).collect::<Vec<_>>())
+    }
+
+    /// Like [`Self::variety`], for the states that [`samples`] names.
+    pub(crate) fn variety_of(&mut self, samples: &[Sample]) -> Variety {
+        let program = self.program;
+        let states = samples.len();
         let carried: BTreeSet<RelationId> = program
             .rules
             .iter()
@@ -59,17 +84,16 @@ impl Asynchronous<'_> {
         let mut locals = vec![BTreeSet::new(); program.nodes.len()];
         let (mut relations, mut messages, mut columns) = (Contents::new(), Contents::new(), Columns::new());
         let mut facts_left = MAX_FACTS;
-        for (sample, state) in samples(count).map(state).enumerate() {
+        for (sample, state) in samples.iter().enumerate() {
             let mut in_flight: BTreeMap<RelationId, Vec<[u32; 3]>> = BTreeMap::new();
-            for node in 0..program.nodes.len() as u32 {
-                self.traffic.messages(buffer(state, node), node, |link, fact, copies| {
-                    let relation = self.note_values(FactId(fact), sample, &mut columns);
-                    in_flight.entry(relation).or_default().push([link, fact, copies]);
-                });
-                if !locals[node as usize].insert(local(state, node)) || facts_left == 0 {
+            for &message @ [_, fact, _] in &state.in_flight {
+                in_flight.entry(self.note_values(FactId(fact), sample, &mut columns)).or_default().push(message);
+            }
+            for (node, local) in (0u32..).zip(&state.locals) {
+                let Some(local) = local.filter(|&local| locals[node as usize].insert(local) && facts_left > 0) else {
                     continue;
-                }
-                let facts = self.steps.derived(node, local(state, node), &[]).unwrap_or_default();
+                };
+                let facts = self.steps.derived(node, local, &[]).unwrap_or_default();
                 facts_left = facts_left.saturating_sub(facts.len());
                 let mut held: BTreeMap<(RelationId, u32), Vec<[u32; 3]>> = BTreeMap::new();
                 for fact in facts {

@@ -1,6 +1,6 @@
-//! Evaluates local steps with semi-naive joins, for programs whose values are not known before the search.
+//! Evaluates local steps with semi-naive joins.
 
-use super::{NodeSteps, Taken, Watched, boot_facts};
+use super::{Taken, Watched, boot_facts};
 use crate::eval::seminaive::{SemiNaive, StepIds};
 use crate::eval::store::FactId;
 use dedalus::lattice::Lattice;
@@ -34,7 +34,7 @@ struct Node {
     always: Vec<FactId>,
     events: BTreeMap<u64, Vec<FactId>>,
     last_event: u64,
-    /// The facts that hold again in the first step after a restart. Clocks are as in [`super::ground`].
+    /// The facts that hold again in the first step after a restart. Before that step, the clock is `last_event + 1` ahead.
     boot: Vec<FactId>,
     states: Sets,
     /// The sets of output facts that occurred so far.
@@ -119,15 +119,17 @@ impl RelationalSteps {
         self.work += self.rules + self.outcome.derived.len() + self.outcome.sent.len();
         Ok(clock)
     }
-}
 
-impl NodeSteps for RelationalSteps {
-    fn initial(&mut self, node: u32) -> u32 {
+    pub fn output_sets(&mut self, node: u32) -> &mut Sets {
+        &mut self.nodes[node as usize].output_sets
+    }
+
+    pub(super) fn initial(&mut self, node: u32) -> u32 {
         let table = &mut self.nodes[node as usize];
         table.states.intern_marked(u32::from(table.last_event > 0), &[])
     }
 
-    fn restarted(&mut self, node: u32, local: u32) -> u32 {
+    pub(super) fn restarted(&mut self, node: u32, local: u32) -> u32 {
         let table = &mut self.nodes[node as usize];
         let (facts, durable) = (self.engine.facts(), &self.watched.durable);
         self.numbers.clear();
@@ -139,7 +141,7 @@ impl NodeSteps for RelationalSteps {
         table.states.intern_marked(clock as u32, &self.numbers)
     }
 
-    fn take(&mut self, node: u32, local: u32, delivered: &[u32], taken: &mut Taken) -> Result<(), Stop> {
+    pub(super) fn take(&mut self, node: u32, local: u32, delivered: &[u32], taken: &mut Taken) -> Result<(), Stop> {
         let clock = self.step(node, local, delivered)?;
         let table = &mut self.nodes[node as usize];
         let due = table.last_event > 0 && clock <= table.last_event;
@@ -153,6 +155,8 @@ impl NodeSteps for RelationalSteps {
         let (facts, watched) = (self.engine.facts(), &self.watched);
         let marked = |marks: &[bool], id: FactId| marks[facts.get(id).relation.0 as usize];
         taken.violates_invariant = self.outcome.derived.iter().any(|&id| marked(&watched.nevers, id));
+        taken.outputs.clear();
+        taken.outputs.extend(self.outcome.derived.iter().filter(|&&id| marked(&watched.outputs, id)).map(|id| id.0));
         taken.observed.clear();
         if !watched.observed.is_empty() {
             let seen = self.outcome.derived.iter().filter(|&&id| marked(&watched.observed, id));
@@ -161,22 +165,24 @@ impl NodeSteps for RelationalSteps {
         Ok(())
     }
 
-    fn derived(&mut self, node: u32, local: u32, delivered: &[u32], facts: &mut Vec<FactId>) -> Result<(), Stop> {
+    pub(super) fn derived(
+        &mut self,
+        node: u32,
+        local: u32,
+        delivered: &[u32],
+        facts: &mut Vec<FactId>,
+    ) -> Result<(), Stop> {
         self.step(node, local, delivered)?;
         facts.clear();
         facts.extend_from_slice(&self.outcome.derived);
         Ok(())
     }
 
-    fn work(&self) -> usize {
+    pub(super) fn work(&self) -> usize {
         self.work
     }
 
-    fn known_id(&self, fact: &Fact) -> Option<FactId> {
-        self.engine.facts().find(fact)
-    }
-
-    fn outputs(&mut self, node: u32, local: u32, delivered: &[u32]) -> Result<OutputSet, Stop> {
+    pub(super) fn outputs(&mut self, node: u32, local: u32, delivered: &[u32]) -> Result<OutputSet, Stop> {
         self.step(node, local, delivered)?;
         let shown = |id: &&FactId| self.watched.outputs[self.engine.facts().get(**id).relation.0 as usize];
         self.numbers.clear();
@@ -184,12 +190,12 @@ impl NodeSteps for RelationalSteps {
         Ok(self.nodes[node as usize].output_sets.intern(&self.numbers))
     }
 
-    fn members(&self, node: u32, set: OutputSet, facts: &mut Vec<FactId>) {
+    pub(super) fn members(&self, node: u32, set: OutputSet, facts: &mut Vec<FactId>) {
         facts.clear();
         facts.extend(self.nodes[node as usize].output_sets.members(set).into_iter().map(FactId));
     }
 
-    fn output_bounds(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
+    pub(super) fn output_bounds(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
         let table = &mut self.nodes[node as usize].output_sets;
         let mut held: FxHashMap<u32, usize> = FxHashMap::default();
         for &set in sets {
@@ -203,7 +209,7 @@ impl NodeSteps for RelationalSteps {
         OutputBounds { intersection: table.intern(&all), union: table.intern(&some) }
     }
 
-    fn common_outputs(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
+    pub(super) fn common_outputs(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
         let bounds = self.output_bounds(node, sets);
         if self.lattices.is_empty() {
             return bounds;
@@ -245,39 +251,25 @@ impl NodeSteps for RelationalSteps {
         OutputBounds { intersection: intern(&mut common), union: intern(&mut possible) }
     }
 
-    fn carries(&self, node: u32, local: u32, fact: FactId) -> bool {
-        let table = &self.nodes[node as usize];
-        let wanted = self.engine.facts().get(fact);
-        let lattice = self.lattices.get(wanted.relation.0 as usize).and_then(Option::as_ref);
-        let (Some(lattice), Some((value, key))) = (lattice, wanted.values.split_last()) else {
-            return table.dense.get(&fact).is_some_and(|dense| table.states.members(local).contains(dense));
-        };
-        table.states.members(local).into_iter().any(|dense| {
-            let carried = self.engine.facts().get(table.facts[dense as usize]);
-            let is_above = |(greater, cell): (&Value, &[Value])| cell == key && lattice.is_below(*value, *greater);
-            carried.relation == wanted.relation && carried.values.split_last().is_some_and(is_above)
-        })
-    }
-
-    fn contents(&self, node: u32, local: u32) -> (u32, Vec<FactId>) {
+    pub(super) fn contents(&self, node: u32, local: u32) -> (u32, Vec<FactId>) {
         let table = &self.nodes[node as usize];
         let facts = table.states.members(local).into_iter().map(|dense| table.facts[dense as usize]);
         (table.states.mark(local), facts.collect())
     }
 
-    fn local_with(&mut self, node: u32, clock: u32, facts: &[FactId]) -> u32 {
+    pub(super) fn local_with(&mut self, node: u32, clock: u32, facts: &[FactId]) -> u32 {
         self.nodes[node as usize].intern(clock, facts, &mut self.numbers)
     }
 
-    fn fact_id(&mut self, fact: &Fact) -> FactId {
+    pub(super) fn fact_id(&mut self, fact: &Fact) -> FactId {
         self.engine.facts_mut().intern(fact)
     }
 
-    fn fact(&self, id: FactId) -> &Fact {
+    pub(super) fn fact(&self, id: FactId) -> &Fact {
         self.engine.facts().get(id)
     }
 
-    fn save(&self, to: &mut Writer) -> io::Result<()> {
+    pub(super) fn save(&self, to: &mut Writer) -> io::Result<()> {
         let facts = self.engine.facts();
         to.put(&facts.len())?;
         for id in 0..facts.len() as u32 {
@@ -293,7 +285,7 @@ impl NodeSteps for RelationalSteps {
         Ok(())
     }
 
-    fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
+    pub(super) fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
         // The facts of the program are already there, with the same numbers.
         for _ in 0..from.get::<usize>()? {
             let (relation, count, words): (u32, usize, Vec<u64>) = from.get()?;
@@ -311,7 +303,7 @@ impl NodeSteps for RelationalSteps {
         Ok(())
     }
 
-    fn growth(&self) -> usize {
+    pub(super) fn growth(&self) -> usize {
         self.nodes.iter().map(|node| node.states.growth() + node.output_sets.growth()).sum()
     }
 }

@@ -4,8 +4,8 @@
 //! it is enough to compare a symbol with one member of a class. These exchanges generate all permutations of the class.
 //! A hash that is the same for all members of a class rules out most comparisons. Each comparison is exact.
 
+use super::exchange;
 use super::{Difference, each_symbol, renamed};
-use crate::reduce::symmetry::exchange;
 use dedalus::mutation::is_planted;
 use dedalus::program::{Program, RelationId, Value, When};
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};

@@ -1,7 +1,7 @@
 //! Compares the steps of the reference evaluator before and after each exchange.
 
+use super::exchange;
 use super::*;
-use crate::reduce::symmetry::exchange;
 use dedalus::program::{Fact, LocatedFact, NodeId, When, resolve};
 use dedalus::syntax::load::{Input, load};
 use semantics::eval::naive::Naive;

@@ -1,0 +1,266 @@
+//! The steps that a run can take infinitely often, and the configurations that its loop can pass.
+//!
+//! A known step is *cyclic* if it uses no counter, lies on a cycle of cyclic steps of its node, and receives only what cyclic
+//! steps send. We take the greatest such set, which includes the steps that any run takes infinitely often.
+//!
+//! Late in a fair run, every copy in flight is going to be received or cancelled by such a step. A configuration is *at rest* if
+//! that is possible within the cycles through its local state. A node *must move* if no silent path brings it to rest.
+
+use super::configurations::Configuration;
+use super::steps::{Action, EMPTY, List, Source, Steps};
+use super::tables::{Query, Tables};
+use crate::reduce::Mutation;
+use search::explore::components::components;
+use search::words::number;
+use semantics::budget::Bound;
+use serde::{Deserialize, Serialize};
+
+/// The answer of [`Tables::consequences`] if no cyclic step disposes of the message.
+const IMPOSSIBLE: List = List::MAX;
+
+/// What the steps that were known at some time say about loops.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Cycles {
+    /// The number of these steps, and for each node the number of its own.
+    pub analyzed: usize,
+    pub steps_of_node: Vec<usize>,
+    /// For each local state, its index in `components` if it has a cyclic step.
+    component_of: Vec<Option<u32>>,
+    /// The cyclic steps of each strongly connected component, sorted.
+    components: Vec<Vec<u32>>,
+    /// For each message, whether a cyclic step sends it.
+    recurs: Vec<bool>,
+    /// For each message, whether no run sends it twice. Empty until it is needed.
+    pub is_unique: Vec<bool>,
+    /// Whether the loops of timely runs fire timers in quiet states only, because without timers nothing goes on forever.
+    pub fires_when_quiet: bool,
+}
+
+/// Returns the number of the strongly connected component of each vertex. No edge leads to a greater number.
+pub fn component_numbers(vertices: usize, edges: &[[u32; 2]]) -> Vec<u32> {
+    let mut starts = vec![0; vertices + 2];
+    edges.iter().for_each(|&[from, _]| starts[from as usize + 2] += 1);
+    (2..starts.len()).for_each(|at| starts[at] += starts[at - 1]);
+    let mut targets = vec![0; edges.len()];
+    for &[from, to] in edges {
+        targets[starts[from as usize + 1]] = to;
+        starts[from as usize + 1] += 1;
+    }
+    let mut numbers = vec![0; vertices];
+    let mut count = 0;
+    let successors = |vertex: u32| &targets[starts[vertex as usize]..starts[vertex as usize + 1]];
+    components(
+        vertices,
+        0..number(vertices),
+        successors,
+        |_| true,
+        |members| {
+            members.iter().for_each(|&member| numbers[member as usize] = count);
+            count += 1;
+        },
+    );
+    numbers
+}
+
+fn local_components(steps: &Steps<'_>, among: &[u32]) -> Vec<u32> {
+    let edges: Vec<[u32; 2]> = among.iter().map(|&step| [steps[step].from, steps[step].effect.to]).collect();
+    component_numbers(steps.table.locals.len(), &edges)
+}
+
+/// Removes the steps that are not cyclic among `cyclic`. Returns the components of local states, and which messages recur.
+fn retain_cyclic(steps: &Steps<'_>, cyclic: &mut Vec<u32>) -> (Vec<u32>, Vec<bool>) {
+    loop {
+        let component = local_components(steps, cyclic);
+        cyclic.retain(|&step| component[steps[step].from as usize] == component[steps[step].effect.to as usize]);
+        let mut recurs = vec![false; steps.table.messages.len()];
+        cyclic.iter().flat_map(|&step| steps.posted(step)).for_each(|message| recurs[message as usize] = true);
+        let comes = |&message: &u32| {
+            recurs[message as usize] || steps.message(message).is_offer() && !steps.has_bug(Mutation::CyclicInputs)
+        };
+        let before = cyclic.len();
+        cyclic.retain(|&step| steps.list(steps[step].inbox).iter().all(comes));
+        if cyclic.len() == before {
+            return (component, recurs);
+        }
+    }
+}
+
+fn update_heights(steps: &mut Steps<'_>) {
+    let mut forward = steps.table.known.clone();
+    forward.retain(|&step| steps[step].action != Action::Restart && steps[step].from != steps[step].effect.to);
+    let component = local_components(steps, &forward);
+    let ends = |&step: &u32| [steps[step].from, steps[step].effect.to].map(|local| component[local as usize]);
+    let mut edges: Vec<[u32; 2]> = forward.iter().map(ends).filter(|[from, to]| from != to).collect();
+    edges.sort_unstable();
+    let mut heights = vec![1; component.len()];
+    for &[from, to] in edges.iter().rev() {
+        heights[to as usize] = heights[to as usize].max(heights[from as usize] + 1);
+    }
+    for (local, component) in steps.table.locals.iter_mut().zip(component).filter(|(local, _)| local.height > 0) {
+        local.height = heights[component as usize];
+    }
+}
+
+impl Cycles {
+    /// Analyzes the known steps.
+    pub fn of(steps: &mut Steps<'_>) -> Self {
+        update_heights(steps);
+        let mut cyclic = steps.table.known.clone();
+        let mut steps_of_node = vec![0; steps.program.nodes.len()];
+        cyclic.iter().for_each(|&step| steps_of_node[steps.node(step) as usize] += 1);
+        cyclic.retain(|&step| steps[step].action == Action::Evaluate && steps[step].uses == 0 && !steps.fails(step));
+        let (numbers, recurs) = retain_cyclic(steps, &mut cyclic);
+        let mut keyed: Vec<[u32; 2]> = cyclic.iter().map(|&step| [numbers[steps[step].from as usize], step]).collect();
+        keyed.sort_unstable();
+        let mut component_of = vec![None; numbers.len()];
+        let mut components = Vec::new();
+        for part in keyed.chunk_by(|one, other| one[0] == other[0]) {
+            part.iter().for_each(|&[_, step]| component_of[steps[step].from as usize] = Some(number(components.len())));
+            components.push(part.iter().map(|&[_, step]| step).collect());
+        }
+        let fires_when_quiet = steps.program.is_timely() && !may_stay_busy(steps, cyclic);
+        let analyzed = steps.table.known.len();
+        Cycles { analyzed, steps_of_node, component_of, components, recurs, is_unique: Vec::new(), fires_when_quiet }
+    }
+
+    pub fn recurs(&self, message: u32) -> bool {
+        self.recurs.get(message as usize) == Some(&true)
+    }
+
+    fn component(&self, local: u32) -> Option<u32> {
+        *self.component_of.get(local as usize)?
+    }
+
+    /// Returns the cyclic steps on the cycles through a local state, sorted.
+    pub fn steps_around(&self, local: u32) -> &[u32] {
+        self.component(local).map_or(&[], |component| &self.components[component as usize])
+    }
+}
+
+/// Returns whether a state that is not quiet may have a waiting loop (semantics §2). Such a loop consists of steps that are
+/// cyclic without timers, and one of them must receive, send or change its local state.
+fn may_stay_busy(steps: &Steps<'_>, mut cyclic: Vec<u32>) -> bool {
+    cyclic.retain(|&step| !fires_timer(steps, step));
+    retain_cyclic(steps, &mut cyclic);
+    let mut cyclic = cyclic.iter().map(|&step| &steps[step]);
+    let is_busy = cyclic.any(|step| step.inbox != EMPTY || step.effect.sent != EMPTY || step.effect.to != step.from);
+    is_busy && !steps.has_bug(Mutation::AlwaysQuiet)
+}
+
+pub fn fires_timer(steps: &Steps<'_>, step: u32) -> bool {
+    steps.list(steps[step].inbox).iter().any(|&message| steps.message(message).source == Source::Timer)
+}
+
+impl Tables<'_> {
+    /// Returns the messages that all steps of a component send which receive or cancel `message`, or [`IMPOSSIBLE`] if there
+    /// is no such step. Without a message, all steps count.
+    pub fn consequences(&mut self, component: u32, message: Option<u32>) -> List {
+        let steps = &self.steps;
+        let cyclic = self.learned.cycles.components[component as usize].iter().map(|&step| &steps[step]);
+        let mut disposing = cyclic.filter(|step| {
+            let cancels = |message| steps.cancels(step, message) && !steps.has_bug(Mutation::NeverCancelled);
+            message.is_none_or(|message| steps.contains(step.inbox, message) || cancels(message))
+        });
+        let Some(first) = disposing.next() else { return IMPOSSIBLE };
+        let mut common = steps.list(first.effect.sent).to_vec();
+        disposing.for_each(|step| common.retain(|&sent| steps.contains(step.effect.sent, sent)));
+        self.steps.intern(&common)
+    }
+
+    /// Returns the steps of `must` rules that are possible in a local state.
+    pub fn obligations(&mut self, local: u32) -> Result<Vec<u32>, Bound> {
+        if self.steps.program.environment.inputs.is_empty() || self.steps.has_crashed(local) {
+            return Ok(Vec::new());
+        }
+        let mut offers = self.offers(local, 0)?;
+        offers.retain(|&offer| self.steps.message(offer).source == Source::Obligation);
+        Ok(offers)
+    }
+
+    /// Returns messages that every loop through a configuration sends, or `None` if it is not at rest.
+    pub fn sent_at_rest(&mut self, configuration: u32) -> Result<Option<Vec<u32>>, Bound> {
+        let Configuration { local, due, .. } = self[configuration];
+        if self.steps.has_crashed(local) {
+            return Ok(Some(Vec::new()));
+        }
+        let cycles = &self.learned.cycles;
+        if local as usize >= cycles.component_of.len() {
+            // This is a guess, which the next analysis replaces.
+            let idle = self.steps.idle(local)?;
+            return Ok((due == EMPTY && self.steps[idle].effect.to == local).then(Vec::new));
+        }
+        let all_recur = self.due(configuration).iter().all(|copy| cycles.recurs(copy[0]));
+        let Some(component) = cycles.component(local).filter(|_| all_recur) else { return Ok(None) };
+        let stays = cycles.steps_around(local).iter().all(|&step| self.steps[step].from == local);
+        let mut pending = if stays { self.obligations(local)? } else { Vec::new() };
+        pending.extend(self.due(configuration).iter().map(|copy| copy[0]));
+        let mut sent = Vec::new();
+        for message in pending.into_iter().map(Some).chain([None]) {
+            match self.ask(Query::Consequences { component, message })? {
+                IMPOSSIBLE => return Ok(None),
+                messages => sent.extend(self.steps.list(messages)),
+            }
+        }
+        Ok(Some(sent))
+    }
+
+    /// Returns whether a loop through a local state can receive all these messages.
+    pub fn accepts(&mut self, local: u32, counters: u32, messages: List) -> Result<bool, Bound> {
+        let Some(component) = self.learned.cycles.component(local) else { return Ok(true) };
+        for message in self.steps.list(messages).to_vec() {
+            let is_received = self.ask(Query::Consequences { component, message: Some(message) })? != IMPOSSIBLE;
+            if !is_received && !self.is_dead(local, counters, message)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Returns whether no silent path brings a node to rest.
+    pub fn must_move(&mut self, start: u32) -> Result<bool, Bound> {
+        if self.sent_at_rest(start)?.is_some() {
+            return Ok(false);
+        }
+        for (configuration, _) in self.closure(start)?.into_iter().rev() {
+            if self.sent_at_rest(configuration)?.is_some() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Returns a configuration without the lasting messages that are gone when a loop starts.
+    pub fn at_loop_start(&mut self, configuration: u32) -> u32 {
+        let cycles = &self.learned.cycles;
+        let mut lasting = self.steps.list(self[configuration].lasting).to_vec();
+        lasting.retain(|&message| cycles.recurs(message) && !cycles.fires_when_quiet);
+        let lasting = self.steps.intern(&lasting);
+        self.number(Configuration { lasting, ..self[configuration] })
+    }
+
+    /// Returns whether nothing but a timer or an input can make a node do anything.
+    pub fn is_quiet(&mut self, configuration: u32) -> Result<bool, Bound> {
+        let Some(idle) = self.transitions(configuration)?.next() else { return Ok(true) };
+        let idle = self.transition(idle);
+        let [before, after] = [configuration, idle.to].map(|one| (self[one].local, self[one].due));
+        Ok(before == after
+            && self.steps[idle.step].effect.sent == EMPTY
+            && self.due(configuration).iter().all(|copy| self.steps.message(copy[0]).source == Source::Timer)
+            && self.obligations(before.0)?.is_empty())
+    }
+
+    /// Returns where the silent paths from `start` can begin a loop: a list of configurations, each followed by mail that such a
+    /// loop is certain to send.
+    pub fn rests(&mut self, start: u32) -> Result<List, Bound> {
+        let mut rests = Vec::new();
+        for (configuration, _) in self.closure(start)? {
+            let Some(sent) = self.sent_at_rest(configuration)? else { continue };
+            if !self.learned.cycles.fires_when_quiet || self.is_quiet(configuration)? {
+                rests.push([self.at_loop_start(configuration), self.steps.mail(&sent)]);
+            }
+        }
+        rests.sort_unstable();
+        rests.dedup();
+        Ok(self.steps.intern(rests.as_flattened()))
+    }
+}

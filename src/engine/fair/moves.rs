@@ -1,0 +1,344 @@
+//! What one node can do by itself.
+//!
+//! A transition is *silent* if it sends nothing, uses no counter and records no history. No other node notices it, and it stays
+//! possible when more messages come, so it can wait until its node does something else. Every finite run can therefore be
+//! reordered into *moves*, each a silent path and one more transition, followed by a last silent path of each node.
+//!
+//! If two moves do the same to the rest of the system, and a silent path leads from the end of the first to the end of the
+//! second, we keep only the first. A run with the second one can take the first and this path instead.
+
+use super::configurations::Configuration;
+use super::steps::{Action, EMPTY, Effect, List, RESTARTS, Source};
+use super::tables::Tables;
+use crate::reduce::Mutation;
+use dedalus::program::NodeId;
+use search::sorting::SharedSort;
+use search::words::number;
+use semantics::budget::Bound;
+use serde::{Deserialize, Serialize};
+use std::ops::Range;
+
+/// The maximum number of batches that a node can receive in one configuration.
+const MAX_BATCHES: usize = 1 << 14;
+
+/// A silent transition counts as a move if it goes beyond this depth or this number of configurations.
+const MAX_DEPTH: usize = 1 << 6;
+const MAX_CLOSURE: usize = 1 << 17;
+
+/// What a transition means for the rest of the system.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Kind {
+    Silent,
+    /// It stages a lasting message. That is silent too, but as a move it keeps the silent paths of gossip short.
+    Staging,
+    /// It sends and leaves its configuration as it is, like a retry timer, so it can repeat any number of times.
+    Free,
+    Loud,
+    /// Its step fails.
+    Failing,
+}
+
+/// A step from a configuration.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct Transition {
+    pub from: u32,
+    pub to: u32,
+    pub step: u32,
+    /// The multiset of messages that it receives.
+    pub received: List,
+    pub kind: Kind,
+}
+
+/// A configuration on a silent path, with the transition that leads to it.
+pub type Visit = (u32, Option<u32>);
+
+impl Tables<'_> {
+    pub fn transition(&self, transition: u32) -> Transition {
+        self.cache.transitions[transition as usize]
+    }
+
+    /// Returns the indices of the transitions from a configuration. The idle one is first.
+    pub fn transitions(&mut self, from: u32) -> Result<Range<u32>, Bound> {
+        if let Some(known) = &self.entry(from).transitions {
+            return Ok(known.clone());
+        }
+        self.check_work()?;
+        let start = number(self.cache.transitions.len());
+        if !self.steps.has_crashed(self[from].local) {
+            self.add_transitions(from).inspect_err(|_| self.cache.transitions.truncate(start as usize))?;
+        }
+        let range = start..number(self.cache.transitions.len());
+        self.cache.entries[from as usize].transitions = Some(range.clone());
+        Ok(range)
+    }
+
+    fn add_transitions(&mut self, from: u32) -> Result<(), Bound> {
+        let Configuration { local, counters, lasting, .. } = self[from];
+        let idle = self.steps.idle(local)?;
+        self.add_transition(from, idle, &[])?;
+        let mut copies = self.due(from).to_vec();
+        let is_extra = |copy: &[u32; 2]| self.due(from).binary_search(copy).is_err();
+        copies.extend(self.steps.list(lasting).iter().map(|&message| [message, 0]).filter(is_extra));
+        let batches =
+            if self.steps.is_serial(local) || self.is_warming_up { Vec::new() } else { self.batches(from, &copies)? };
+        copies.dedup();
+        for copy in copies.into_iter().filter(|&[_, rank]| rank == 0) {
+            let step = self.steps.receive(local, copy[0])?;
+            self.add_transition(from, step, &[copy])?;
+        }
+        for batch in batches {
+            let inbox = self.steps.set(batch.iter().map(|copy| copy[0]).collect());
+            let step = self.steps.step(local, Action::Evaluate, inbox)?;
+            self.add_transition(from, step, &batch)?;
+        }
+        for offer in self.offers(local, counters)? {
+            let step = self.steps.receive(local, offer)?;
+            self.add_transition(from, step, &[])?;
+        }
+        if counters & RESTARTS != 0 && self.steps.program.faults.allow(NodeId(self.steps.local(local).node)) {
+            let step = self.steps.step(local, Action::Restart, EMPTY)?;
+            self.add_transition(from, step, &[])?;
+        }
+        Ok(())
+    }
+
+    /// Returns the inputs that a node can take with these counters.
+    pub fn offers(&mut self, local: u32, counters: u32) -> Result<Vec<u32>, Bound> {
+        let idle = self.steps.idle(local)?;
+        let is_used_up =
+            |offer| matches!(self.steps.message(offer).source, Source::Input(uses) if uses & !counters != 0);
+        Ok(self.steps.list(self.steps[idle].offers).iter().copied().filter(|&offer| !is_used_up(offer)).collect())
+    }
+
+    /// Returns all ways to receive two or more of `copies` in one step. Staged messages take no part.
+    fn batches(&self, from: u32, copies: &[[u32; 2]]) -> Result<Vec<Vec<[u32; 2]>>, Bound> {
+        let mut copies: Vec<_> =
+            copies.iter().copied().filter(|copy| self.steps.message(copy[0]).staged.is_none()).collect();
+        if copies.len() > u64::BITS as usize {
+            return Err(Bound::Copies);
+        }
+        copies.shared_sort_by_key(|&[_, rank]| rank);
+        let channel = |copy: &[u32; 2]| self.steps.message(copy[0]).channel;
+        let mut subsets = vec![0u64];
+        for (index, copy) in copies.iter().enumerate() {
+            let is_ahead = |other: &[u32; 2]| {
+                other == copy || other[1] < copy[1] && channel(other) == channel(copy) && self.due(from).contains(other)
+            };
+            let required: u64 = (0..index).filter(|&at| is_ahead(&copies[at])).map(|at| 1 << at).sum();
+            let possible = subsets.iter().filter(|&subset| subset & required == required);
+            subsets.extend(possible.map(|subset| subset | 1 << index).collect::<Vec<u64>>());
+            if subsets.len() > MAX_BATCHES {
+                return Err(Bound::Copies);
+            }
+        }
+        let members = |subset: u64| (0..copies.len()).filter(|at| subset >> at & 1 == 1).map(|at| copies[at]).collect();
+        Ok(subsets.into_iter().filter(|subset| subset.count_ones() > 1).map(members).collect())
+    }
+
+    /// Returns the due messages after a step that receives `copies`.
+    fn due_after(&self, from: u32, step: u32, copies: &[[u32; 2]]) -> Vec<[u32; 2]> {
+        let step = &self.steps[step];
+        let mut due = self.due(from).to_vec();
+        for copy in copies {
+            if let Ok(at) = due.binary_search(copy) {
+                due.remove(at);
+            }
+        }
+        due.retain(|copy| !self.steps.cancels(step, copy[0]));
+        for timer in self.steps.list(step.effect.timers).iter().map(|&timer| [timer, 0]) {
+            if let Err(at) = due.binary_search(&timer) {
+                due.insert(at, timer);
+            }
+        }
+        due
+    }
+
+    fn add_transition(&mut self, from: u32, id: u32, copies: &[[u32; 2]]) -> Result<(), Bound> {
+        self.tick()?;
+        self.steps.learn(id);
+        let step = self.steps[id];
+        let mut base = Configuration { local: step.effect.to, ..self[from] };
+        if self.is_watched && step.action != Action::Stage {
+            base.snapshot = step.effect.snapshot;
+        }
+        let due = self.due_after(from, id, copies);
+        let takes_nothing = due == self.due(from);
+        let to = if takes_nothing && base == self[from] {
+            from
+        } else {
+            let lasting = self.steps.list(base.lasting).to_vec();
+            self.pruned(base, super::configurations::Buffer { due, lasting })?
+        };
+        let kind = match step.action {
+            _ if self.steps.fails(id) => Kind::Failing,
+            Action::Restart if to == from => return Ok(()),
+            Action::Stage if takes_nothing => Kind::Staging,
+            _ if to == from && self.can_be_free(id) => Kind::Free,
+            _ if step.effect.sent != EMPTY || step.uses != 0 => Kind::Loud,
+            _ if step.effect.recorded.is_some() && !self.steps.has_bug(Mutation::SilentHistory) => Kind::Loud,
+            _ => Kind::Silent,
+        };
+        let received = match copies {
+            [] | [_] => step.inbox,
+            _ => self.steps.intern(&copies.iter().map(|copy| copy[0]).collect::<Vec<u32>>()),
+        };
+        self.cache.transitions.push(Transition { from, to, step: id, received, kind });
+        Ok(())
+    }
+
+    /// Returns whether a step is free where it changes nothing. We take free steps although a run need not, so their early
+    /// messages must be certain to come.
+    fn can_be_free(&self, step: u32) -> bool {
+        let step = &self.steps[step];
+        let mut sent = self.steps.list(step.effect.sent).iter().map(|&message| self.steps.message(message));
+        step.uses == 0
+            && step.effect.sent != EMPTY
+            && sent.all(|message| !message.is_early || self.steps.treatment(message.fact).is_resent)
+    }
+
+    /// Returns what the search does at once in a configuration, as a list of three words: the next configuration, the mail
+    /// that becomes lasting, and the list of steps.
+    pub fn free_steps(&mut self, from: u32) -> Result<List, Bound> {
+        let Configuration { local, lasting, .. } = self[from];
+        if self.steps.has_crashed(local) {
+            return Ok(self.steps.intern(&[from, EMPTY, EMPTY]));
+        }
+        let idle = self.steps.idle(local)?;
+        if self.is_inevitable(idle) {
+            self.steps.learn(idle);
+            let Effect { to, mail, .. } = self.steps[idle].effect;
+            let next = self.pruned(Configuration { local: to, ..self[from] }, self.buffer(from))?;
+            let steps = self.steps.intern(&[idle]);
+            return Ok(self.steps.intern(&[next, mail, steps]));
+        }
+        let mut messages = self.offers(local, 0)?;
+        messages.extend(
+            self.due(from).iter().map(|copy| copy[0]).filter(|&id| self.steps.message(id).source == Source::Timer),
+        );
+        messages.extend(self.steps.list(lasting).iter().filter(|&&id| self.steps.message(id).staged.is_none()));
+        let mut free = Vec::new();
+        let mut sent = Vec::new();
+        for message in std::iter::once(None).chain(messages.into_iter().map(Some)) {
+            let step = message.map_or(Ok(idle), |message| self.steps.receive(local, message))?;
+            let copy = message.map(|message| [message, 0]);
+            let may_be_free = self.steps[step].effect.to == local && self.can_be_free(step);
+            if may_be_free && self.due_after(from, step, copy.as_slice()) == self.due(from) {
+                self.steps.learn(step);
+                free.push(step);
+                sent.extend(self.steps.list(self.steps[step].effect.sent));
+            }
+        }
+        let words = [from, self.steps.mail(&sent), self.steps.intern(&free)];
+        Ok(self.steps.intern(&words))
+    }
+
+    /// Returns whether an idle step only adds early facts and sends messages that every run is going to have.
+    fn is_inevitable(&self, idle: u32) -> bool {
+        let steps = &self.steps;
+        let Effect { to, sent, timers, cancellations, violated, .. } = steps[idle].effect;
+        let node = steps.node(idle);
+        let is_plain = to != steps[idle].from && [timers, cancellations, violated] == [EMPTY; 3];
+        if !is_plain || !self.learned.is_hastened[node as usize] {
+            return false;
+        }
+        let [before, after] = [steps[idle].from, to].map(|local| {
+            let (clock, mut facts) = steps.system.steps.carried(node, steps.local(local).id);
+            facts.retain(|fact| !steps.treatment(fact.0).is_inevitable);
+            (clock, facts)
+        });
+        before == after
+            && steps.list(sent).iter().all(|&message| steps.treatment(steps.message(message).fact).is_resent)
+    }
+
+    /// Returns the configurations on the silent paths from `start`, breadth first.
+    pub fn closure(&mut self, start: u32) -> Result<Vec<Visit>, Bound> {
+        self.cache.visits += 1;
+        self.extend_closure(start)
+    }
+
+    fn was_visited(&self, configuration: u32) -> bool {
+        self.entry(configuration).visit == self.cache.visits
+    }
+
+    /// Like [`Self::closure`], without what the current traversal has visited.
+    fn extend_closure(&mut self, start: u32) -> Result<Vec<Visit>, Bound> {
+        self.cache.entries[start as usize].visit = self.cache.visits;
+        let mut visits = vec![(start, None)];
+        let mut level = 0..1;
+        for depth in 0..=MAX_DEPTH {
+            for at in level.clone() {
+                for index in self.transitions(visits[at].0)? {
+                    let Transition { to, kind, .. } = self.transition(index);
+                    if kind == Kind::Silent && !self.was_visited(to) && depth < MAX_DEPTH && visits.len() < MAX_CLOSURE
+                    {
+                        self.cache.entries[to as usize].visit = self.cache.visits;
+                        visits.push((to, Some(index)));
+                    }
+                }
+            }
+            // The unreduced search would have a state for each of these.
+            if visits.len() > self.steps.budget.max_states {
+                return Err(Bound::States);
+            }
+            level = level.end..visits.len();
+            if level.is_empty() {
+                break;
+            }
+        }
+        if visits.len() > 1 << 10 {
+            self.steps.budget.check()?;
+        }
+        Ok(visits)
+    }
+
+    /// Returns what the silent paths from a configuration lead to, as a list of three lists: the last transitions of its moves,
+    /// the goals that its steps violate, and its snapshots.
+    pub fn summarize(&mut self, start: u32) -> Result<List, Bound> {
+        let [mut moves, mut loud, mut violated, mut snapshots] = [const { Vec::new() }; 4];
+        for (configuration, _) in self.closure(start)? {
+            snapshots.extend(self.is_watched.then_some(self[configuration].snapshot));
+            for index in self.transitions(configuration)? {
+                let Transition { to, step, kind, .. } = self.transition(index);
+                violated.extend(self.steps.list(self.steps[step].effect.violated));
+                match kind {
+                    Kind::Silent | Kind::Staging if !self.was_visited(to) => moves.push(index),
+                    Kind::Free | Kind::Loud => loud.push(index),
+                    Kind::Silent | Kind::Staging | Kind::Failing => {}
+                }
+            }
+        }
+        moves.shared_sort_by_key(|&index| self.transition(index).to);
+        moves.dedup_by_key(|index| self.transition(*index).to);
+        self.add_earliest(&loud, &mut moves)?;
+        let words = [self.steps.intern(&moves), self.steps.set(violated), self.steps.set(snapshots)];
+        Ok(self.steps.intern(&words))
+    }
+
+    /// Adds the transitions of `loud` to `moves`, except where an earlier one can stand in.
+    fn add_earliest(&mut self, loud: &[u32], moves: &mut Vec<u32>) -> Result<(), Bound> {
+        let global_effect = |(position, &index): (u32, &u32)| {
+            let Transition { step, kind, .. } = self.transition(index);
+            let step = &self.steps[step];
+            let sent = if self.steps.has_bug(Mutation::MovesAlike) { EMPTY } else { step.effect.sent };
+            let counted = if step.uses == 0 { 0 } else { step.inbox + 1 };
+            [sent, counted, step.effect.recorded.unwrap_or(u32::MAX), (kind == Kind::Free).into(), position]
+        };
+        let mut keys: Vec<[u32; 5]> = (0..).zip(loud).map(global_effect).collect();
+        keys.sort_unstable();
+        for alike in keys.chunk_by(|one, other| one[..4] == other[..4]) {
+            self.cache.visits += 1;
+            for (at, key) in alike.iter().enumerate() {
+                let index = loud[key[4] as usize];
+                let to = self.transition(index).to;
+                if self.was_visited(to) {
+                    continue;
+                }
+                moves.push(index);
+                if at + 1 < alike.len() {
+                    self.extend_closure(to)?;
+                }
+            }
+        }
+        Ok(())
+    }
+}

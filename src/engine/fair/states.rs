@@ -1,0 +1,242 @@
+//! Global states, and what a move does to them.
+
+use super::configurations::{Configuration, Sending};
+use super::moves::{Kind, Transition};
+use super::steps::{Action, EMPTY, FAILURE, List, RESTARTS, counter};
+use super::tables::{Access, Query, Tables};
+use crate::system::asynchronous::ledger::{Addressed, Incidents};
+use crate::system::asynchronous::parts::{Part, Parts as _};
+use search::system::Stop;
+use semantics::budget::Bound;
+
+/// Free steps are taken at most this often for each node after a move, because early facts may never end.
+const MAX_ROUNDS: usize = 1 << 8;
+
+/// A global state. What a program does not have is 0.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct State {
+    /// The configuration of each node.
+    pub nodes: Vec<u32>,
+    pub history: u32,
+    /// The entry of the ledger, with the faults and inputs that are left.
+    pub ledger: u32,
+}
+
+/// The faults of a step, and what it does with them to the rest of the system.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Variant {
+    /// The ledger after the step, and its counters.
+    pub ledger: u32,
+    counters: u32,
+    /// The mail that arrives, and the mail that arrives a second time.
+    mail: [List; 2],
+    /// The sets of lost and doubled messages.
+    pub lost: List,
+    pub doubled: List,
+    pub crashes: bool,
+}
+
+/// Free steps in the order in which the search took them, each with whether it changed a local state.
+pub type FreeSteps = Vec<(u32, bool)>;
+
+/// Maps an error of a history rule or an observer to the limit that hands the program to the reference search.
+pub fn bound_of(stop: Stop) -> Bound {
+    match stop {
+        Stop::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt)) => bound,
+        _ => Bound::Copies,
+    }
+}
+
+impl Tables<'_> {
+    /// Returns the initial state, before any free step.
+    pub fn initial_state(&mut self) -> Result<State, Bound> {
+        let counters = self.counters(0);
+        let mut nodes = Vec::new();
+        for node in 0..self.nodes as u32 {
+            let local = self.steps.initial(node);
+            let snapshot = if self.is_watched { self.steps.idle_snapshot(local).map_err(bound_of)? } else { 0 };
+            nodes.push(self.number(Configuration { local, counters, snapshot, due: EMPTY, lasting: EMPTY }));
+        }
+        Ok(State { nodes, history: 0, ledger: 0 })
+    }
+
+    /// Returns the numbers of omissions, duplications, restarts and crashes that are left.
+    pub fn faults_left(&self, entry: u32) -> [u32; 4] {
+        self.steps.system.ledger.as_ref().map_or([0; 4], |ledger| ledger.faults_left(entry))
+    }
+
+    fn counters(&self, entry: u32) -> u32 {
+        let Some(ledger) = &self.steps.system.ledger else { return 0 };
+        let rules = (0..self.steps.program.environment.inputs.len()).filter(|&rule| ledger.allows_input(entry, rule));
+        let [_, _, restarts, _] = self.faults_left(entry);
+        rules.fold(if restarts > 0 { RESTARTS } else { 0 }, |all, rule| all | counter(self.steps.program, rule))
+    }
+
+    /// Returns the inputs so far as alternating nodes and facts, if runs are compared by them.
+    pub fn inputs(&mut self, entry: u32) -> List {
+        let inputs = self.steps.system.ledger.as_ref().map(|ledger| ledger.inputs_taken(entry).to_vec());
+        self.steps.intern(&inputs.unwrap_or_default())
+    }
+
+    /// Returns the words of the [`Variant`]s of a step, starting with the one without a fault.
+    pub fn variants(&mut self, entry: u32, step: u32) -> Result<List, Bound> {
+        let node = self.steps.node(step);
+        let sent = self.steps.list(self.steps[step].effect.sent).to_vec();
+        let mut words = Vec::new();
+        for incidents in self.incidents(entry, step)? {
+            let ledger = self.steps.system.ledger.as_mut().map_or(0, |ledger| {
+                let number = ledger.number(&incidents);
+                ledger.after(entry, node, number)
+            });
+            let [lost, doubled] = [&incidents.lost, &incidents.doubled]
+                .map(|messages| messages.iter().map(|&[_, message]| message).collect::<Vec<u32>>());
+            let arriving: Vec<u32> = sent.iter().copied().filter(|message| !lost.contains(message)).collect();
+            words.extend([ledger, self.counters(ledger), self.steps.mail(&arriving), self.steps.mail(&doubled)]);
+            words.extend([self.steps.set(lost), self.steps.set(doubled), incidents.crashes.into()]);
+        }
+        Ok(self.steps.intern(&words))
+    }
+
+    fn incidents(&mut self, entry: u32, id: u32) -> Result<Vec<Incidents>, Bound> {
+        let steps = &mut self.steps;
+        let step = steps[id];
+        let node = steps.node(id);
+        let offer = steps.list(step.inbox).first().map(|&message| steps.message(message).fact);
+        let input = offer.and_then(|offer| {
+            let rule = steps.program.input_rule(steps.fact(offer).relation)?;
+            let fact = steps.program.input_of(steps.fact(offer));
+            Some([rule as u32, offer, steps.system.steps.fact_id(&fact).0])
+        });
+        let mut all = vec![Incidents { input, restarts: step.action == Action::Restart, ..Incidents::default() }];
+        let Some(ledger) = steps.system.ledger.as_ref().filter(|_| step.action == Action::Evaluate) else {
+            return Ok(all);
+        };
+        if input.is_some_and(|[rule, ..]| !ledger.allows_input(entry, rule as usize)) {
+            // The rule shares its counter with others, so its configuration cannot tell that it is used up.
+            return Err(Bound::Copies);
+        }
+        let sent = steps.list(step.effect.sent).iter().map(|&message| [steps.message(message).to, message]);
+        let mut exposed: Vec<Addressed> =
+            sent.filter(|&[to, _]| to != node && !ledger.has_crashed(entry, to)).collect();
+        exposed.sort_unstable();
+        let faulty = ledger.with_faults(entry, node, &all[0], &exposed).map_err(bound_of)?;
+        all.extend(faulty.into_iter().filter(|incidents| !incidents.restarts));
+        Ok(all)
+    }
+
+    /// Returns a state of the reference system with only the parts that observers and history rules read.
+    fn observable(&self, snapshots: &[u32], history: u32, ledger: u32) -> Vec<u32> {
+        let word = |part| match part {
+            Part::Local(_) | Part::Buffer(_) => 0,
+            Part::Snapshot(node) => snapshots[node as usize],
+            Part::History => history,
+            Part::Ledger => ledger,
+        };
+        self.steps.system.parts().into_iter().map(word).collect()
+    }
+
+    /// Returns the history after a step. `ledger` already has its faults.
+    pub fn record(&mut self, step: u32, history: u32, ledger: u32) -> Result<u32, Bound> {
+        let Some(facts) = self.steps[step].effect.recorded else { return Ok(history) };
+        let state = self.observable(&vec![0; self.nodes], history, ledger);
+        let node = self.steps.node(step);
+        self.steps.system.record_anew(node, facts, &state).map_err(bound_of)
+    }
+
+    /// Returns the indices of the properties that a global snapshot contradicts, or [`FAILURE`].
+    pub fn contradicted(&mut self, snapshots: &[u32], state: &State) -> Result<Vec<u32>, Bound> {
+        self.tick()?;
+        let words = self.observable(snapshots, state.history, state.ledger);
+        match self.steps.system.contradictions(&words) {
+            Ok(goals) => Ok(goals.to_vec()),
+            Err(Stop::RuntimeError { .. }) => Ok(vec![FAILURE]),
+            Err(stop) => Err(bound_of(stop)),
+        }
+    }
+}
+
+impl Access<'_, '_> {
+    /// Returns the variant of a step with this index, if there is one.
+    pub fn variant(&mut self, state: &State, id: u32, index: u32) -> Result<Option<Variant>, Bound> {
+        let step = &self.steps[id];
+        if step.uses == 0 && index == 0 {
+            let counters = self[state.nodes[0]].counters;
+            let mail = [step.effect.mail, EMPTY];
+            return Ok(Some(Variant { ledger: state.ledger, counters, mail, ..Variant::default() }));
+        } else if index > 0 && matches!(self.faults_left(state.ledger), [0, 0, _, 0]) {
+            return Ok(None);
+        }
+        let variants = self.ask(Query::Variants { ledger: state.ledger, step: id })?;
+        Ok(self.record_at(variants, index as usize).map(|[ledger, counters, first, second, lost, doubled, crashes]| {
+            Variant { ledger, counters, mail: [first, second], lost, doubled, crashes: crashes != 0 }
+        }))
+    }
+
+    fn post(&mut self, state: &mut State, mail: List, sending: Sending) -> Result<(), Bound> {
+        for index in 0.. {
+            let Some([to, messages]) = self.record_at(mail, index) else { break };
+            let configuration = state.nodes[to as usize];
+            state.nodes[to as usize] = self.ask(Query::Receive { configuration, messages, sending })?;
+        }
+        Ok(())
+    }
+
+    /// Takes a transition. Unless it is free, its messages are sent in the given way.
+    pub fn take(
+        &mut self,
+        state: &mut State,
+        transition: u32,
+        variant: Variant,
+        sending: Sending,
+    ) -> Result<(), Bound> {
+        let Transition { to, step, kind, .. } = self.transition(transition);
+        let node = self.steps.node(step) as usize;
+        state.nodes[node] = if variant.crashes { self.ask(Query::Crashed { configuration: to })? } else { to };
+        state.ledger = variant.ledger;
+        let repeats = kind == Kind::Free && !variant.crashes && sending != Sending::Exact;
+        for mail in variant.mail {
+            self.post(state, mail, if repeats { Sending::Repeated } else { sending })?;
+        }
+        if variant.counters != self[to].counters {
+            for configuration in &mut state.nodes {
+                *configuration =
+                    self.ask(Query::WithCounters { configuration: *configuration, counters: variant.counters })?;
+            }
+        }
+        if self.steps[step].effect.recorded.is_some() {
+            state.history = self.ask(Query::Record { step, history: state.history, ledger: state.ledger })?;
+        }
+        Ok(())
+    }
+
+    /// Takes free steps until nothing changes. `done` has configurations whose free steps were taken already, or is empty.
+    pub fn saturate(
+        &mut self,
+        state: &mut State,
+        done: &mut Vec<u32>,
+        mut trace: Option<&mut FreeSteps>,
+    ) -> Result<(), Bound> {
+        done.resize(self.nodes, u32::MAX);
+        for _ in 0..MAX_ROUNDS {
+            if *done == state.nodes {
+                break;
+            }
+            for (node, done) in done.iter_mut().enumerate() {
+                let configuration = state.nodes[node];
+                if std::mem::replace(done, configuration) == configuration {
+                    continue;
+                }
+                let [next, mail, steps] = self.ask_for(Query::Free { configuration })?;
+                let before = trace.as_ref().map(|_| state.nodes.clone());
+                state.nodes[node] = next;
+                self.post(state, mail, Sending::Repeated)?;
+                if let (Some(trace), Some(before)) = (&mut trace, before) {
+                    let is_needed =
+                        before.iter().zip(&state.nodes).any(|(&old, &new)| self[old].local != self[new].local);
+                    trace.extend(self.steps.list(steps).iter().map(|&step| (step, is_needed)));
+                }
+            }
+        }
+        Ok(())
+    }
+}

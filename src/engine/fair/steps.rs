@@ -1,0 +1,464 @@
+//! The table of local steps. Each step is evaluated once, and everything else in the search refers to it by number.
+//!
+//! A step is *known* once the search has found it possible. Other steps in the table were evaluated only to compare them with
+//! a known one, so they may occur in no run.
+
+use super::Options;
+use super::monotonicity::{Treatment, treatments};
+use crate::eval::store::FactId;
+use crate::reduce::Mutation;
+use crate::system::asynchronous::{Asynchronous, Counting};
+use dedalus::mutation::is_planted;
+use dedalus::program::{Fact, NodeId, Program};
+use rustc_hash::FxHashMap;
+use search::system::Stop;
+use search::words::{Slices, growth_of, map_growth, number};
+use semantics::budget::{Bound, Budget};
+use serde::{Deserialize, Serialize};
+
+/// The number of a list in [`Steps::list`]. Sets and multisets are sorted lists.
+pub type List = u32;
+
+/// The empty list.
+pub const EMPTY: List = 0;
+
+/// Stands for a runtime error, or a limit on one step, among the goals that a step violates.
+pub const FAILURE: u32 = u32::MAX;
+
+/// A set of counters as bits: this one for restarts, and the following ones for the `may` rules with a limit.
+pub const RESTARTS: u32 = 1;
+
+/// Stands for the evaluator's local state of a node that has crashed.
+const CRASHED: u32 = u32::MAX;
+
+/// How a fact reaches a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Source {
+    Network,
+    Timer,
+    /// A `may` rule offers it, and uses these counters.
+    Input(u32),
+    /// A `must` rule offers it.
+    Obligation,
+}
+
+/// Anything that a step can receive.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct Message {
+    pub to: u32,
+    pub fact: u32,
+    /// The connection and the sender, if the message is ordered.
+    pub channel: Option<[u32; 2]>,
+    pub source: Source,
+    /// The fact that staging adds to the local state, if the message is staged.
+    pub staged: Option<u32>,
+    /// Whether it is staged as soon as it is sent.
+    pub is_early: bool,
+    /// Whether some loop was seen to add copies of it.
+    pub is_pumped: bool,
+    /// The greatest number of copies that were due at once.
+    pub max_copies: u32,
+}
+
+impl Message {
+    /// Whether a node can take it although nobody has sent it.
+    pub fn is_offer(&self) -> bool {
+        matches!(self.source, Source::Input(_) | Source::Obligation)
+    }
+}
+
+/// A local state of a node.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Local {
+    pub node: u32,
+    /// Its number in the evaluator.
+    pub id: u32,
+    /// The known steps that start here.
+    pub known: Vec<u32>,
+    /// About the length of the longest path to it, with cycles contracted. It only orders the queue.
+    pub height: u32,
+}
+
+/// Staging and restarts are parts of a step in the semantics. Splitting them off lets many steps share them.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Action {
+    #[default]
+    Evaluate,
+    Stage,
+    Restart,
+}
+
+/// Everything about a step that another step, a property or an outcome can notice.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Effect {
+    /// The next local state.
+    pub to: u32,
+    /// The messages for the network, including those to the node itself.
+    pub sent: List,
+    /// The same as [`Steps::mail`] returns them.
+    pub mail: List,
+    /// The timers that it sets, as messages.
+    pub timers: List,
+    /// The facts of its `delete` rules.
+    pub cancellations: List,
+    /// Its output facts.
+    pub outputs: List,
+    /// The snapshot word after it, or 0.
+    pub snapshot: u32,
+    /// What history rules read, if one of them may apply.
+    pub recorded: Option<u32>,
+    /// The indices of the `never` properties that it violates, or only [`FAILURE`].
+    pub violated: List,
+}
+
+/// A transition between local states.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+pub struct Step {
+    pub from: u32,
+    pub action: Action,
+    /// The set of messages that it receives.
+    pub inbox: List,
+    /// The counters that it uses.
+    pub uses: u32,
+    /// If it is idle, the messages that `may` and `must` rules offer.
+    pub offers: List,
+    pub effect: Effect,
+    pub is_known: bool,
+}
+
+/// The part of [`Steps`] that a checkpoint saves.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Table {
+    lists: Slices,
+    pub messages: Vec<Message>,
+    message_numbers: FxHashMap<([u32; 2], Option<[u32; 2]>), u32>,
+    pub locals: Vec<Local>,
+    local_numbers: FxHashMap<[u32; 2], u32>,
+    steps: Vec<Step>,
+    step_numbers: FxHashMap<(u32, Action, List), u32>,
+    /// The known steps, in the order in which they became known.
+    pub known: Vec<u32>,
+}
+
+/// The local steps of a program.
+#[derive(Debug)]
+pub struct Steps<'p> {
+    pub program: &'p Program,
+    /// Evaluates steps, history rules and observers, and counts faults.
+    pub system: Asynchronous<'p>,
+    pub table: Table,
+    pub budget: Budget,
+    treatments: Vec<Treatment>,
+    mutation: Option<Mutation>,
+}
+
+impl std::ops::Index<u32> for Steps<'_> {
+    type Output = Step;
+
+    fn index(&self, step: u32) -> &Step {
+        &self.table.steps[step as usize]
+    }
+}
+
+/// Returns the counter of an input rule, or 0 if it has no limit. Rules beyond the last bit share it.
+pub fn counter(program: &Program, rule: usize) -> u32 {
+    program.environment.inputs[rule].limit.map_or(0, |_| 2 << rule.min(30))
+}
+
+impl<'p> Steps<'p> {
+    pub fn new(program: &'p Program, budget: &Budget, options: &Options) -> Self {
+        let mut table = Table::default();
+        table.lists.intern(&[]);
+        Steps {
+            program,
+            system: Asynchronous::new(program, budget, &Counting::default()),
+            table,
+            budget: budget.clone(),
+            treatments: treatments(program, options.reductions, options.can_fail),
+            mutation: options.reductions.mutation,
+        }
+    }
+
+    pub fn has_bug(&self, bug: Mutation) -> bool {
+        is_planted(self.mutation, bug)
+    }
+
+    pub fn growth(&self) -> usize {
+        let Table { lists, locals, steps, step_numbers, .. } = &self.table;
+        self.system.steps.growth() + lists.growth() + growth_of(locals) + growth_of(steps) + map_growth(step_numbers)
+    }
+
+    pub fn list(&self, list: List) -> &[u32] {
+        self.table.lists.get(list)
+    }
+
+    pub fn contains(&self, set: List, member: u32) -> bool {
+        self.list(set).binary_search(&member).is_ok()
+    }
+
+    pub fn intern(&mut self, members: &[u32]) -> List {
+        if members.is_empty() { EMPTY } else { self.table.lists.intern(members) }
+    }
+
+    pub fn set(&mut self, mut members: Vec<u32>) -> List {
+        members.sort_unstable();
+        members.dedup();
+        self.intern(&members)
+    }
+
+    /// Returns messages as *mail*: a list in which each addressee is followed by the set of its messages.
+    pub fn mail(&mut self, messages: &[u32]) -> List {
+        let mut addressed: Vec<[u32; 2]> = messages.iter().map(|&id| [self.message(id).to, id]).collect();
+        addressed.sort_unstable();
+        let mut mail = Vec::new();
+        for part in addressed.chunk_by(|one, other| one[0] == other[0]) {
+            mail.extend([part[0][0], self.set(part.iter().map(|&[_, id]| id).collect())]);
+        }
+        self.intern(&mail)
+    }
+
+    pub fn fact(&self, fact: u32) -> &Fact {
+        self.system.steps.fact(FactId(fact))
+    }
+
+    pub fn treatment(&self, fact: u32) -> Treatment {
+        self.treatments[self.fact(fact).relation.0 as usize]
+    }
+
+    pub fn message(&self, message: u32) -> &Message {
+        &self.table.messages[message as usize]
+    }
+
+    pub fn number_message(&mut self, from: u32, to: u32, fact: u32) -> u32 {
+        let program = self.program;
+        let relation = self.fact(fact).relation;
+        let channel = program.connection(relation).map(|connection| [connection, from]);
+        if let Some(&known) = self.table.message_numbers.get(&([to, fact], channel)) {
+            return known;
+        }
+        let source = match program.input_rule(relation) {
+            Some(_) if program.is_obligation(relation) => Source::Obligation,
+            Some(rule) => Source::Input(counter(program, rule)),
+            None if program.is_timer(relation) => Source::Timer,
+            None => Source::Network,
+        };
+        let Treatment { staged_as, is_early, .. } = self.treatment(fact);
+        let staged = staged_as.filter(|_| !program.is_serial(NodeId(to))).map(|relation| {
+            let copy = Fact { relation, values: self.fact(fact).values.clone() };
+            self.system.steps.fact_id(&copy).0
+        });
+        let new = number(self.table.messages.len());
+        let message = Message { to, fact, channel, source, staged, is_early, is_pumped: false, max_copies: 1 };
+        self.table.messages.push(message);
+        self.table.message_numbers.insert(([to, fact], channel), new);
+        new
+    }
+
+    pub fn local(&self, local: u32) -> &Local {
+        &self.table.locals[local as usize]
+    }
+
+    pub fn number_local(&mut self, node: u32, id: u32) -> u32 {
+        let Table { locals, local_numbers, .. } = &mut self.table;
+        *local_numbers.entry([node, id]).or_insert_with(|| {
+            locals.push(Local { node, id, known: Vec::new(), height: 0 });
+            number(locals.len() - 1)
+        })
+    }
+
+    pub fn initial(&mut self, node: u32) -> u32 {
+        let id = self.system.steps.initial(node);
+        self.number_local(node, id)
+    }
+
+    /// Returns the local state of a node after its crash. It has no steps.
+    pub fn crashed(&mut self, node: u32) -> u32 {
+        self.number_local(node, CRASHED)
+    }
+
+    pub fn has_crashed(&self, local: u32) -> bool {
+        self.local(local).id == CRASHED
+    }
+
+    pub fn is_serial(&self, local: u32) -> bool {
+        self.program.is_serial(NodeId(self.local(local).node))
+    }
+
+    /// Returns the node that takes a step.
+    pub fn node(&self, step: u32) -> u32 {
+        self.local(self[step].from).node
+    }
+
+    /// Iterates over the messages that a step sends and the timers that it sets.
+    pub fn posted(&self, step: u32) -> impl Iterator<Item = u32> {
+        let Effect { sent, timers, .. } = self[step].effect;
+        self.list(sent).iter().chain(self.list(timers)).copied()
+    }
+
+    /// Returns whether a message is a timer that a step cancels.
+    pub fn cancels(&self, step: &Step, message: u32) -> bool {
+        let &Message { source: Source::Timer, fact, .. } = self.message(message) else { return false };
+        let matches = |&helper: &u32| self.program.cancels(self.fact(helper), self.fact(fact));
+        step.action == Action::Restart && !self.program.is_durable(self.fact(fact).relation)
+            || self.list(step.effect.cancellations).iter().any(matches)
+    }
+
+    /// Returns whether a step leaves its local state and the timers alone, and sends nothing.
+    pub fn is_inert(&self, step: u32) -> bool {
+        let Effect { to, sent, timers, cancellations, .. } = self[step].effect;
+        to == self[step].from && [sent, timers, cancellations] == [EMPTY; 3]
+    }
+
+    pub fn fails(&self, step: u32) -> bool {
+        self.list(self[step].effect.violated) == [FAILURE]
+    }
+
+    /// Makes a step known.
+    pub fn learn(&mut self, id: u32) {
+        let Table { steps, locals, known, .. } = &mut self.table;
+        let step = &mut steps[id as usize];
+        if !std::mem::replace(&mut step.is_known, true) {
+            known.push(id);
+            locals[step.from as usize].known.push(id);
+            if locals[step.effect.to as usize].height == 0 {
+                locals[step.effect.to as usize].height = locals[step.from as usize].height + 1;
+            }
+        }
+    }
+
+    pub fn is_known(&self, from: u32, action: Action, inbox: List) -> bool {
+        self.table.step_numbers.get(&(from, action, inbox)).is_some_and(|&step| self[step].is_known)
+    }
+
+    pub fn idle(&mut self, local: u32) -> Result<u32, Bound> {
+        self.step(local, Action::Evaluate, EMPTY)
+    }
+
+    /// Returns the action and the inbox with which a node takes a single message.
+    pub fn reception(&mut self, message: u32) -> (Action, List) {
+        let action = if self.message(message).staged.is_some() { Action::Stage } else { Action::Evaluate };
+        (action, self.intern(&[message]))
+    }
+
+    /// Returns the step that stages or receives a single message.
+    pub fn receive(&mut self, local: u32, message: u32) -> Result<u32, Bound> {
+        let (action, inbox) = self.reception(message);
+        self.step(local, action, inbox)
+    }
+
+    /// Returns the number of a step, and computes it if it is new.
+    pub fn step(&mut self, from: u32, action: Action, inbox: List) -> Result<u32, Bound> {
+        if let Some(&known) = self.table.step_numbers.get(&(from, action, inbox)) {
+            return Ok(known);
+        }
+        let new = number(self.table.steps.len());
+        if new.is_multiple_of(64) {
+            self.budget.check_growth(self.growth())?;
+        }
+        let mut step = Step { from, action, inbox, ..Step::default() };
+        let computed = match action {
+            Action::Evaluate => self.evaluate(&mut step),
+            Action::Stage => self.stage(&mut step),
+            Action::Restart => self.restart(&mut step),
+        };
+        match computed {
+            Ok(()) => {}
+            Err(Stop::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt))) => return Err(bound),
+            Err(_) => step.effect = Effect { to: from, violated: self.intern(&[FAILURE]), ..Effect::default() },
+        }
+        self.table.steps.push(step);
+        self.table.step_numbers.insert((from, action, inbox), new);
+        Ok(new)
+    }
+
+    fn evaluate(&mut self, step: &mut Step) -> Result<(), Stop> {
+        let &Local { node, id, .. } = self.local(step.from);
+        let mut facts = Vec::new();
+        for message in self.list(step.inbox).iter().map(|&message| self.message(message)) {
+            facts.push(message.fact);
+            if let Source::Input(counter) = message.source {
+                step.uses = counter;
+            }
+        }
+        facts.sort_unstable();
+        facts.dedup();
+        let moved = self.system.steps.moved_anew(node, id, &facts)?;
+        step.effect.to = self.number_local(node, moved.next);
+        step.effect.snapshot = moved.snapshot;
+        step.effect.outputs = self.table.lists.intern(self.system.steps.latest_outputs());
+        step.effect.recorded = Some(moved.recorded).filter(|&facts| self.system.may_record(node, facts));
+        if moved.violates_invariant {
+            let violated = self.system.own_violated_invariants(node, id, &facts)?;
+            step.effect.violated = self.intern(&violated);
+        }
+        if moved.sent != 0 {
+            self.sort_out(step, moved.sent);
+        }
+        Ok(())
+    }
+
+    /// Divides what the `@async` rules of a step derive into messages, timers, cancellations and offers.
+    fn sort_out(&mut self, step: &mut Step, derived: u32) {
+        let node = self.local(step.from).node;
+        let [mut sent, mut timers, mut cancellations, mut offers] = [const { Vec::new() }; 4];
+        for [to, fact] in self.system.steps.sent(derived).as_chunks().0.to_vec() {
+            if self.program.cancellation(self.fact(fact).relation).is_some() {
+                cancellations.push(fact);
+                continue;
+            }
+            let message = self.number_message(node, to, fact);
+            match self.message(message).source {
+                Source::Network => sent.push(message),
+                Source::Timer => timers.push(message),
+                Source::Input(_) | Source::Obligation => offers.extend((step.inbox == EMPTY).then_some(message)),
+            }
+        }
+        step.effect.cancellations = self.set(cancellations);
+        timers.retain(|&timer| !self.cancels(step, timer));
+        step.effect.timers = self.set(timers);
+        step.effect.mail = self.mail(&sent);
+        step.effect.sent = self.set(sent);
+        step.offers = self.set(offers);
+    }
+
+    fn stage(&mut self, step: &mut Step) -> Result<(), Stop> {
+        let &Local { node, id, .. } = self.local(step.from);
+        let staged = self.message(self.list(step.inbox)[0]).staged;
+        let mut added = FactId(staged.expect("internal error: a message that cannot be staged"));
+        let (clock, mut carried) = self.system.steps.carried(node, id);
+        let Fact { relation, values } = self.fact(added.0);
+        if let (Some(lattice), Some((&value, cell))) = (&self.program.relation(*relation).lattice, values.split_last())
+        {
+            let is_same_cell = |other: &Fact| other.relation == *relation && other.values.starts_with(cell);
+            if let Some(at) = carried.iter().position(|other| is_same_cell(self.fact(other.0))) {
+                let old = self.fact(carried.swap_remove(at).0).values[cell.len()];
+                let joined = lattice.join(old, value).map_err(|_| Bound::Value)?;
+                let fact = Fact { relation: *relation, values: cell.iter().copied().chain([joined]).collect() };
+                added = self.system.steps.fact_id(&fact);
+            }
+        }
+        if !carried.contains(&added) {
+            carried.push(added);
+        }
+        let next = self.system.steps.local_with(node, clock, &carried);
+        step.effect.to = self.number_local(node, next);
+        Ok(())
+    }
+
+    fn restart(&mut self, step: &mut Step) -> Result<(), Stop> {
+        let &Local { node, id, .. } = self.local(step.from);
+        step.uses = RESTARTS;
+        // A restart ends a step, so there is none before the first one. A node without a clock has nothing to lose then.
+        let has_started = self.system.steps.carried(node, id).0 != 1;
+        let next = if has_started { self.system.steps.restarted(node, id) } else { id };
+        step.effect.to = self.number_local(node, next);
+        step.effect.snapshot = self.idle_snapshot(step.effect.to)?;
+        Ok(())
+    }
+
+    /// Returns the snapshot word of a node before its first step or after a restart, or 0 if there are no observers.
+    pub fn idle_snapshot(&mut self, local: u32) -> Result<u32, Stop> {
+        let &Local { node, id, .. } = self.local(local);
+        if self.system.observers { self.system.steps.idle_snapshot(node, id) } else { Ok(0) }
+    }
+}

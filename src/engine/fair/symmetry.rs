@@ -1,0 +1,191 @@
+//! Symmetry for fair runs.
+//!
+//! A renaming of symmetric values maps fair runs to fair runs ([`crate::tables::symmetry`]), so the search for stems may go on from
+//! any image of a state. Loops are never renamed, which keeps fairness simple. The search then finds an image of each step and
+//! of each outcome, so we close both under the swaps that generate all renamings.
+
+use super::configurations::{Buffer, Configuration};
+use super::states::State;
+use super::steps::{List, Local, Message, Step, Steps};
+use super::tables::{Access, Tables};
+use crate::system::asynchronous::parts::{Item, Part, Parts};
+use crate::tables::renaming::{Renaming, Scratch};
+use dedalus::program::{Fact, Program, Value};
+use semantics::budget::Bound;
+
+/// A renaming: the image of each node, and of each fact.
+#[derive(Clone, Copy)]
+struct Image<'r> {
+    nodes: &'r [u32],
+    fact: &'r dyn Fn(&Fact) -> Fact,
+}
+
+impl Image<'_> {
+    fn fact(self, steps: &mut Steps<'_>, fact: u32) -> u32 {
+        let image = (self.fact)(steps.fact(fact));
+        steps.system.steps.fact_id(&image).0
+    }
+
+    fn message(self, steps: &mut Steps<'_>, message: u32) -> u32 {
+        let Message { to, fact, channel, .. } = *steps.message(message);
+        let from = channel.map_or(to, |[_, sender]| sender);
+        let fact = self.fact(steps, fact);
+        steps.number_message(self.nodes[from as usize], self.nodes[to as usize], fact)
+    }
+
+    fn local(self, steps: &mut Steps<'_>, local: u32) -> u32 {
+        let &Local { node, id, .. } = steps.local(local);
+        let id = if steps.has_crashed(local) {
+            id
+        } else {
+            steps.system.renamed(Part::Local(node), id, self.nodes, self.fact)
+        };
+        steps.number_local(self.nodes[node as usize], id)
+    }
+}
+
+/// The parts are the local state and the configuration of each node. Lasting messages have no color, so that states that can be
+/// joined get the same renaming.
+impl Parts for Tables<'_> {
+    fn program(&self) -> &Program {
+        self.steps.program
+    }
+
+    fn parts(&self) -> Vec<Part> {
+        let own = (0..self.nodes as u32).flat_map(|node| [Part::Local(node), Part::Buffer(node)]);
+        own.chain([Part::History, Part::Ledger]).collect()
+    }
+
+    fn visit(&self, part: Part, word: u32, each: &mut dyn FnMut(Item<'_>)) {
+        match part {
+            Part::Local(_) if self.steps.has_crashed(word) => {}
+            Part::Local(_) => self.steps.system.visit(part, self.steps.local(word).id, each),
+            Part::Buffer(node) => {
+                for &[message, amount] in self.due(word) {
+                    let Message { fact, channel, .. } = *self.steps.message(message);
+                    let sender = channel.map(|[_, sender]| sender);
+                    each(Item { node: Some(node), sender, fact: Some(self.steps.fact(fact)), amount });
+                }
+            }
+            _ => self.steps.system.visit(part, word, each),
+        }
+    }
+
+    fn renamed(&mut self, part: Part, word: u32, nodes: &[u32], fact: &dyn Fn(&Fact) -> Fact) -> u32 {
+        let image = Image { nodes, fact };
+        match part {
+            Part::Local(_) => image.local(&mut self.steps, word),
+            Part::Buffer(node) => {
+                let Configuration { local, counters, snapshot, .. } = self[word];
+                let Buffer { mut due, mut lasting } = self.buffer(word);
+                let steps = &mut self.steps;
+                for message in due.iter_mut().map(|copy| &mut copy[0]).chain(&mut lasting) {
+                    *message = image.message(steps, *message);
+                }
+                due.sort_unstable();
+                let renamed = Configuration {
+                    local: image.local(steps, local),
+                    counters,
+                    snapshot: steps.system.renamed(Part::Snapshot(node), snapshot, nodes, fact),
+                    due: steps.intern(due.as_flattened()),
+                    lasting: steps.set(lasting),
+                };
+                self.number(renamed)
+            }
+            _ => self.steps.system.renamed(part, word, nodes, fact),
+        }
+    }
+}
+
+impl Tables<'_> {
+    /// Calls `work` with the symmetries, which must be in use.
+    fn with_renaming<T>(&mut self, work: impl FnOnce(&mut Self, &mut Renaming) -> T) -> T {
+        let mut renaming = self.renaming.take().expect("internal error: a renaming without symmetry");
+        let result = work(self, &mut renaming);
+        self.renaming = Some(renaming);
+        result
+    }
+
+    /// Returns the numbers of the permutations that generate all others.
+    pub fn swaps(&self) -> std::ops::Range<u32> {
+        self.renaming.as_ref().map_or(0..0, Renaming::swaps)
+    }
+
+    /// The values that are renamed.
+    pub fn symmetric_values(&self) -> &[Value] {
+        self.renaming.as_ref().map_or(&[], Renaming::values)
+    }
+
+    fn renamed_list(
+        &mut self,
+        permutation: u32,
+        list: List,
+        member: fn(Image<'_>, &mut Steps<'_>, u32) -> u32,
+    ) -> List {
+        let Some(renaming) = &self.renaming else { return list };
+        let image = Image { nodes: renaming.nodes(permutation), fact: &|fact| renaming.fact(permutation, fact) };
+        let mut members = self.steps.list(list).to_vec();
+        members.iter_mut().for_each(|one| *one = member(image, &mut self.steps, *one));
+        members.sort_unstable();
+        self.steps.intern(&members)
+    }
+
+    pub fn renamed_messages(&mut self, permutation: u32, messages: List) -> List {
+        self.renamed_list(permutation, messages, |image, steps, message| image.message(steps, message))
+    }
+
+    pub fn renamed_facts(&mut self, permutation: u32, facts: List) -> List {
+        self.renamed_list(permutation, facts, |image, steps, fact| image.fact(steps, fact))
+    }
+
+    pub fn renamed_ledger(&mut self, permutation: u32, ledger: u32) -> u32 {
+        let last = 2 * self.nodes as u32 + 1;
+        self.with_renaming(|tables, renaming| renaming.image(tables, [permutation, last, ledger]))
+    }
+
+    pub fn renamed_step(&mut self, permutation: u32, step: u32) -> Result<u32, Bound> {
+        let Step { from, action, inbox, .. } = self.steps[step];
+        let at = 2 * self.steps.node(step);
+        let from = self.with_renaming(|tables, renaming| renaming.image(tables, [permutation, at, from]));
+        let inbox = self.renamed_messages(permutation, inbox);
+        self.steps.step(from, action, inbox)
+    }
+
+    /// Makes all images of the known steps known, except for the first `done` steps, whose images are.
+    pub fn learn_images(&mut self, done: &mut usize) -> Result<(), Bound> {
+        while let Some(&step) = self.steps.table.known.get(*done).filter(|_| self.renaming.is_some()) {
+            self.check_work()?;
+            self.tick()?;
+            for swap in self.swaps() {
+                let image = self.renamed_step(swap, step)?;
+                let [old, new] = [step, image].map(|step| self.steps[step].from as usize);
+                let locals = &mut self.steps.table.locals;
+                locals[new].height = locals[new].height.max(locals[old].height);
+                self.steps.learn(image);
+            }
+            *done += 1;
+        }
+        Ok(())
+    }
+}
+
+impl Access<'_, '_> {
+    /// Replaces a state by the image that the search stores, and returns the number of the permutation. The identity has 0.
+    pub fn represent(&mut self, state: &mut State) -> Result<u32, Bound> {
+        while let Some(renaming) = &self.renaming {
+            let mut words = Vec::with_capacity(2 * self.nodes + 2);
+            words.extend(state.nodes.iter().flat_map(|&one| [self[one].local, one]));
+            words.extend([state.history, state.ledger]);
+            match renaming.represent(&mut words, &mut Scratch::default()) {
+                Ok(permutation) => {
+                    state.nodes.iter_mut().zip(words.chunks(2)).for_each(|(own, pair)| *own = pair[1]);
+                    state.history = words[2 * self.nodes];
+                    state.ledger = words[2 * self.nodes + 1];
+                    return Ok(permutation);
+                }
+                Err(missing) => self.write()?.with_renaming(|tables, renaming| renaming.compute(tables, missing)),
+            }
+        }
+        Ok(0)
+    }
+}

@@ -1,0 +1,268 @@
+//! Everything that the search remembers apart from its states.
+//!
+//! Expanding a state takes only a few [`Query`]s, most of which were asked before. Threads expand states as far as the
+//! remembered answers go, and one thread then computes the missing ones in the order of the states, so no number depends on
+//! the threads. [`Access`] lets both do so with the same code.
+
+use super::configurations::{Configuration, Sending};
+use super::cycles::Cycles;
+use super::dead::Dead;
+use super::monotonicity::needs_every_snapshot;
+use super::moves::Transition;
+use super::partial_order::Commutation;
+use super::steps::{List, Steps};
+use super::{Options, Precision};
+use crate::reduce::Reductions;
+use crate::tables::renaming::Renaming;
+use dedalus::program::Program;
+use rustc_hash::FxHashMap;
+use search::words::{growth_of, map_growth};
+use semantics::budget::{Bound, Budget};
+use serde::{Deserialize, Serialize};
+use std::ops::Range;
+
+/// A question whose answer is one word. [`Tables::ask`] leads to the function that describes each of them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Query {
+    Summary { configuration: u32 },
+    Free { configuration: u32 },
+    Receive { configuration: u32, messages: List, sending: Sending },
+    WithCounters { configuration: u32, counters: u32 },
+    Crashed { configuration: u32 },
+    Variants { ledger: u32, step: u32 },
+    Inputs { ledger: u32 },
+    Record { step: u32, history: u32, ledger: u32 },
+    Available { configuration: u32, without: Option<u32> },
+    Union(List, List),
+    // The answers from here on depend on the known steps.
+    MustMove { configuration: u32 },
+    Rests { configuration: u32 },
+    Consequences { component: u32, message: Option<u32> },
+    Accepts { local: u32, counters: u32, messages: List },
+    MaySend { local: u32, counters: u32, available: List },
+    EverSends { node: u32 },
+    Matters { configuration: u32, messages: List },
+    Candidates { configuration: u32 },
+    Commutes(Commutation),
+}
+
+impl Query {
+    fn is_guess(&self) -> bool {
+        use Query::*;
+        match self {
+            Summary { .. } | Free { .. } | Receive { .. } | WithCounters { .. } | Crashed { .. } => false,
+            Variants { .. } | Inputs { .. } | Record { .. } | Available { .. } | Union(..) => false,
+            MustMove { .. } | Rests { .. } | Consequences { .. } | Accepts { .. } | MaySend { .. } => true,
+            EverSends { .. } | Matters { .. } | Candidates { .. } | Commutes(_) => true,
+        }
+    }
+}
+
+/// A configuration, and what was computed about it.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Entry {
+    pub configuration: Configuration,
+    /// The part of it that a covering configuration must share, and the multiset of its other due messages.
+    pub class: List,
+    pub owed: List,
+    /// Whether some message is due more than once.
+    pub has_copies: bool,
+    /// The indices of its transitions.
+    pub transitions: Option<Range<u32>>,
+    pub summary: Option<u32>,
+    pub free: Option<u32>,
+    /// The latest traversal that has visited it.
+    pub visit: u32,
+}
+
+/// What is forgotten when the search starts over.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Cache {
+    pub entries: Vec<Entry>,
+    pub numbers: FxHashMap<Configuration, u32>,
+    pub transitions: Vec<Transition>,
+    pub visits: u32,
+    answers: FxHashMap<Query, u32>,
+    /// These answers are also forgotten when the known steps are analyzed again.
+    pub guesses: FxHashMap<Query, u32>,
+    /// Whether a relation has got its first lasting message, which changes the classes of states.
+    pub is_outdated: bool,
+}
+
+/// What the search keeps when it starts over, in addition to the steps.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Learned {
+    pub precision: Precision,
+    pub dead: Dead,
+    pub cycles: Cycles,
+    /// For each relation, whether one of its messages has been lasting.
+    pub has_lasted: Vec<bool>,
+    /// For each node, whether it has got an early fact.
+    pub is_hastened: Vec<bool>,
+    /// For each node, the number of steps that became known by commuting.
+    pub commuted: Vec<usize>,
+    /// The number of transitions between configurations that were computed, and similar units of work.
+    pub work: usize,
+}
+
+/// The tables of a search.
+#[derive(Debug)]
+pub struct Tables<'p> {
+    pub steps: Steps<'p>,
+    pub cache: Cache,
+    pub learned: Learned,
+    pub renaming: Option<Renaming>,
+    pub reductions: Reductions,
+    pub nodes: usize,
+    /// Whether configurations include snapshots, because all of these are tested.
+    pub is_watched: bool,
+    /// Whether random runs are filling the table. They drop no messages, and take no batches.
+    pub is_warming_up: bool,
+    /// The work at which a computation ends with [`Bound::Transitions`]. What it has remembered stays valid.
+    pub max_work: usize,
+}
+
+impl std::ops::Index<u32> for Tables<'_> {
+    type Output = Configuration;
+
+    fn index(&self, configuration: u32) -> &Configuration {
+        &self.entry(configuration).configuration
+    }
+}
+
+impl<'p> Tables<'p> {
+    pub fn new(program: &'p Program, budget: &Budget, options: &Options) -> Self {
+        let nodes = program.nodes.len();
+        let is_watched = needs_every_snapshot(program);
+        let mut reductions = options.reductions;
+        reductions.persistent &= !is_watched && program.is_within(super::partial_order::supports);
+        let learned = Learned {
+            has_lasted: vec![false; program.relations.len()],
+            is_hastened: vec![false; nodes],
+            commuted: vec![0; nodes],
+            ..Learned::default()
+        };
+        Tables {
+            steps: Steps::new(program, budget, options),
+            cache: Cache::default(),
+            learned,
+            renaming: None,
+            reductions,
+            nodes,
+            is_watched,
+            is_warming_up: false,
+            max_work: usize::MAX,
+        }
+    }
+
+    pub fn entry(&self, configuration: u32) -> &Entry {
+        &self.cache.entries[configuration as usize]
+    }
+
+    /// The number of bytes that the tables may allocate at their next growth.
+    pub fn next_growth(&self) -> usize {
+        let Cache { entries, numbers, transitions, answers, guesses, .. } = &self.cache;
+        let maps = map_growth(numbers) + map_growth(answers) + map_growth(guesses) + self.learned.dead.growth();
+        let renaming = self.renaming.as_ref().map_or(0, Renaming::growth);
+        self.steps.growth() + growth_of(entries) + growth_of(transitions) + maps + renaming
+    }
+
+    /// Counts a unit of work, and checks the limits now and then.
+    pub fn tick(&mut self) -> Result<(), Bound> {
+        self.learned.work += 1;
+        if self.learned.work.is_multiple_of(256) { self.steps.budget.check_growth(self.next_growth()) } else { Ok(()) }
+    }
+
+    /// Fails if the work has reached its limit.
+    pub fn check_work(&self) -> Result<(), Bound> {
+        if self.learned.work > self.max_work { Err(Bound::Transitions) } else { Ok(()) }
+    }
+
+    #[inline]
+    fn remembered(&self, query: Query) -> Option<u32> {
+        match query {
+            Query::Summary { configuration } => self.entry(configuration).summary,
+            Query::Free { configuration } => self.entry(configuration).free,
+            _ if query.is_guess() => self.cache.guesses.get(&query).copied(),
+            _ => self.cache.answers.get(&query).copied(),
+        }
+    }
+
+    /// Answers a query, from memory if possible.
+    pub fn ask(&mut self, query: Query) -> Result<u32, Bound> {
+        if let Some(answer) = self.remembered(query) {
+            return Ok(answer);
+        }
+        let answer = match query {
+            Query::Summary { configuration } => self.summarize(configuration)?,
+            Query::Free { configuration } => self.free_steps(configuration)?,
+            Query::Receive { configuration, messages, sending } => self.receive(configuration, messages, sending)?,
+            Query::WithCounters { configuration, counters } => self.with_counters(configuration, counters)?,
+            Query::Crashed { configuration } => self.crashed(configuration),
+            Query::Variants { ledger, step } => self.variants(ledger, step)?,
+            Query::Inputs { ledger } => self.inputs(ledger),
+            Query::Record { step, history, ledger } => self.record(step, history, ledger)?,
+            Query::Available { configuration, without } => self.available(configuration, without),
+            Query::Union(one, other) => self.steps.set([self.steps.list(one), self.steps.list(other)].concat()),
+            Query::MustMove { configuration } => self.must_move(configuration)?.into(),
+            Query::Rests { configuration } => self.rests(configuration)?,
+            Query::Consequences { component, message } => self.consequences(component, message),
+            Query::Accepts { local, counters, messages } => self.accepts(local, counters, messages)?.into(),
+            Query::MaySend { local, counters, available } => self.may_send(local, counters, available)?,
+            Query::EverSends { node } => self.ever_sends(node),
+            Query::Matters { configuration, messages } => self.matters(configuration, messages)?.into(),
+            Query::Candidates { configuration } => self.eager_candidates(configuration)?,
+            Query::Commutes(question) => self.commutes(question)?,
+        };
+        match query {
+            Query::Summary { configuration } => self.cache.entries[configuration as usize].summary = Some(answer),
+            Query::Free { configuration } => self.cache.entries[configuration as usize].free = Some(answer),
+            _ if query.is_guess() => drop(self.cache.guesses.insert(query, answer)),
+            _ => drop(self.cache.answers.insert(query, answer)),
+        }
+        Ok(answer)
+    }
+}
+
+/// The tables, with or without the right to add to them.
+pub enum Access<'t, 'p> {
+    Read(&'t Tables<'p>),
+    Write(&'t mut Tables<'p>),
+}
+
+impl<'p> std::ops::Deref for Access<'_, 'p> {
+    type Target = Tables<'p>;
+
+    fn deref(&self) -> &Tables<'p> {
+        match self {
+            Access::Read(tables) => tables,
+            Access::Write(tables) => tables,
+        }
+    }
+}
+
+impl<'p> Access<'_, 'p> {
+    /// Returns the tables for a computation. A reader may do no work at all, so it gets the error for too much work.
+    pub fn write(&mut self) -> Result<&mut Tables<'p>, Bound> {
+        match self {
+            Access::Read(_) => Err(Bound::Transitions),
+            Access::Write(tables) => Ok(tables),
+        }
+    }
+
+    #[inline]
+    pub fn ask(&mut self, query: Query) -> Result<u32, Bound> {
+        self.remembered(query).map_or_else(|| self.write()?.ask(query), Ok)
+    }
+
+    /// Returns the record with this index in a list of records of `N` words, if there is one.
+    pub fn record_at<const N: usize>(&self, list: List, index: usize) -> Option<[u32; N]> {
+        self.steps.list(list).as_chunks().0.get(index).copied()
+    }
+
+    /// Answers a query whose answer is a list of `N` words.
+    pub fn ask_for<const N: usize>(&mut self, query: Query) -> Result<[u32; N], Bound> {
+        let list = self.ask(query)?;
+        Ok(self.record_at(list, 0).expect("internal error: an answer of the wrong shape"))
+    }
+}

@@ -1,0 +1,185 @@
+//! Compares the search for fair runs with the reference search, on random protocols with retries, gossip and counters.
+
+use crate::seeds;
+use crate::unreduced::{Verified, compare};
+use dedalus::program::{Program, resolve};
+use dedalus::syntax::load::Input;
+use engine::reduce::{Mutation, Reductions};
+use rand::rngs::ChaCha8Rng;
+use rand::{RngExt, SeedableRng};
+use rayon::prelude::*;
+use semantics::budget::Budget;
+use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use verify::instance::{Detail, Options};
+use verify::plan::Until;
+use verify::{Answer, Plan, Problem};
+
+/// Each line is one item of a program, or nothing, with alternatives between `|`. `$` stands for a cause and `%` for a guard.
+const TEMPLATE: &str = "
+    nodes a, b; peer(#a, b); peer(#b, a); | nodes a, b, c; peer(#a, b); peer(#b, c); peer(#c, a); \
+        | nodes a, b, c; peer(#a, b); peer(#a, c); peer(#b, a); peer(#c, a);
+    output p; | output p, q, level; | output o, p; | output p; choice q; | finally never o; | finally never g; | never g; output q; \
+        | output p; never bad; bad() :- $, q(), notin p(); | finally never h; history h; h() :- $, q(), notin h();
+    serial; | serial; | | | fifo; | serial; fifo; | serial a;
+    | | | | timely;
+    go(#a)@1; | go(#a)@1; | go()@1; | go(#a)@1; go(#b)@2;
+    timer tick; on(#a); keep p; table level(-> n); level(0)@1;
+    m(#P)@async :- go(), peer(P); | m(#P)@async :- go(), peer(P); n(#P)@async :- go(), peer(P);
+    tick()@async :- go(); | tick()@async :- $%;
+    | | tick()@async :- tick()%;
+    | | | delete tick()@next :- $;
+    n(#P)@async :- m(), peer(P)%; | n(#P)@async :- $, peer(P)%; | n(#P)@async :- p(), on(), peer(P)%;
+    k(#P)@async :- n(), peer(P)%; | k(#P)@async :- $, peer(P)%; | k(#P)@async :- tick(), peer(P)%;
+    | | m(#P)@async :- tick(), peer(P)%;
+    p()@next :- $%; | p() :- k(); | p() :- $%;
+    q()@next :- $%; | q()@next :- m(), n(); | q()@next :- k(), notin p();
+    keep q; | keep q; | q()@next :- q(), notin $;
+    | level(N + 1)@next :- $, level(N), N < 2; \
+        | level(1)@next :- $, level(0); rumor(#P, N)@async :- tick(), level(N), peer(P); level(1)@next :- rumor(1);
+    | | | | lattice best(N: max); keep best; best(N) :- level(N); best(#P, N)@async :- best(N), on(), peer(P); p() :- best(N), N > 0;
+    | | | keep k; | keep n, k; | durable p;
+    | | | may 1 act() :- on()%; ! | may act() :- on()%; ! | must act() :- on()%; !
+    o() :- q()%; | o() :- $%; | o() :- on(), notin p(); | o() :- level(1);
+    g() :- q(#A), p(#B), A != B; | g() :- o(#A), notin p(#B), peer(#A, B);";
+
+const CAUSES: &str = "m()|m()|n()|n()|k()|k()|tick()|tick()|go()";
+const GUARDS: &str = "|||, p()|, q()|, on()|, notin p()|, notin p()|, notin q()|, notin on()";
+/// What `!` stands for: the effect of an input.
+const EFFECTS: &str =
+    "q()@next :- act();|k(#P)@async :- act(), peer(P);|p()@next :- act(); n(#P)@async :- act(), peer(P);";
+
+fn draw(random: &mut ChaCha8Rng, alternatives: &str) -> String {
+    let alternatives: Vec<&str> = alternatives.split('|').collect();
+    let chosen = alternatives[random.random_range(0..alternatives.len())].trim();
+    let chosen = chosen.strip_suffix('!').map_or(chosen.to_string(), |rule| rule.to_string() + &draw(random, EFFECTS));
+    let expand = |sign| match sign {
+        '$' => draw(random, CAUSES),
+        '%' => draw(random, GUARDS),
+        _ => sign.to_string(),
+    };
+    chosen.chars().map(expand).collect()
+}
+
+fn program(seed: u64) -> Option<(String, Program)> {
+    let random = &mut ChaCha8Rng::seed_from_u64(seed);
+    let mut lines: Vec<String> = TEMPLATE.lines().map(|line| draw(random, line)).collect();
+    // An observer rule without a property is an error.
+    if !lines.concat().contains("never g") {
+        lines.pop();
+    }
+    let text = lines.join("\n");
+    let input = Input::Text { name: "test.ded".to_string(), text: text.clone() };
+    let (mut program, _) = verify::read::read(&[input], &resolve::Options::default()).program?;
+    let faults = &mut program.faults;
+    let limits = [&mut faults.omissions, &mut faults.duplications, &mut faults.restarts, &mut faults.crashes];
+    limits.into_iter().for_each(|limit| *limit = random.random_ratio(1, 10).into());
+    Some((format!("{text}\n{:?}", program.faults), program))
+}
+
+fn answer(program: &Program, options: Options, max_transitions: usize) -> Answer {
+    let plan = Plan { methods: &[], ..Plan::CHECK }.until(Until::AllDecided).searching(options);
+    let budget = Budget { max_transitions, ..Budget::default() };
+    verify::decide(&Problem::new(program, &analysis::analyse(program)), plan, &budget, &mut |_| ())
+        .expect("no rule fails")
+}
+
+fn reference(program: &Program) -> Answer {
+    answer(program, Options { reductions: Reductions::NONE, ..Options::DEFAULT }, 8_000)
+}
+
+/// Returns how the search has decided a program, or how it contradicts the reference search.
+fn check(seed: u64, program: &Program, right: &Answer, mutation: Option<Mutation>) -> Result<&'static str, String> {
+    let options = Options {
+        reductions: Reductions { mutation, ..Reductions::ALL },
+        detail: if seed.is_multiple_of(3) { Detail::Models } else { Detail::Verdict },
+        is_large: seed.is_multiple_of(2),
+        ..Options::DEFAULT
+    };
+    let found = catch_unwind(AssertUnwindSafe(|| answer(program, options, 30_000))).map_err(|_| "it panics")?;
+    for goal in right.goals.iter() {
+        if let [Some(right), Some(given)] = [right, &found].map(|answer| answer.ruling(goal).holds())
+            && right != given
+        {
+            return Err(format!("{goal:?}: {given} instead of {right}"));
+        }
+    }
+    if let Verified::Different(what) = compare(program, &right.known, &found.known) {
+        return Err(what);
+    }
+    let is_open = |answer: &Answer| answer.goals.iter().any(|goal| answer.ruling(goal).holds().is_none());
+    Ok(match found.known.figures.tables.map(|savings| savings.level) {
+        _ if is_open(right) => "open in the reference search",
+        _ if is_open(&found) => "open on the tables only",
+        Some(2) => "level 2",
+        Some(_) => "level 1",
+        None => "level 3",
+    })
+}
+
+#[test]
+fn random_protocols_have_the_answers_of_the_reference_search() {
+    let count = seeds::count(seeds::size(300, 10_000));
+    let result = |seed| {
+        let Some((text, program)) = program(seed) else { return "invalid" };
+        let checked = check(seed, &program, &reference(&program), None);
+        checked.inspect_err(|what| println!("seed {seed}: {what}\n{text}")).unwrap_or("wrong")
+    };
+    let mut tally: BTreeMap<&str, u64> = BTreeMap::new();
+    for kind in seeds::range(count).into_par_iter().map(result).collect::<Vec<_>>() {
+        *tally.entry(kind).or_default() += 1;
+    }
+    println!("{tally:?}");
+    assert!(!tally.contains_key("wrong"));
+    assert!(count < 100 || tally["level 1"] * 3 >= count, "too few programs are compared");
+}
+
+/// Each bug must give a wrong answer for some program.
+#[test]
+fn deliberate_bugs_are_detected() {
+    use Mutation::*;
+    let mut bugs = vec![
+        NeverLasting,
+        LastingMustArrive,
+        CoverDue,
+        CoverLedger,
+        MovesAlike,
+        StagedCopy,
+        StagedVolatile,
+        EarlySends,
+        EarlyLatches,
+        EarlyUnsent,
+        CyclicInputs,
+        NeverCancelled,
+        AlwaysQuiet,
+        PersistentAtRest,
+        Senders,
+        ShortLookAhead,
+        StaleReductions,
+        EagerStates,
+        EagerSends,
+        EagerTimers,
+        EagerChannels,
+        EagerOffers,
+        EagerBatches,
+        EagerFaults,
+        EagerForever,
+        Steady,
+        OutcomeImages,
+        Unreplayed,
+        Unconfirmed,
+        DeadUnseen,
+        DeadOutputs,
+        DeadInBatch,
+        DeadAfterRestart,
+        DeadImages,
+        SilentHistory,
+    ];
+    for seed in seeds::range(seeds::count(2_000)) {
+        let Some((_, program)) = program(seed) else { continue };
+        let right = reference(&program);
+        let is_detected = |bug| right.known.cut.is_none() && check(seed, &program, &right, Some(bug)).is_err();
+        bugs.extract_if(.., |bug| is_detected(*bug)).for_each(|bug| println!("{bug:?}: seed {seed}"));
+    }
+    assert!(bugs.is_empty(), "no program detects {bugs:?}");
+}
