@@ -10,6 +10,12 @@ use mimalloc::MiMalloc;
 #[global_allocator]
 static ALLOCATOR: Cap<MiMalloc> = Cap::new(MiMalloc, usize::MAX);
 
+/// Makes the allocator hand freed pages back to the system at once. Otherwise, a table that has grown stays resident twice for
+/// a few seconds, which is enough to exceed `--max-memory`. Huge pages are switched off for the same reason.
+pub fn release_promptly() {
+    mimalloc::option_set(mimalloc::sys::mi_option_purge_delay, 0);
+}
+
 /// Returns the number of bytes that are currently allocated.
 pub fn allocated() -> usize {
     ALLOCATOR.allocated()

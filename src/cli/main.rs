@@ -7,6 +7,7 @@ use watershed::commands::{self, Meter};
 
 fn main() -> ExitCode {
     std::panic::set_hook(Box::new(commands::panic_report));
+    allocator::release_promptly();
     let meter = Meter { allocated: allocator::allocated, peak: allocator::peak };
     ExitCode::from(commands::main(std::env::args_os().collect(), meter).code())
 }
