@@ -83,6 +83,6 @@ table! {
         "`finally` sees no fact of a crashed node, not even its inputs. With `--crashes`, a premise such as\n\
          `forall (node(N) => proposed(#N))` therefore turns false at the first crash, and the property passes in exactly\n\
          the runs that it was meant to test. To include crashed nodes, declare `history had;` with\n\
-         `had(N) :- proposed(#N);` and read that. To skip them, write `node(N), notin crashed(#N)`. A rule that has no\n\
-         other location than N needs neither, because its `forall` ranges over running nodes only.";
+         `had(N) :- proposed(#N);` and read that. To skip them, write `node(N), notin crashed(#N)`. If this `forall` has the\n\
+         rule's only `#`, it already skips crashed nodes.";
 }
