@@ -10,6 +10,15 @@ impl Literal {
         left.iter().chain(right).flat_map(Literal::atoms).collect()
     }
 
+    /// Returns the atoms that are written without `notin`.
+    pub fn unnegated(&self) -> Vec<&Atom> {
+        match self {
+            Literal::Forall(left, right) => left.iter().chain(right).flat_map(Literal::unnegated).collect(),
+            Literal::Negative(_) => Vec::new(),
+            other => other.atoms(),
+        }
+    }
+
     pub fn atoms_mut(&mut self) -> Vec<&mut Atom> {
         match self {
             Literal::Forall(left, right) => left.iter_mut().chain(right).flat_map(Literal::atoms_mut).collect(),

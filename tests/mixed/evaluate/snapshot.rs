@@ -87,8 +87,11 @@ impl Observers {
                 observers.views.push(Rule { head, ..rule.clone() });
             } else {
                 for atom in body.iter_mut().flat_map(Literal::atoms_mut) {
-                    let has_event =
-                        rule.atoms().any(|one| one.location == atom.location && program.is_event(one.relation));
+                    let has_event = rule
+                        .body
+                        .iter()
+                        .flat_map(Literal::unnegated)
+                        .any(|one| one.location == atom.location && program.is_event(one.relation));
                     if has_event && atom.location != Term::Anonymous && !program.is_global(atom.relation) {
                         atom.relation += DURING;
                     }

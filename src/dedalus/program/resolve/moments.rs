@@ -187,15 +187,16 @@ impl Writer<'_> {
         self.program.rules.push(view);
     }
 
-    /// Lets the atoms at the location of an event read the step of that event.
+    /// Lets the atoms at the location of an event read the step of that event. Among the negated atoms, only the helper
+    /// counts that stands in for an event elsewhere in a `forall`.
     fn read_copies(&mut self, rule: &mut Rule) {
         let atoms = atoms(rule);
         let positives = rule.positive.len();
+        let mut events: Vec<usize> = (0..atoms.len()).filter(|&at| self.program.is_event(atoms[at].0)).collect();
+        events.retain(|&at| at < positives || self.program.helpers.contains(&atoms[at].0));
         let positive = rule.positive.iter_mut().map(|atom| &mut atom.relation);
         for (read, &(_, node)) in positive.chain(rule.negative.iter_mut().map(|atom| &mut atom.relation)).zip(&atoms) {
-            let Some(event) = atoms.iter().position(|&(other, at)| at == node && self.program.is_event(other)) else {
-                continue;
-            };
+            let Some(&event) = events.iter().find(|&&at| atoms[at].1 == node) else { continue };
             if node != Term::Anonymous && self.changes(*read) && !self.program.is_event(*read) {
                 *read = self.copy(*read, (event < positives).then_some(atoms[event].0), rule.span);
             }

@@ -179,7 +179,7 @@ impl<'p> Writer<'p> {
             body.extend(built_in.and_then(|span| self.running(node, span)));
         }
         let is_fixed = |atom: &Atom| self.location(atom).is_some_and(|place| has_value(place, &scope.variables));
-        let events = body.iter().flat_map(Literal::atoms).filter(|atom| self.is_event(atom) && is_fixed(atom));
+        let events = unnegated(body).into_iter().filter(|atom| self.is_event(atom) && is_fixed(atom));
         scope.events.extend(events.cloned());
         scope.context.extend(body.iter().filter(binds).map(|one| literal(one.kind.clone(), one.span)));
         scope
@@ -191,7 +191,9 @@ impl<'p> Writer<'p> {
             let LiteralKind::Forall(mut left, right) = quantifier.kind.clone() else { continue };
             let suffix = if right.is_empty() { "match" } else { "missing" };
             if let (Some(first), Some(last)) = (right.first(), right.last()) {
-                let is_negatable = |atom: &Atom| !atom.exact && !self.relations.merges(&atom.name.text);
+                let sets_moment = |atom: &Atom| !scope.is_local && self.is_event(atom);
+                let is_negatable =
+                    |atom: &Atom| !atom.exact && !sets_moment(atom) && !self.relations.merges(&atom.name.text);
                 let negation = match &first.kind {
                     LiteralKind::Positive(atom) if right.len() == 1 && !computes(first) && is_negatable(atom) => {
                         LiteralKind::Negative(atom.clone())
@@ -255,7 +257,7 @@ impl<'p> Writer<'p> {
             let changes = |atom: &Atom| self.id(atom).is_some_and(|id| self.outline.relation(id).kind != Kind::Static);
             if let Some(event) = scope.events.iter().find(is_there)
                 && atoms.iter().filter(is_there).any(changes)
-                && !atoms.iter().filter(is_there).any(|atom| self.is_event(atom))
+                && !positive(body).filter(is_there).any(|atom| self.is_event(atom))
             {
                 let none = self.relations.fresh(&format!("{}_none", event.name));
                 let at = self.relations.location_mark();
@@ -358,4 +360,15 @@ fn computes(literal: &Literal) -> bool {
         }
         LiteralKind::Comparison(..) | LiteralKind::Member(..) | LiteralKind::Forall(..) => true,
     }
+}
+
+/// Returns the atoms of a body that are written without `notin`, including those inside a `forall`.
+fn unnegated(body: &[Literal]) -> Vec<&Atom> {
+    let mut atoms: Vec<&Atom> = positive(body).collect();
+    for literal in body {
+        if let LiteralKind::Forall(left, right) = &literal.kind {
+            atoms.extend([unnegated(left), unnegated(right)].concat());
+        }
+    }
+    atoms
 }
