@@ -38,7 +38,7 @@ const TEMPLATE: &str = "
     | level(N + 1)@next :- $, level(N), N < 2; \
         | level(1)@next :- $, level(0); rumor(#P, N)@async :- tick(), level(N), peer(P); level(1)@next :- rumor(1);
     | | | | lattice best(N: max); keep best; best(N) :- level(N); best(#P, N)@async :- best(N), on(), peer(P); p() :- best(N), N > 0;
-    | | | keep k; | keep n, k; | durable p;
+    | | | keep k; | w(#P)@async :- $, peer(P); q() :- w(); | keep n, k; | durable p;
     | | | may 1 act() :- on()%; ! | may act() :- on()%; ! | must act() :- on()%; !
     o() :- q()%; | o() :- $%; | o() :- on(), notin p(); | o() :- level(1);
     g() :- q(#A), p(#B), A != B; | g() :- o(#A), notin p(#B), peer(#A, B);";

@@ -2,7 +2,7 @@
 //!
 //! At a `serial` node, a message is *quiet* in a local state if receiving it has the same effect as an idle step, and *dead*
 //! if it is quiet in every local state that known steps lead to with the counters that are left. At other nodes a quiet message
-//! may still matter in a batch, so it is dead only if staging it changes nothing.
+//! may still matter in a batch, so it is dead only if the node already keeps its fact.
 //!
 //! When the search drops a dead copy, we replace its delivery in the run that we follow by an idle step. That changes no fact
 //! that anything can notice, and leaves the run fair. New steps can revive a message, so each drop is a guess until
@@ -93,7 +93,7 @@ impl Dead {
         if let Some(&status) = self.statuses.get(&key) {
             return Ok(status);
         }
-        if steps.message(message).staged.is_none() {
+        if !steps.message(message).is_absorbed {
             return self.follow(steps, key);
         }
         let staging = steps.receive(local, message)?;

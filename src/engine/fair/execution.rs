@@ -27,7 +27,7 @@ pub struct Execution<'t, 'p> {
     locals: Vec<u32>,
     /// The copies in flight and the timers, each with the time at which it was sent, oldest first.
     in_flight: Vec<(u32, usize)>,
-    /// The messages that the plan has staged. From then on, they arrive with the next step of their node.
+    /// The messages that the plan has staged. They arrive with the next step of their node, as do later copies of absorbed ones.
     staged: Vec<u32>,
     pub steps: Vec<ScheduledStep>,
 }
@@ -75,11 +75,13 @@ impl<'t, 'p> Execution<'t, 'p> {
                 self.step(node, &[ahead], Variant::default())?;
             }
         }
-        let mut along = Vec::new();
-        let mut brings_news = false;
+        let steps = &self.tables.steps;
+        let is_counted = |id: &mut u32| steps.message(*id).to == node && !steps.message(*id).is_absorbed;
+        let mut along: Vec<u32> = self.staged.extract_if(.., is_counted).collect();
+        let mut brings_news = !along.is_empty();
         for (id, _) in self.in_flight.clone() {
             let message = self.message(id);
-            if message.to == node && message.staged.is_some() {
+            if message.to == node && message.is_absorbed {
                 let staging = self.tables.steps.receive(self.locals[node as usize], id)?;
                 let is_carried = self.tables.steps.is_inert(staging);
                 if is_carried || message.is_early || self.staged.contains(&id) {

@@ -6,6 +6,9 @@
 //! kept, the result is usually a local state that exists anyway, and a message that the node already carries is dead. A
 //! message whose only reader copies it into a kept relation is staged as a fact of that relation.
 //!
+//! Staging also pays if the relation is carried only for a while, like the votes for an open request. Such a message can matter
+//! again later, so it is never dead. Since loops have no staging steps, we require that it is sent only finitely often.
+//!
 //! **Early facts.** A body *grows* if its positive atoms stay true once they are true, and its negated ones stay false. A rule
 //! has an *effect* if it sends, or derives something that is carried or forbidden, or may fail. A kept relation is *early* if
 //! every rule with an effect that depends on it at the same node has a growing body.
@@ -23,8 +26,10 @@ use dedalus::program::{Feature, Program, RelationId, Rule, RuleKind, Visibility,
 /// What the search may do with the facts of one relation.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Treatment {
-    /// The kept relation to which a message is added when it is staged.
+    /// The relation to which a message is added when it is staged.
     pub staged_as: Option<RelationId>,
+    /// Whether it is staged as a kept relation, so that further copies make no difference.
+    pub is_absorbed: bool,
     /// Whether its facts may arrive sooner than they do.
     pub is_early: bool,
     /// Whether a node that sends one of its facts goes on sending it forever.
@@ -129,17 +134,42 @@ fn is_copy(rule: &Rule) -> bool {
     rule.kind == RuleKind::Deductive && as_persistence.is_exact_persistence()
 }
 
-/// Returns for each relation the kept relation as which its messages can be staged.
+/// Returns for each relation whether it has facts in finitely many steps only, because each goes back to a given event.
+fn transient(program: &Program) -> Vec<bool> {
+    let mut known = vec![false; program.relations.len()];
+    loop {
+        let mut found: Vec<bool> = program.relations.iter().map(|relation| !relation.builtin).collect();
+        for given in program.facts.iter().filter(|given| !matches!(given.when, When::Step(_))) {
+            found[index(given.fact.relation)] = false;
+        }
+        for rule in &program.rules {
+            let has_cause = rule.positive.iter().any(|atom| known[index(atom.relation)]);
+            found[index(rule.head.relation)] &= has_cause && !rule.head.is_aggregated();
+        }
+        if found == known {
+            return found;
+        }
+        known = found;
+    }
+}
+
+/// Returns for each relation the relation as which its messages can be staged.
 fn staging_targets(program: &Program, kept: &[bool], mutation: Option<Mutation>) -> Vec<Option<RelationId>> {
     let mut readers = vec![0usize; kept.len()];
     let of_rules = program.rules.iter().chain(&program.observers).flat_map(Rule::reads);
     let of_goals = program.properties.iter().map(|property| property.relation).chain(program.outputs.iter().copied());
     of_rules.chain(of_goals).for_each(|relation| readers[index(relation)] += 1);
+    let mut carried = vec![false; kept.len()];
+    for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive) {
+        carried[index(rule.head.relation)] |= rule.positive.iter().any(|atom| atom.relation == rule.head.relation);
+    }
+    let transient = transient(program);
     let mut targets: Vec<_> = (0..).zip(kept).map(|(id, kept)| kept.then_some(RelationId(id))).collect();
-    for rule in program.rules.iter().filter(|rule| kept[index(rule.head.relation)] && is_copy(rule)) {
+    for rule in program.rules.iter().filter(|rule| carried[index(rule.head.relation)] && is_copy(rule)) {
         let source = rule.positive[0].relation;
         let merges = [source, rule.head.relation].iter().any(|&one| program.relation(one).lattice.is_some());
-        if !merges && (readers[index(source)] == 1 || is_planted(mutation, Mutation::StagedCopy)) {
+        let ends = kept[index(rule.head.relation)] || transient[index(source)];
+        if ends && !merges && (readers[index(source)] == 1 || is_planted(mutation, Mutation::StagedCopy)) {
             targets[index(source)] = Some(rule.head.relation);
         }
     }
@@ -202,8 +232,9 @@ pub fn treatments(program: &Program, reductions: Reductions, can_fail: bool) -> 
     let may_be_early = reductions.eager && !is_watched && program.is_within(supports);
     let sensitive = order_sensitive(program, &polarities, can_fail, reductions.mutation);
     let treatment = |(id, staged_as): (usize, Option<RelationId>)| {
-        let is_early = may_be_early && staged_as.is_some_and(|target| !sensitive[index(target)]);
-        Treatment { staged_as, is_early, is_resent: true, is_inevitable: is_early && polarities.kept[id] }
+        let is_absorbed = staged_as.is_some_and(|target| polarities.kept[index(target)]);
+        let is_early = may_be_early && is_absorbed && staged_as.is_some_and(|target| !sensitive[index(target)]);
+        Treatment { staged_as, is_absorbed, is_early, is_resent: true, is_inevitable: is_early && polarities.kept[id] }
     };
     let targets = staging_targets(program, &polarities.kept, reductions.mutation);
     let mut treatments: Vec<Treatment> = targets.into_iter().enumerate().map(treatment).collect();

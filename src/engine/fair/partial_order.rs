@@ -298,7 +298,7 @@ impl Tables<'_> {
         }
         for &other in &messages {
             let (action, inbox) = self.steps.reception(other);
-            let may_be_dead = action == Action::Stage || self.steps.is_serial(local);
+            let may_be_dead = self.steps.message(other).is_absorbed || self.steps.is_serial(local);
             if [local, after].iter().any(|&from| self.steps.is_known(from, action, inbox))
                 || may_be_dead && self.learned.dead.seems_dead(&mut self.steps, [after, 0, other])?
             {

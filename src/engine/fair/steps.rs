@@ -52,6 +52,8 @@ pub struct Message {
     pub source: Source,
     /// The fact that staging adds to the local state, if the message is staged.
     pub staged: Option<u32>,
+    /// Whether that fact is kept forever.
+    pub is_absorbed: bool,
     /// Whether it is staged as soon as it is sent.
     pub is_early: bool,
     /// Whether some loop was seen to add copies of it.
@@ -242,13 +244,15 @@ impl<'p> Steps<'p> {
             None if program.is_timer(relation) => Source::Timer,
             None => Source::Network,
         };
-        let Treatment { staged_as, is_early, .. } = self.treatment(fact);
+        let Treatment { staged_as, is_absorbed, is_early, .. } = self.treatment(fact);
         let staged = staged_as.filter(|_| !program.is_serial(NodeId(to))).map(|relation| {
             let copy = Fact { relation, values: self.fact(fact).values.clone() };
             self.system.steps.fact_id(&copy).0
         });
         let new = number(self.table.messages.len());
-        let message = Message { to, fact, channel, source, staged, is_early, is_pumped: false, max_copies: 1 };
+        let is_absorbed = is_absorbed && staged.is_some();
+        let message =
+            Message { to, fact, channel, source, staged, is_absorbed, is_early, is_pumped: false, max_copies: 1 };
         self.table.messages.push(message);
         self.table.message_numbers.insert(([to, fact], channel), new);
         new

@@ -21,7 +21,7 @@ pub const METHOD: Technique = Technique {
 };
 
 /// After an attempt, the next one waits until the search is this many times as large.
-const AGAIN: usize = 8;
+const AGAIN: usize = 4;
 
 /// After a search that has given up, an attempt may take as long as a search with this many transitions.
 const LAST_RESORT: usize = 1 << 21;

@@ -5,12 +5,13 @@
 //!
 //! **Why the answer is the same.** Each goal has its own answer, and `timely` does not affect `never`. The first search also
 //! evaluates the observer rules on all snapshots. If it is complete, no such rule fails in a run. So the second search needs
-//! only the snapshots that recur.
+//! only the snapshots that recur. If the rules alone rule out errors, and no `never` is across nodes, one search is enough.
 
 use super::relevant::needed_for;
 use super::{Simplification, Solver};
 use crate::knowledge::{Knowledge, StopReason};
 use crate::problem::Goals;
+use analysis::faultless::is_faultless;
 use dedalus::program::{Feature, Program, Property, PropertyKind, Relation};
 use engine::fair::monotonicity::needs_every_snapshot;
 
@@ -40,6 +41,9 @@ fn solve(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
     if !options.reductions.tables || !helps(program) {
         return None;
     }
+    if !program.has(Feature::GlobalNever) && is_faultless(program) {
+        return Some(solver.solve(&for_fair_runs(program.clone(), false)));
+    }
     let (eventual, nevers) = (0..program.properties.len()).partition(|&at| program.properties[at].kind.is_eventual());
     let (finite, fair) = (Goals { outcome: false, properties: nevers }, Goals { outcome: true, properties: eventual });
     let mut first = finite.program(program).into_owned();
@@ -57,12 +61,17 @@ fn solve(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
     if known.has_violation() || matches!(known.cut, Some(StopReason::Dismissed | StopReason::RuntimeError { .. })) {
         return Some(Knowledge { cut: known.cut.take().or(Some(StopReason::Dismissed)), ..known });
     }
-    let mut second = fair.program(program).into_owned();
-    second.observers.iter_mut().for_each(|rule| rule.can_err &= !is_complete);
-    // A loop must not add to the history, so its rules stay even if no goal reads it.
-    let read = second.properties.iter().map(|property| property.relation);
-    second.observers = needed_for(&second, read.chain(program.environment.history.iter().copied())).observers;
+    let second = for_fair_runs(fair.program(program).into_owned(), !is_complete);
     let found = solver.after(known.figures, |solver| solver.solve(&second));
     known.merge(fair.widen(program, found));
     Some(known)
+}
+
+/// Returns a program without the observer rules that its goals do not need. `can_fail` is false if none of them fails in any run.
+fn for_fair_runs(mut program: Program, can_fail: bool) -> Program {
+    program.observers.iter_mut().for_each(|rule| rule.can_err &= can_fail);
+    // A loop must not add to the history, so its rules stay even if no goal reads it.
+    let read = program.properties.iter().map(|property| property.relation);
+    program.observers = needed_for(&program, read.chain(program.environment.history.iter().copied())).observers;
+    program
 }
