@@ -50,3 +50,17 @@ pub fn diagnostics(text: &str) -> Vec<Diagnostic> {
 pub fn relation(program: &Program, name: &str) -> RelationId {
     program.relation_named(name).unwrap_or_else(|| panic!("no relation {name}"))
 }
+
+#[test]
+fn a_variable_under_notin_is_unrelated_to_a_location_of_the_same_name() {
+    let facts = "nodes a, b; p(#a, a); p(#a, b); p(#b, b); q(#a, b); q(#b, a); r(#a, a); never bad;";
+    for (rules, code) in [
+        ("h()@next :- notin r(B), forall (p(#Z, X) => r(#Z, X)); bad() :- h(#b);", "E1808"),
+        ("bad() :- forall (notin q(#B, B) => p(#Z, Z), r(Z));", "E2107"),
+    ] {
+        for name in ["Z", "B"] {
+            let found = findings_with(&format!("{facts} {}", rules.replace('Z', name)), &Options::default());
+            assert!(found.contains(&(code, 1)), "{rules} with {name}: {found:?}");
+        }
+    }
+}

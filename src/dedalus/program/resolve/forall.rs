@@ -41,13 +41,9 @@ pub fn write_out(sources: &SourceMap, trees: &mut Vec<Ast>, options: &Options, d
         Visitor(|part| names.see(&part)).rule(rule);
         // Only locations can be confused, so the other variables keep the names by which errors refer to them.
         let mut kept = variables(&rule.body);
-        for atom in rule.body.iter().flat_map(Literal::atoms) {
-            if let Some(TermKind::Variable(name)) = location(atom, first_column) {
-                kept.remove(name);
-            }
-        }
+        kept = &kept - &locations(&rule.body, first_column);
         kept.extend(variables([&literal(LiteralKind::Positive(rule.head.clone()), rule.head.span)]));
-        kept.extend(variables(rule.body.iter().filter(|literal| !is_forall(literal))));
+        kept.extend(locations(rule.body.iter().filter(|literal| !is_forall(literal)), first_column));
         rename_apart(&mut rule.body, &kept, BTreeSet::new(), &mut names);
     }
     let outline = outline(trees);
@@ -81,19 +77,34 @@ fn rename_apart(body: &mut [Literal], outer: &BTreeSet<String>, mut taken: BTree
     taken.extend(variables(body.iter().filter(|literal| !is_forall(literal))));
     for quantifier in body.iter_mut().filter(|literal| is_forall(literal)) {
         for name in variables([&*quantifier]).difference(&outer).filter(|&name| !taken.insert(name.clone())) {
-            let old = TermKind::Variable(name.clone());
-            let new = TermKind::Variable(names.fresh(name));
-            let rename = |part: change::Part<'_>| match part {
-                change::Part::Term(term, _) if *term == old => term.clone_from(&new),
-                _ => {}
-            };
-            change::Visitor(rename).literal(&mut quantifier.kind);
+            rename(std::slice::from_mut(quantifier), name, names);
         }
         if let LiteralKind::Forall(left, right) = &mut quantifier.kind {
             rename_apart(left, &outer, variables(&*right), names);
-            rename_apart(right, &(&outer | &bound_variables(left)), variables(&*left), names);
+            let bound = &outer | &bound_variables(left);
+            for name in (&variables(&*left) & &variables(&*right)).difference(&bound) {
+                rename(right, name, names);
+            }
+            rename_apart(right, &bound, variables(&*left), names);
         }
     }
+}
+
+/// Gives a variable a fresh name in some literals.
+fn rename(literals: &mut [Literal], name: &str, names: &mut Variables) {
+    let old = TermKind::Variable(name.to_string());
+    let new = TermKind::Variable(names.fresh(name));
+    let replace = |part: change::Part<'_>| match part {
+        change::Part::Term(term, _) if *term == old => term.clone_from(&new),
+        _ => {}
+    };
+    literals.iter_mut().for_each(|literal| change::Visitor(replace).literal(&mut literal.kind));
+}
+
+/// Returns the variables that some literals use as locations.
+fn locations<'a>(literals: impl IntoIterator<Item = &'a Literal>, first_column: bool) -> BTreeSet<String> {
+    let named = literals.into_iter().flat_map(Literal::atoms).filter_map(|atom| location(atom, first_column));
+    named.filter_map(|at| if let TermKind::Variable(name) = at { Some(name.clone()) } else { None }).collect()
 }
 
 /// Returns the outline of a program. An equation, or an atom that holds everywhere, binds each location that needs it.
