@@ -35,6 +35,8 @@ pub struct PlannedRule {
     pub head: Head,
     /// The relations of the positive atoms.
     pub atoms: Vec<RelationId>,
+    /// The relations of the negated atoms.
+    pub negated: Vec<RelationId>,
     /// The positive atoms whose relations may grow while the rule is evaluated.
     pub recursive: Vec<usize>,
     /// The plans that read all of D. There is either one for each atom as the first one, or a single plan.
@@ -186,6 +188,7 @@ impl PlannedRule {
             place,
             head: rule.head.clone(),
             atoms: rule.positive.iter().map(|atom| atom.relation).collect(),
+            negated: rule.negative.iter().map(|atom| atom.relation).collect(),
             recursive,
             full,
             deltas,

@@ -1,5 +1,4 @@
-//! Evaluates local steps with semi-naive evaluation over numbered facts. Searches use this evaluator if a program
-//! cannot be grounded.
+//! Evaluates local steps with semi-naive evaluation over numbered facts. All searches use this evaluator.
 //!
 //! Within a stratum, relations that depend on each other form components: the strongly connected parts of the graph
 //! of deductive rules. The components are evaluated in topological order. Each rule of a component remembers how much
@@ -13,6 +12,7 @@
 mod cells;
 mod groups;
 mod join;
+mod memo;
 
 use super::plan::{Place, Plan, PlannedRule};
 use super::store::step::StepFacts;
@@ -277,7 +277,7 @@ impl Machine {
             self.marks.get(start).map_or(0, |&(_, all)| all >> (3 * known).min(31))
         };
         let start = (0..rule.full.len()).min_by_key(|&start| size(start)).unwrap_or(0);
-        self.run(rule, &rule.full[start])
+        self.run(rule, &rule.full[start], None)
     }
 
     /// Evaluates a rule on the facts that its recursive atoms have not read yet. Returns whether there were any.
@@ -295,7 +295,7 @@ impl Machine {
             if fires && self.marks.iter().all(|&(_, all)| all > 0) {
                 for (plan, &atom) in rule.deltas.iter().zip(&rule.recursive) {
                     if self.marks[atom].0 < self.marks[atom].1 {
-                        self.run(rule, plan)?;
+                        self.run(rule, plan, Some(atom))?;
                     }
                 }
             }

@@ -14,7 +14,7 @@ impl Literal {
     pub fn unnegated(&self) -> Vec<&Atom> {
         match self {
             Literal::Forall(left, right) => left.iter().chain(right).flat_map(Literal::unnegated).collect(),
-            Literal::Negative(_) => Vec::new(),
+            Literal::Negated(_) => Vec::new(),
             other => other.atoms(),
         }
     }

@@ -2,6 +2,7 @@
 
 use super::cells::Cells;
 use super::groups::Groups;
+use super::memo::{MAX_FACTS, Memo};
 use crate::eval::plan::{Op, Place, Plan, PlannedRule, Probe, Range, Source};
 use crate::eval::store::step::{Cursor, StepFacts};
 use crate::eval::store::{FactId, FactTable};
@@ -36,6 +37,7 @@ pub struct Machine {
     pub(super) cells: Cells,
     row: Vec<Value>,
     groups: Groups,
+    memo: Memo,
     until_check: usize,
 }
 
@@ -106,6 +108,7 @@ impl Machine {
             cells,
             row: Vec::new(),
             groups: Groups::default(),
+            memo: Memo::default(),
             until_check: CHECK_EVERY,
         }
     }
@@ -115,8 +118,34 @@ impl Machine {
         self.next.extend(self.facts.extent(relation).ids());
     }
 
-    /// Derives everything that a rule derives with one of its plans. `marks` determines which facts are old and new.
-    pub(super) fn run(&mut self, rule: &PlannedRule, plan: &Plan) -> Result<(), EvalError> {
+    /// Derives everything that a rule derives with one of its plans. `marks` determines which facts are old and new,
+    /// and `delta` is the atom that reads only new ones.
+    pub(super) fn run(&mut self, rule: &PlannedRule, plan: &Plan, delta: Option<usize>) -> Result<(), EvalError> {
+        let key = &mut self.memo.key;
+        key.clear();
+        key.extend([rule.id.0, self.node.0, delta.map_or(0, |atom| atom as u32 + 1)]);
+        if delta.is_some() {
+            key.extend(self.marks.iter().flat_map(|&(read, all)| [read, all]));
+        }
+        for &relation in rule.atoms.iter().chain(&rule.negated) {
+            let ids = self.facts.extent(relation).ids();
+            if key.len() + ids.len() > MAX_FACTS {
+                return self.join(rule, plan);
+            }
+            key.push(ids.len() as u32);
+            key.extend(ids.iter().map(|id| id.0));
+        }
+        let Err(slot) = self.memo.load() else {
+            return (0..self.memo.derived.len()).try_for_each(|at| self.emit(rule, self.memo.derived[at]));
+        };
+        self.join(rule, plan)?;
+        if self.error.is_none() {
+            self.memo.store(slot);
+        }
+        Ok(())
+    }
+
+    fn join(&mut self, rule: &PlannedRule, plan: &Plan) -> Result<(), EvalError> {
         if let Place::Bound(location) = rule.place {
             self.registers[location.0 as usize] = self.nodes[self.node.0 as usize];
         }
@@ -301,6 +330,15 @@ impl Machine {
             }
         }
         let id = self.table.intern_row(head.relation, &self.row[located..]);
+        if self.memo.derived.len() <= MAX_FACTS {
+            self.memo.derived.push((addressee, id));
+        }
+        self.emit(rule, (addressee, id))
+    }
+
+    /// Adds a fact to D, to the next step, or to what is sent to its addressee.
+    #[inline]
+    fn emit(&mut self, rule: &PlannedRule, (addressee, id): (NodeId, FactId)) -> Result<(), EvalError> {
         match rule.kind {
             RuleKind::Deductive => {
                 if let Err(error) = self.insert(id) {
@@ -309,7 +347,7 @@ impl Machine {
                 self.check_size()?;
             }
             RuleKind::Inductive => self.next.push(id),
-            RuleKind::Async if matches!(head.destination, Destination::Everywhere) => {
+            RuleKind::Async if matches!(rule.head.destination, Destination::Everywhere) => {
                 (0..self.nodes.len()).for_each(|node| self.sent.push((NodeId(node as u32), id)));
             }
             RuleKind::Async => self.sent.push((addressee, id)),
