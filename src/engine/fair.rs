@@ -55,7 +55,7 @@ use crate::reduce::{Mutation, Reductions};
 use crate::system::asynchronous::variety::{self, Sample, Variety};
 use crate::tables::renaming::Renaming;
 use crate::tables::{End, Savings, Search};
-use cycles::Cycles;
+use cycles::{Cycles, may_talk_forever};
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
 use plan::Paths;
 use search::checkpoint::{Reader, Writer};
@@ -98,6 +98,10 @@ const FIRST_LOOPS: usize = 1 << 10;
 
 /// A long computation reports its progress after this much work at the earliest.
 const MIN_PAUSE: usize = 1 << 15;
+
+/// The search turns to orbits ([`symmetry`]) if it knows this many steps, and has this many symmetric values.
+const MANY_STEPS: usize = 1 << 14;
+const MANY_VALUES: usize = 8;
 
 /// The number of states that are read from the store at a time.
 const FETCHED_AT_ONCE: usize = 1 << 12;
@@ -153,6 +157,7 @@ struct Control {
     is_warm: bool,
     needs_warm_up: bool,
     is_symmetric: bool,
+    has_considered_orbits: bool,
     /// The number of known steps whose images are known.
     renamed_steps: usize,
     next_review: usize,
@@ -263,9 +268,7 @@ impl<'p> FairSearch<'p> {
     /// Brings all that is derived from the known steps up to date.
     fn analyze(&mut self) -> Result<(), Bound> {
         let tables = &mut self.stems.tables;
-        if !tables.steps.has_bug(Mutation::DeadImages) {
-            tables.learn_images(&mut self.control.renamed_steps)?;
-        }
+        tables.learn_images(&mut self.control.renamed_steps)?;
         if tables.learned.cycles.analyzed < tables.steps.table.known.len() {
             tables.learned.cycles = Cycles::of(&mut tables.steps);
         }
@@ -358,10 +361,32 @@ impl<'p> FairSearch<'p> {
         is_possible && self.cover.transitions > tables.steps.table.known.len() && self.symmetries().is_some()
     }
 
-    /// Tests the guesses about dead messages, and lets the search start over if one is wrong.
-    fn confirm_dead(&mut self) -> Result<bool, Bound> {
+    /// Lets the search start over with orbits if the local states seem to grow exponentially with the symmetric values.
+    fn consider_orbits(&mut self) {
+        let tables = &self.stems.tables;
+        let is_large = self.options.is_large;
+        if self.control.has_considered_orbits || !is_large && tables.steps.table.known.len() < MANY_STEPS {
+            return;
+        }
+        self.control.has_considered_orbits = true;
+        let Some(renaming) = self.symmetries().filter(|_| tables.reductions.symmetry) else { return };
+        if is_large || renaming.values().len() >= MANY_VALUES && !may_talk_forever(&tables.steps, renaming.values()) {
+            self.stems.tables.learned.counts_orbits = true;
+            self.control.is_symmetric = true;
+            self.control.is_started = false;
+        }
+    }
+
+    /// Tests the guesses about orbits and dead messages, and lets the search start over if one is wrong.
+    fn confirm_guesses(&mut self) -> Result<bool, Bound> {
         self.analyze()?;
         let tables = &mut self.stems.tables;
+        if tables.learned.counts_orbits && may_talk_forever(&tables.steps, tables.symmetric_values()) {
+            tables.learned.counts_orbits = false;
+            self.control.is_symmetric = self.options.is_large;
+            self.control.is_started = false;
+            return Ok(false);
+        }
         self.control.is_started = tables.learned.dead.confirm(&mut tables.steps)?;
         self.control.needs_warm_up |= !self.control.is_started && self.control.searches > 2;
         Ok(self.control.is_started)
@@ -369,7 +394,7 @@ impl<'p> FairSearch<'p> {
 
     /// Reviews a search that has grown.
     fn review(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
-        let is_confirmed = self.confirm_dead()?;
+        let is_confirmed = self.confirm_guesses()?;
         if is_confirmed && self.cover.states() >= FIRST_LOOPS && self.options.detail == Detail::Verdict {
             self.judge_early(store)?;
         }
@@ -383,7 +408,7 @@ impl<'p> FairSearch<'p> {
 
     /// Confirms the guesses of a search whose queue is empty, and judges it if they were right.
     fn conclude(&mut self, store: &mut dyn Store) -> Result<Option<End>, Bound> {
-        if !self.confirm_dead()? {
+        if !self.confirm_guesses()? {
             return Ok(None);
         }
         self.confirm_reductions(store)?;
@@ -392,7 +417,7 @@ impl<'p> FairSearch<'p> {
             return Ok(None);
         }
         // Outputs that flicker can make the loops far larger than the stems, so other methods get a turn in between.
-        let pause = GROWTH * (tables.learned.work + self.cover.transitions + 2 * MIN_PAUSE);
+        let pause = 2 * GROWTH * (tables.learned.work + self.cover.transitions + MIN_PAUSE);
         tables.max_work = tables.max_work.min(pause);
         match self.findings.judge(tables, Paths { cover: &self.cover, store }, &self.options, true) {
             Err(Bound::Transitions) if tables.learned.work > pause => {
@@ -410,9 +435,7 @@ impl<'p> FairSearch<'p> {
     /// Expands some states. A single one can take very long, so this also returns after a fraction of the work so far.
     fn expand(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
         let tables = &mut self.stems.tables;
-        if !tables.steps.has_bug(Mutation::DeadImages) {
-            tables.learn_images(&mut self.control.renamed_steps)?;
-        }
+        tables.learn_images(&mut self.control.renamed_steps)?;
         let budget = tables.steps.budget.clone();
         let pause = tables.learned.work + MIN_PAUSE.max(tables.learned.work / 2);
         tables.max_work = tables.max_work.min(pause);
@@ -458,6 +481,7 @@ impl Search for FairSearch<'_> {
     }
 
     fn advance(&mut self, store: &mut dyn Store) -> Result<Option<End>, Bound> {
+        self.consider_orbits();
         let tables = &mut self.stems.tables;
         tables.max_work = tables.steps.budget.max_transitions.saturating_sub(self.cover.transitions);
         tables.check_work()?;

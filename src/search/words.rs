@@ -49,6 +49,13 @@ impl From<StoredSlices> for Slices {
 }
 
 impl Slices {
+    /// Removes all slices, but keeps their memory.
+    pub fn clear(&mut self) {
+        self.words.clear();
+        self.ends.clear();
+        self.index.clear();
+    }
+
     /// Creates a table in which `first` has number 0.
     pub fn starting_with(first: &[u32]) -> Self {
         let mut slices = Slices::default();

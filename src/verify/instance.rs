@@ -286,6 +286,10 @@ const SHORTENING_STATES: usize = 1 << 12;
 /// Replaces violating runs by shorter ones. A reduction may leave out the shortest run to a violation. So this searches
 /// the whole system, up to a limit that depends on the size of the reduced system if that is complete.
 pub(crate) fn shorten_violations(target: &Target<'_>, budget: &Budget, options: Options, known: &mut Knowledge) {
+    let mut goals = target.program.properties.iter().zip(&known.properties);
+    if !goals.any(|(property, status)| status.fails() && !property.kind.is_eventual()) {
+        return;
+    }
     let reduced = if known.cut.is_none() { known.figures.states } else { 0 };
     let states = (WHOLE_TO_REDUCED * reduced).max(SHORTENING_STATES);
     let short = Budget {

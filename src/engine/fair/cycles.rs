@@ -7,13 +7,17 @@
 //! that is possible within the cycles through its local state. A node *must move* if no silent path brings it to rest.
 
 use super::configurations::Configuration;
-use super::steps::{Action, EMPTY, List, Source, Steps};
+use super::steps::{Action, EMPTY, List, Local, Source, Steps};
 use super::tables::{Query, Tables};
 use crate::reduce::Mutation;
+use dedalus::program::{Fact, Value};
+use rustc_hash::FxBuildHasher;
 use search::explore::components::components;
-use search::words::number;
+use search::words::{Slices, number};
 use semantics::budget::Bound;
 use serde::{Deserialize, Serialize};
+use std::convert::identity;
+use std::hash::BuildHasher as _;
 
 /// The answer of [`Tables::consequences`] if no cyclic step disposes of the message.
 const IMPOSSIBLE: List = List::MAX;
@@ -62,20 +66,32 @@ pub fn component_numbers(vertices: usize, edges: &[[u32; 2]]) -> Vec<u32> {
     numbers
 }
 
-fn local_components(steps: &Steps<'_>, among: &[u32]) -> Vec<u32> {
-    let edges: Vec<[u32; 2]> = among.iter().map(|&step| [steps[step].from, steps[step].effect.to]).collect();
-    component_numbers(steps.table.locals.len(), &edges)
+/// Maps local states or messages to the classes that an analysis distinguishes.
+type Class<'a> = &'a dyn Fn(u32) -> u32;
+
+fn local_components(steps: &Steps<'_>, among: &[u32], class: Class<'_>) -> Vec<u32> {
+    let edges: Vec<[u32; 2]> = among.iter().map(|&step| [steps[step].from, steps[step].effect.to].map(class)).collect();
+    let numbers = component_numbers(steps.table.locals.len(), &edges);
+    (0..number(numbers.len())).map(|local| numbers[class(local) as usize]).collect()
 }
 
 /// Removes the steps that are not cyclic among `cyclic`. Returns the components of local states, and which messages recur.
-fn retain_cyclic(steps: &Steps<'_>, cyclic: &mut Vec<u32>) -> (Vec<u32>, Vec<bool>) {
+fn retain_cyclic(
+    steps: &Steps<'_>,
+    cyclic: &mut Vec<u32>,
+    [of_local, of_message]: [Class<'_>; 2],
+) -> (Vec<u32>, Vec<bool>) {
     loop {
-        let component = local_components(steps, cyclic);
+        let component = local_components(steps, cyclic, of_local);
         cyclic.retain(|&step| component[steps[step].from as usize] == component[steps[step].effect.to as usize]);
-        let mut recurs = vec![false; steps.table.messages.len()];
-        cyclic.iter().flat_map(|&step| steps.posted(step)).for_each(|message| recurs[message as usize] = true);
+        let mut recurs = vec![false; steps.table.messages.len().max(steps.program.relations.len())];
+        cyclic
+            .iter()
+            .flat_map(|&step| steps.posted(step))
+            .for_each(|message| recurs[of_message(message) as usize] = true);
         let comes = |&message: &u32| {
-            recurs[message as usize] || steps.message(message).is_offer() && !steps.has_bug(Mutation::CyclicInputs)
+            recurs[of_message(message) as usize]
+                || steps.message(message).is_offer() && !steps.has_bug(Mutation::CyclicInputs)
         };
         let before = cyclic.len();
         cyclic.retain(|&step| steps.list(steps[step].inbox).iter().all(comes));
@@ -85,10 +101,38 @@ fn retain_cyclic(steps: &Steps<'_>, cyclic: &mut Vec<u32>) -> (Vec<u32>, Vec<boo
     }
 }
 
+/// Returns whether an image of a known step that receives or sends may be cyclic. We merge the local states that are equal apart
+/// from `symmetric` and compound values, and the messages of each relation. That only adds cycles, and makes all images alike.
+pub fn may_talk_forever(steps: &Steps<'_>, symmetric: &[Value]) -> bool {
+    let mut shapes = Slices::default();
+    let shape = |(number, local): (u32, &Local)| {
+        let facts =
+            if steps.has_crashed(number) { Vec::new() } else { steps.system.steps.carried(local.node, local.id).1 };
+        let hash = |fact: &Fact| {
+            let fixed = fact.values.iter().filter(|value| value.compound().is_none() && !symmetric.contains(value));
+            fixed.fold(fact.relation.0, |hash, value| FxBuildHasher.hash_one((hash, value.hash_word())) as u32)
+        };
+        let mut words: Vec<u32> = facts.iter().map(|fact| hash(steps.fact(fact.0))).collect();
+        words.sort_unstable();
+        words.push(local.clock);
+        shapes.intern(&words)
+    };
+    let shape_of: Vec<u32> = (0..).zip(&steps.table.locals).map(shape).collect();
+    let relation = |message| steps.fact(steps.message(message).fact).relation.0;
+    let mut cyclic = steps.table.known.clone();
+    cyclic.retain(|&step| can_repeat(steps, step));
+    retain_cyclic(steps, &mut cyclic, [&|local| shape_of[local as usize], &relation]);
+    cyclic.iter().any(|&step| steps[step].inbox != EMPTY || steps[step].effect.sent != EMPTY)
+}
+
+fn can_repeat(steps: &Steps<'_>, step: u32) -> bool {
+    steps[step].action == Action::Evaluate && steps[step].uses == 0 && !steps.fails(step)
+}
+
 fn update_heights(steps: &mut Steps<'_>) {
     let mut forward = steps.table.known.clone();
     forward.retain(|&step| steps[step].action != Action::Restart && steps[step].from != steps[step].effect.to);
-    let component = local_components(steps, &forward);
+    let component = local_components(steps, &forward, &identity);
     let ends = |&step: &u32| [steps[step].from, steps[step].effect.to].map(|local| component[local as usize]);
     let mut edges: Vec<[u32; 2]> = forward.iter().map(ends).filter(|[from, to]| from != to).collect();
     edges.sort_unstable();
@@ -108,8 +152,8 @@ impl Cycles {
         let mut cyclic = steps.table.known.clone();
         let mut steps_of_node = vec![0; steps.program.nodes.len()];
         cyclic.iter().for_each(|&step| steps_of_node[steps.node(step) as usize] += 1);
-        cyclic.retain(|&step| steps[step].action == Action::Evaluate && steps[step].uses == 0 && !steps.fails(step));
-        let (numbers, recurs) = retain_cyclic(steps, &mut cyclic);
+        cyclic.retain(|&step| can_repeat(steps, step));
+        let (numbers, recurs) = retain_cyclic(steps, &mut cyclic, [&identity; 2]);
         let mut keyed: Vec<[u32; 2]> = cyclic.iter().map(|&step| [numbers[steps[step].from as usize], step]).collect();
         keyed.sort_unstable();
         let mut component_of = vec![None; numbers.len()];
@@ -141,7 +185,7 @@ impl Cycles {
 /// cyclic without timers, and one of them must receive, send or change its local state.
 fn may_stay_busy(steps: &Steps<'_>, mut cyclic: Vec<u32>) -> bool {
     cyclic.retain(|&step| !fires_timer(steps, step));
-    retain_cyclic(steps, &mut cyclic);
+    retain_cyclic(steps, &mut cyclic, [&identity; 2]);
     let mut cyclic = cyclic.iter().map(|&step| &steps[step]);
     let is_busy = cyclic.any(|step| step.inbox != EMPTY || step.effect.sent != EMPTY || step.effect.to != step.from);
     is_busy && !steps.has_bug(Mutation::AlwaysQuiet)

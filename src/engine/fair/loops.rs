@@ -18,6 +18,7 @@ use super::tables::{Access, Query, Tables};
 use rustc_hash::FxHashMap;
 use search::words::{Slices, growth_of, number};
 use semantics::budget::Bound;
+use std::collections::BTreeMap;
 
 /// If a start can have more snapshots, we do not test whether one of them is bad.
 const MAX_SNAPSHOTS: usize = 1 << 8;
@@ -62,6 +63,11 @@ pub struct Loops {
 
 fn with_shared(own: &[u32], state: &State) -> Vec<u32> {
     [own, &[state.history, state.ledger]].concat()
+}
+
+/// Returns whether only those loops matter that start with a bad snapshot.
+fn needs_bad_start(tables: &Tables<'_>) -> bool {
+    !tables.learned.cycles.fires_when_quiet && tables.steps.program.outputs.is_empty()
 }
 
 /// Returns whether the last of the `chosen` rests and those before it can receive what the others are certain to send them.
@@ -118,6 +124,43 @@ impl Loops {
         if (self.tried.intern(&with_shared(&rests, stem)) as usize) < known {
             return Ok(());
         }
+        if !needs_bad_start(tables) {
+            return self.combine(tables, id, stem, &rests);
+        }
+        // If many rests look alike to observers, it is cheaper to choose bad snapshots first.
+        let groups: Vec<[List; 2]> = rests.iter().map(|&list| self.by_snapshots(tables, list)).collect();
+        let product = |lists: &[List], width: usize| {
+            lists.iter().fold(1usize, |all, &list| all.saturating_mul(tables.steps.list(list).len() / width))
+        };
+        let sets: Vec<List> = groups.iter().map(|&[sets, _]| sets).collect();
+        if product(&sets, 1) > MAX_SNAPSHOTS.min(product(&rests, 2) / 2) {
+            return self.combine(tables, id, stem, &rests);
+        }
+        let indices: Vec<Vec<u32>> =
+            sets.iter().map(|&set| (0..number(tables.steps.list(set).len())).collect()).collect();
+        for chosen in combinations(&indices) {
+            let [sets, rests]: [Vec<List>; 2] = [0, 1].map(|part| {
+                groups.iter().zip(&chosen).map(|(group, &at)| tables.steps.list(group[part])[at as usize]).collect()
+            });
+            if self.may_be_bad(tables, &sets, stem)? {
+                self.combine(tables, id, stem, &rests)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Divides a list of rests by their sets of snapshots. Returns the list of these sets, and that of the parts.
+    fn by_snapshots(&mut self, tables: &mut Tables<'_>, rests: List) -> [List; 2] {
+        let mut parts: BTreeMap<List, Vec<u32>> = BTreeMap::new();
+        for rest @ [configuration, _] in tables.steps.list(rests).as_chunks().0.to_vec() {
+            parts.entry(self.snapshots(tables, configuration)).or_default().extend(rest);
+        }
+        let lists: Vec<List> = parts.values().map(|part| tables.steps.intern(part)).collect();
+        [Vec::from_iter(parts.into_keys()), lists].map(|list| tables.steps.intern(&list))
+    }
+
+    /// Adds a start for each way to choose one of the rests of each node, if these fit together.
+    fn combine(&mut self, tables: &mut Tables<'_>, id: u32, stem: &State, rests: &[List]) -> Result<(), Bound> {
         // Backtracks over the nodes. `next` has the index of the next rest to try, for the chosen nodes and one more.
         let mut chosen: Vec<[u32; 2]> = Vec::new();
         let mut next = vec![0];
@@ -141,8 +184,11 @@ impl Loops {
 
     fn add_start(&mut self, tables: &mut Tables<'_>, stem: u32, mut start: State) -> Result<(), Bound> {
         let is_exact = tables.learned.cycles.fires_when_quiet;
-        if !is_exact && tables.steps.program.outputs.is_empty() && !self.may_be_bad(tables, &start)? {
-            return Ok(());
+        if needs_bad_start(tables) {
+            let sets: Vec<List> = start.nodes.iter().map(|&one| self.snapshots(tables, one)).collect();
+            if !self.may_be_bad(tables, &sets, &start)? {
+                return Ok(());
+            }
         }
         let before = start.nodes.clone();
         if !is_exact {
@@ -155,19 +201,23 @@ impl Loops {
         Ok(())
     }
 
-    /// Returns whether cyclic steps can leave a snapshot in this state that contradicts a property.
-    fn may_be_bad(&mut self, tables: &mut Tables<'_>, state: &State) -> Result<bool, Bound> {
-        let mut sets = Vec::with_capacity(state.nodes.len());
-        for &configuration in &state.nodes {
-            let local = tables[configuration].local;
-            sets.push(*self.snapshots.entry(local).or_insert_with(|| {
-                let cyclic = tables.learned.cycles.steps_around(local).iter().map(|&step| tables.steps[step].effect);
-                let shown = cyclic.filter(|effect| effect.to == local).map(|effect| effect.snapshot);
-                let shown = shown.chain(tables.steps.has_crashed(local).then_some(NOTHING_SHOWN)).collect();
-                tables.steps.set(shown)
-            }));
+    /// Returns the set of snapshots that cyclic steps can leave in a configuration.
+    fn snapshots(&mut self, tables: &mut Tables<'_>, configuration: u32) -> List {
+        let local = tables[configuration].local;
+        if !self.snapshots.contains_key(&local) {
+            let crashed = tables.steps.has_crashed(local).then_some(NOTHING_SHOWN);
+            let mut shown = BTreeMap::from([(local, Vec::from_iter(crashed))]);
+            for effect in tables.learned.cycles.steps_around(local).iter().map(|&step| tables.steps[step].effect) {
+                shown.entry(effect.to).or_default().push(effect.snapshot);
+            }
+            self.snapshots.extend(shown.into_iter().map(|(local, all)| (local, tables.steps.set(all))));
         }
-        let key = with_shared(&sets, state);
+        self.snapshots[&local]
+    }
+
+    /// Returns whether some choice among a set of snapshots for each node contradicts a property, with the history of `state`.
+    fn may_be_bad(&mut self, tables: &mut Tables<'_>, sets: &[List], state: &State) -> Result<bool, Bound> {
+        let key = with_shared(sets, state);
         if let Some(&known) = self.may_be_bad.get(&key) {
             return Ok(known);
         }

@@ -268,9 +268,9 @@ impl Tables<'_> {
         for depth in 0..=MAX_DEPTH {
             for at in level.clone() {
                 for index in self.transitions(visits[at].0)? {
-                    let Transition { to, kind, .. } = self.transition(index);
-                    if kind == Kind::Silent && !self.was_visited(to) && depth < MAX_DEPTH && visits.len() < MAX_CLOSURE
-                    {
+                    let Transition { to, received, kind, .. } = self.transition(index);
+                    let is_merged = kind == Kind::Silent && (received == EMPTY || !self.learned.counts_orbits);
+                    if is_merged && !self.was_visited(to) && depth < MAX_DEPTH && visits.len() < MAX_CLOSURE {
                         self.cache.entries[to as usize].visit = self.cache.visits;
                         visits.push((to, Some(index)));
                     }

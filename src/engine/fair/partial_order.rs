@@ -22,8 +22,8 @@
 //! of the same node, and [`Tables::commutes`] makes each step before t known whose counterpart after t is.
 //!
 //! A node that gets early facts ([`super::monotonicity`]) is the exception, because the search skips its steps with fewer of them.
-//! But it sends at least as much with more. So we assume that it can send at any time whatever it ever sends, and give it no eager
-//! steps.
+//! But it sends at least as much with more. So we assume that it can send whatever it ever sends with the given events
+//! that are still to come, and give it no eager steps.
 
 use super::Precision;
 use super::configurations::Configuration;
@@ -160,9 +160,10 @@ impl Tables<'_> {
         Ok(self.steps.mail(&sent))
     }
 
-    /// Returns the mail of all known steps of a node.
-    pub fn ever_sends(&mut self, node: u32) -> List {
+    /// Returns the mail of all known steps of a node, from this value of its clock on.
+    pub fn ever_sends(&mut self, node: u32, clock: u32) -> List {
         let own = self.steps.table.known.iter().filter(|&&step| self.steps.node(step) == node);
+        let own = own.filter(|&&step| self.steps.local(self.steps[step].from).clock >= clock);
         let mut lists: Vec<List> = own.map(|&step| self.steps[step].effect.sent).collect();
         lists.sort_unstable();
         lists.dedup();
@@ -392,7 +393,8 @@ impl LookAhead {
     fn mail_of(&self, access: &mut Access<'_, '_>, state: &State, node: usize) -> Result<List, Bound> {
         let Configuration { local, counters, .. } = access[state.nodes[node]];
         if access.is_hastened(node as u32) {
-            access.ask(Query::EverSends { node: node as u32 })
+            let clock = access.steps.local(local).clock;
+            access.ask(Query::EverSends { node: node as u32, clock })
         } else {
             access.ask(Query::MaySend { local, counters, available: self.available[node] })
         }

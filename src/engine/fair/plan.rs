@@ -70,7 +70,7 @@ impl<'t, 'p> Planner<'t, 'p> {
             let mut next = planner.state.clone();
             Access::Write(planner.tables).take(&mut next, transition, variant, Sending::Once)?;
             planner.add_free_steps(&mut next, planner.state.nodes.clone())?;
-            let permutation = Access::Write(planner.tables).represent(&mut next)?;
+            let permutation = Access::Write(planner.tables).represent(&mut next, step)?;
             planner.rename(permutation)?;
             planner.state = state;
         }

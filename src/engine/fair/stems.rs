@@ -78,7 +78,8 @@ impl Access<'_, '_> {
 
     /// Returns the last transitions of the moves that the search takes in a state.
     fn select(&mut self, state: &State, expansion: &mut Expansion) -> Result<Vec<u32>, Bound> {
-        if self.reductions.persistent
+        let reorders = self.reductions.persistent && !self.learned.counts_orbits;
+        if reorders
             && self.reductions.eager
             && let Some(transition) = self.eager_transition(state)?
         {
@@ -92,7 +93,7 @@ impl Access<'_, '_> {
             moves.push(own);
         }
         let counts: Vec<usize> = moves.iter().map(|&own| self.steps.list(own).len()).collect();
-        let held = if self.reductions.persistent { self.persistent_set(state, &counts)? } else { None };
+        let held = if reorders { self.persistent_set(state, &counts)? } else { None };
         let [.., crashes] = self.faults_left(state.ledger);
         let mut selected = Vec::with_capacity(counts.iter().sum());
         for node in (0..self.nodes).filter(|&node| held.as_ref().is_none_or(|held| held.contains(&(node as u32)))) {
@@ -147,7 +148,7 @@ impl Access<'_, '_> {
                 }
                 done[node] = state.nodes[node];
                 self.saturate(&mut next, &mut done, None)?;
-                self.represent(&mut next)?;
+                self.represent(&mut next, step)?;
                 self.pack(&next, [transition, index], &mut expansion.successors)?;
             }
         }

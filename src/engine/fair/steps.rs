@@ -75,6 +75,8 @@ pub struct Local {
     pub node: u32,
     /// Its number in the evaluator.
     pub id: u32,
+    /// The number of its next step while given events are still to come. Without restarts, it never decreases.
+    pub clock: u32,
     /// The known steps that start here.
     pub known: Vec<u32>,
     /// About the length of the longest path to it, with cycles contracted. It only orders the queue.
@@ -265,7 +267,8 @@ impl<'p> Steps<'p> {
     pub fn number_local(&mut self, node: u32, id: u32) -> u32 {
         let Table { locals, local_numbers, .. } = &mut self.table;
         *local_numbers.entry([node, id]).or_insert_with(|| {
-            locals.push(Local { node, id, known: Vec::new(), height: 0 });
+            let clock = if id == CRASHED { 0 } else { self.system.steps.clock(node, id) };
+            locals.push(Local { node, id, clock, known: Vec::new(), height: 0 });
             number(locals.len() - 1)
         })
     }
@@ -453,7 +456,7 @@ impl<'p> Steps<'p> {
         let &Local { node, id, .. } = self.local(step.from);
         step.uses = RESTARTS;
         // A restart ends a step, so there is none before the first one. A node without a clock has nothing to lose then.
-        let has_started = self.system.steps.carried(node, id).0 != 1;
+        let has_started = self.local(step.from).clock != 1;
         let next = if has_started { self.system.steps.restarted(node, id) } else { id };
         step.effect.to = self.number_local(node, next);
         step.effect.snapshot = self.idle_snapshot(step.effect.to)?;

@@ -3,11 +3,17 @@
 //! A renaming of symmetric values maps fair runs to fair runs ([`crate::tables::symmetry`]), so the search for stems may go on from
 //! any image of a state. Loops are never renamed, which keeps fairness simple. The search then finds an image of each step and
 //! of each outcome, so we close both under the swaps that generate all renamings.
+//!
+//! **Orbits.** A node that collects 16 votes has 2¹⁶ local states in only 17 orbits, so its silent paths and the images of its steps
+//! are the whole cost. If the known steps show that all runs fall silent, we can do without both. Each reception becomes a move, and the search
+//! guesses neither dead messages nor a partial order. What remains in need of images are the cyclic steps. But in such a program these
+//! neither receive nor send, and we do not rename after a step of this kind, so all cycles through a stored state are known as they are.
 
 use super::configurations::{Buffer, Configuration};
 use super::states::State;
-use super::steps::{List, Local, Message, Step, Steps};
+use super::steps::{EMPTY, List, Local, Message, Step, Steps};
 use super::tables::{Access, Tables};
+use crate::reduce::Mutation;
 use crate::system::asynchronous::parts::{Item, Part, Parts};
 use crate::tables::renaming::{Renaming, Scratch};
 use dedalus::program::{Fact, Program, Value};
@@ -153,7 +159,9 @@ impl Tables<'_> {
 
     /// Makes all images of the known steps known, except for the first `done` steps, whose images are.
     pub fn learn_images(&mut self, done: &mut usize) -> Result<(), Bound> {
-        while let Some(&step) = self.steps.table.known.get(*done).filter(|_| self.renaming.is_some()) {
+        let is_needed =
+            self.renaming.is_some() && !self.learned.counts_orbits && !self.steps.has_bug(Mutation::DeadImages);
+        while let Some(&step) = self.steps.table.known.get(*done).filter(|_| is_needed) {
             self.check_work()?;
             self.tick()?;
             for swap in self.swaps() {
@@ -170,8 +178,11 @@ impl Tables<'_> {
 }
 
 impl Access<'_, '_> {
-    /// Replaces a state by the image that the search stores, and returns the number of the permutation. The identity has 0.
-    pub fn represent(&mut self, state: &mut State) -> Result<u32, Bound> {
+    /// Replaces the state after a step by the image that the search stores, and returns the number of the permutation. The identity has 0.
+    pub fn represent(&mut self, state: &mut State, step: u32) -> Result<u32, Bound> {
+        if self.learned.counts_orbits && [self.steps[step].inbox, self.steps[step].effect.sent] == [EMPTY; 2] {
+            return Ok(0);
+        }
         while let Some(renaming) = &self.renaming {
             let mut words = Vec::with_capacity(2 * self.nodes + 2);
             words.extend(state.nodes.iter().flat_map(|&one| [self[one].local, one]));

@@ -40,7 +40,7 @@ pub enum Query {
     Consequences { component: u32, message: Option<u32> },
     Accepts { local: u32, counters: u32, messages: List },
     MaySend { local: u32, counters: u32, available: List },
-    EverSends { node: u32 },
+    EverSends { node: u32, clock: u32 },
     Matters { configuration: u32, messages: List },
     Candidates { configuration: u32 },
     Commutes(Commutation),
@@ -93,6 +93,8 @@ pub struct Cache {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Learned {
     pub precision: Precision,
+    /// Whether the search relies on symmetry instead of guesses, so that it need not know the images of its steps.
+    pub counts_orbits: bool,
     pub dead: Dead,
     pub cycles: Cycles,
     /// For each relation, whether one of its messages has been lasting.
@@ -209,7 +211,7 @@ impl<'p> Tables<'p> {
             Query::Consequences { component, message } => self.consequences(component, message),
             Query::Accepts { local, counters, messages } => self.accepts(local, counters, messages)?.into(),
             Query::MaySend { local, counters, available } => self.may_send(local, counters, available)?,
-            Query::EverSends { node } => self.ever_sends(node),
+            Query::EverSends { node, clock } => self.ever_sends(node, clock),
             Query::Matters { configuration, messages } => self.matters(configuration, messages)?.into(),
             Query::Candidates { configuration } => self.eager_candidates(configuration)?,
             Query::Commutes(question) => self.commutes(question)?,

@@ -16,6 +16,7 @@ use super::cache::Cache;
 use crate::eval::store::FactId;
 use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId};
 use relational::RelationalSteps;
+use rustc_hash::FxHashMap;
 use search::checkpoint::{Reader, Writer};
 use search::system::{OutputBounds, OutputSet, Stop};
 use search::words::Slices;
@@ -76,6 +77,8 @@ pub struct LocalSteps {
     observation: Observation,
     /// The results of [`Self::idle_snapshot`].
     idle_snapshots: Cache<2, u32>,
+    /// Recent idle steps that were evaluated for a snapshot, by node and local state. A search is about to take them.
+    idle_steps: FxHashMap<[u32; 2], Taken>,
     /// The results of [`Self::moved`].
     memo: Cache<3, Moved>,
     /// The timers that a rule may set at another node, each with this rule.
@@ -113,6 +116,7 @@ impl LocalSteps {
             observes,
             observation,
             idle_snapshots: Cache::default(),
+            idle_steps: FxHashMap::default(),
             memo: Cache::default(),
             misplaced: (program.environment.timers.iter())
                 .filter_map(|&timer| Some((timer, program.misplacing_rule(timer)?)))
@@ -160,6 +164,11 @@ impl LocalSteps {
         self.steps.fact(id)
     }
 
+    /// Returns the clock of a local state.
+    pub(crate) fn clock(&self, node: u32, local: u32) -> u32 {
+        self.steps.clock(node, local)
+    }
+
     /// Returns the clock and the facts of a local state.
     pub(crate) fn carried(&self, node: u32, local: u32) -> (u32, Vec<FactId>) {
         self.steps.contents(node, local)
@@ -202,7 +211,10 @@ impl LocalSteps {
     /// Returns an error if the step fails.
     #[inline(always)]
     pub fn moved_anew(&mut self, node: u32, local: u32, delivered: &[u32]) -> Result<Moved, Stop> {
-        self.steps.take(node, local, delivered, &mut self.taken)?;
+        match delivered.is_empty().then(|| self.idle_steps.remove(&[node, local])).flatten() {
+            Some(idle) => self.taken = idle,
+            None => self.steps.take(node, local, delivered, &mut self.taken)?,
+        }
         if !self.misplaced.is_empty() {
             self.check_timers(node)?;
         }

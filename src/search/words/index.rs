@@ -36,6 +36,11 @@ fn spread(tag: u32) -> u64 {
 }
 
 impl Index {
+    /// Removes all entries.
+    pub fn clear(&mut self) {
+        self.0.clear();
+    }
+
     /// Returns the number with this hash for which `is` returns true.
     #[inline]
     pub fn get(&self, hash: u64, is: impl Fn(u32) -> bool) -> Option<u32> {

@@ -4,7 +4,7 @@
 //! smaller without it, and the search on tables ([`super::tables`]) is smaller than both.
 //!
 //! **Why the answer is the same.** Each goal has its own answer, and `timely` does not affect `never`. The first search also
-//! evaluates the observer rules on all snapshots. If it is complete, no such rule fails in a run. So the second search needs
+//! evaluates the observer rules that may fail on all snapshots. If it is complete, no such rule fails in a run. So the second search needs
 //! only the snapshots that recur. If the rules alone rule out errors, and no `never` is across nodes, one search is enough.
 
 use super::relevant::needed_for;

@@ -20,6 +20,7 @@ use crate::attempts::{Attempt, Pace, with_attempts};
 use crate::instance::figures::SearchStatistics;
 use crate::knowledge::{Knowledge, Status, StopReason};
 use dedalus::program::{Delivery, Feature, Order, Program, Rule, RuleKind};
+use engine::fair::monotonicity::treatments;
 use engine::reduce::Reductions;
 use semantics::budget::Bound;
 
@@ -27,7 +28,7 @@ use semantics::budget::Bound;
 pub const SIMPLIFICATION: Simplification = Simplification { name: "relaxation", supports, solve };
 
 /// Many programs need their restrictions, and a transition with a batch costs more than others. So the share is small.
-const PACE: Pace = Pace { first: 1 << 14, growth: 4, allowance: |work| work / 4 };
+const PACE: Pace = Pace { first: 1 << 14, growth: 4, allowance: |work| work / 2 };
 
 /// Returns whether the argument above covers programs with a feature.
 fn supports(feature: Feature) -> bool {
@@ -77,7 +78,10 @@ fn solve(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
     if !is_about_fair_runs || reductions == Reductions::NONE {
         return None;
     }
-    let relaxed = relaxed(program);
+    let mut relaxed = relaxed(program);
+    // Giving up `serial` adds batches and revives dead messages, which only early facts can make up for.
+    let has_early = |other: &Program| treatments(other, reductions, false).iter().any(|one| one.is_early);
+    relaxed.retain(|other| other.has(Feature::Serial) == program.has(Feature::Serial) || has_early(other));
     if relaxed.is_empty() {
         return None;
     }

@@ -27,7 +27,7 @@ impl Memo {
     /// Fills `derived` with the result for `key` if that is known. Otherwise, returns the slot for [`Self::store`].
     pub fn load(&mut self) -> Result<(), usize> {
         if self.results.len() == MAX_JOINS {
-            self.keys = Slices::default();
+            self.keys.clear();
             self.results.clear();
             self.facts.clear();
         }

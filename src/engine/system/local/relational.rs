@@ -251,6 +251,10 @@ impl RelationalSteps {
         OutputBounds { intersection: intern(&mut common), union: intern(&mut possible) }
     }
 
+    pub(super) fn clock(&self, node: u32, local: u32) -> u32 {
+        self.nodes[node as usize].states.mark(local)
+    }
+
     pub(super) fn contents(&self, node: u32, local: u32) -> (u32, Vec<FactId>) {
         let table = &self.nodes[node as usize];
         let facts = table.states.members(local).into_iter().map(|dense| table.facts[dense as usize]);

@@ -12,6 +12,9 @@ use dedalus::program::{Fact, Program, RelationId, RuleKind, Visibility};
 use search::system::Stop;
 use semantics::budget::Bound;
 
+/// The number of idle steps that wait to be reused.
+const MAX_IDLE_STEPS: usize = 1 << 10;
+
 /// The relations of nodes that properties and history rules read. All lists are indexed by relation.
 #[derive(Debug, Clone, Default)]
 pub struct Observation {
@@ -71,8 +74,13 @@ impl LocalSteps {
         let mut idle = Taken::default();
         let word = match self.steps.take(node, local, &[], &mut idle) {
             Ok(()) => {
-                idle.observed.retain(|&fact| self.visibility(fact).is_some());
-                self.snapshot_of(&idle.observed) + 1
+                let shown: Vec<u32> =
+                    idle.observed.iter().copied().filter(|&fact| self.visibility(fact).is_some()).collect();
+                if self.idle_steps.len() == MAX_IDLE_STEPS {
+                    self.idle_steps.clear();
+                }
+                self.idle_steps.insert([node, local], idle);
+                self.snapshot_of(&shown) + 1
             }
             Err(Stop::RuntimeError { .. } | Stop::Bound(Bound::Facts | Bound::Integer | Bound::Value)) => 0,
             Err(stop) => return Err(stop),
