@@ -13,7 +13,6 @@ use engine::tables::{End, Search};
 use search::explore::{Exploration, Progress, Supervisor, explore_until};
 use search::system::System as _;
 use semantics::budget::Budget;
-use std::cell::Cell;
 use std::fmt::Debug;
 use std::ops::ControlFlow;
 
@@ -91,8 +90,7 @@ pub(crate) fn with_attempts(
     mut attempt: impl FnMut(&mut Solver<'_>) -> Attempt,
     main: impl FnOnce(&mut Solver<'_>) -> Knowledge,
 ) -> Knowledge {
-    let Solver { budget, options, simplifications, only_lists, .. } = *solver;
-    let is_needless = || only_lists.is_some_and(Cell::get);
+    let Solver { budget, options, simplifications, .. } = *solver;
     let (mut work, mut turn, mut answer) = (Work::default(), Some(pace.first), None);
     // The progress that the caller sees includes the attempts.
     let mut beside = Progress::default();
@@ -100,7 +98,7 @@ pub(crate) fn with_attempts(
         let report = |beside: Progress| own.after(beside.states, beside.transitions);
         (solver.supervisor)(report(beside))?;
         let done = work.count(own) + options.head_start;
-        if turn.is_some_and(|turn| done >= turn) && !own.violates_invariant && !is_needless() {
+        if turn.is_some_and(|turn| done >= turn) && !own.violates_invariant {
             let allowance = (pace.allowance)(done).min(budget.max_transitions);
             let (before, mut spent, mut flow) = (beside, Work::default(), ControlFlow::Continue(()));
             let mut violates_invariant = false;
@@ -110,15 +108,11 @@ pub(crate) fn with_attempts(
                 beside = Progress { states, transitions: before.transitions + transitions, ..before };
                 violates_invariant |= now.violates_invariant;
                 flow = (solver.supervisor)(report(beside));
-                if violates_invariant || is_needless() || transitions > allowance {
-                    ControlFlow::Break(())
-                } else {
-                    flow
-                }
+                if violates_invariant || transitions > allowance { ControlFlow::Break(()) } else { flow }
             };
             let budget = &Budget { max_transitions: allowance, ..budget.clone() };
             let searcher = &mut Limited { left: allowance };
-            let side = &mut Solver { budget, options, simplifications, only_lists, searcher, supervisor: &mut watch };
+            let side = &mut Solver { budget, options, simplifications, searcher, supervisor: &mut watch };
             match attempt(side) {
                 Attempt::Answers(found) => (turn, answer) = (None, Some(*found)),
                 Attempt::Unfinished if !violates_invariant => turn = Some(done.saturating_mul(pace.growth)),
@@ -129,8 +123,7 @@ pub(crate) fn with_attempts(
         if answer.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     };
     let searcher = &mut *solver.searcher;
-    let found =
-        main(&mut Solver { budget, options, simplifications, only_lists, searcher, supervisor: &mut supervisor });
+    let found = main(&mut Solver { budget, options, simplifications, searcher, supervisor: &mut supervisor });
     let Some(mut answer) = answer else { return found };
     answer.figures.searches += found.figures.searches;
     answer.figures.local_steps += found.figures.local_steps;

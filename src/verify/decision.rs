@@ -18,7 +18,7 @@ use dedalus::program::{Program, PropertyKind};
 use dedalus::schedule::Schedule;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
-use std::cell::{Cell, OnceCell};
+use std::cell::OnceCell;
 use std::ops::{ControlFlow, Range};
 
 /// The number of transitions at which the methods have their first turn beside a search. A smaller search takes only a
@@ -34,9 +34,6 @@ const DEEP: (Range<usize>, usize) = (1 << 21..1 << 24, 4);
 
 /// After a violation that ends the plan, a search goes on up to this many states. It may settle the other goals.
 const SHORT: usize = 1 << 9;
-
-/// After a divergence, a search goes on up to this many transitions, to list more contested facts.
-const LISTING: usize = 1 << 20;
 
 /// Where searches run, and who sees their progress.
 pub struct Context<'c> {
@@ -219,7 +216,7 @@ impl<'d> Decision<'d> {
             options.detail = options.detail.max(Detail::Facts);
         }
         let budget = self.budget.after(before.states, before.transitions);
-        let (mut dismissed_at, only_lists) = (None, Cell::new(false));
+        let mut dismissed_at = None;
         self.known.cut = None;
         let mut supervisor = |own: Progress| {
             let progress = if before.searches > 0 { own.after(before.states, before.transitions) } else { own };
@@ -232,21 +229,17 @@ impl<'d> Decision<'d> {
                 self.next_turn += interval;
             }
             watch(Progress { violates_invariant: self.known.has_violation(), ..progress });
-            only_lists.set(goals.properties.is_empty() && self.known.outcome.fails());
             dismissed_at = self.dismisses(goals, own).then_some(own.transitions);
             if dismissed_at.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
-        let solver = Solver::new(&budget, options, searcher, &mut supervisor);
-        let found = Solver { only_lists: Some(&only_lists), ..solver }.solve(&goals.program(program));
+        let found = Solver::new(&budget, options, searcher, &mut supervisor).solve(&goals.program(program));
         (goals.widen(program, found), dismissed_at)
     }
 
     /// Returns whether a search for `goals` should end.
     fn dismisses(&self, goals: &Goals, progress: Progress) -> bool {
-        let agenda = self.agenda();
-        if self.must_stop() || agenda != *goals {
-            let only_lists = !self.must_stop() && agenda.count() == 0 && goals.properties.is_empty();
-            return !(only_lists && self.known.outcome.fails() && progress.transitions < LISTING);
+        if self.must_stop() || self.agenda() != *goals {
+            return true;
         }
         let is_worth_ending = match self.plan.until {
             Until::Refuted | Until::Violated | Until::AllDecided if goals.count() == 1 => true,

@@ -20,7 +20,6 @@ use dedalus::program::Program;
 use dedalus::program::feature::Supports;
 use search::explore::{Progress, Supervisor};
 use semantics::budget::Budget;
-use std::cell::Cell;
 
 /// The simplifications that are tried before a search, in this order.
 pub const ALL: &[Simplification] = &[
@@ -61,8 +60,6 @@ pub(crate) struct Solver<'s> {
     pub searcher: &'s mut dyn Searcher,
     pub supervisor: &'s mut Supervisor<'s>,
     pub simplifications: &'static [Simplification],
-    /// Becomes true if the only goal is refuted, and the search goes on to list contested facts.
-    pub only_lists: Option<&'s Cell<bool>>,
 }
 
 impl<'s> Solver<'s> {
@@ -73,7 +70,7 @@ impl<'s> Solver<'s> {
         searcher: &'s mut dyn Searcher,
         supervisor: &'s mut Supervisor<'s>,
     ) -> Self {
-        Solver { budget, options, searcher, supervisor, simplifications: ALL, only_lists: None }
+        Solver { budget, options, searcher, supervisor, simplifications: ALL }
     }
 
     /// Returns what the first simplification that helps finds out, or else what a search does.
@@ -91,28 +88,20 @@ impl<'s> Solver<'s> {
 
     /// Returns a copy that can have other settings.
     pub fn reborrow(&mut self) -> Solver<'_> {
-        let Solver { budget, options, simplifications, only_lists, .. } = *self;
-        Solver {
-            budget,
-            options,
-            simplifications,
-            only_lists,
-            searcher: &mut *self.searcher,
-            supervisor: &mut *self.supervisor,
-        }
+        let Solver { budget, options, simplifications, .. } = *self;
+        Solver { budget, options, simplifications, searcher: &mut *self.searcher, supervisor: &mut *self.supervisor }
     }
 
     /// Calls `work` with a solver for one of several searches. It has what is left after earlier searches with these
     /// statistics, and reports the progress of all of them.
     pub fn after<T>(&mut self, earlier: SearchStatistics, work: impl FnOnce(&mut Solver<'_>) -> T) -> T {
-        let Solver { budget, options, simplifications, only_lists, .. } = *self;
+        let Solver { budget, options, simplifications, .. } = *self;
         let budget = &budget.after(earlier.states, earlier.transitions);
         let mut supervisor = |now: Progress| (self.supervisor)(now.after(earlier.states, earlier.transitions));
         work(&mut Solver {
             budget,
             options,
             simplifications,
-            only_lists,
             searcher: &mut *self.searcher,
             supervisor: &mut supervisor,
         })

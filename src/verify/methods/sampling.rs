@@ -55,7 +55,7 @@ fn allowance(request: &Request<'_>) -> usize {
 
 /// Returns the goals that the runs should refute now. A search that is not large lists all contested facts by itself.
 fn wanted(request: &Request<'_>) -> Goals {
-    let is_small = matches!(request.turn, Turn::Beside(transitions) if transitions < LARGE);
+    let is_small = matches!(request.turn, Turn::Beside(transitions) if transitions < LARGE / 4);
     let open = request.open_goals();
     Goals { outcome: open.outcome && !is_small, ..open }
 }
