@@ -140,6 +140,8 @@ pub struct Table {
     local_numbers: FxHashMap<[u32; 2], u32>,
     steps: Vec<Step>,
     step_numbers: FxHashMap<(u32, Action, List), u32>,
+    /// Whether a step has reached the limit on facts, so that replaying a failure might never end.
+    pub has_huge_step: bool,
     /// The known steps, in the order in which they became known.
     pub known: Vec<u32>,
 }
@@ -371,7 +373,10 @@ impl<'p> Steps<'p> {
         match computed {
             Ok(()) => {}
             Err(Stop::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt))) => return Err(bound),
-            Err(_) => step.effect = Effect { to: from, violated: self.intern(&[FAILURE]), ..Effect::default() },
+            Err(stop) => {
+                self.table.has_huge_step |= matches!(stop, Stop::Bound(Bound::Facts));
+                step.effect = Effect { to: from, violated: self.intern(&[FAILURE]), ..Effect::default() };
+            }
         }
         self.table.steps.push(step);
         self.table.step_numbers.insert((from, action, inbox), new);

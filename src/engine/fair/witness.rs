@@ -36,6 +36,9 @@ pub fn finite_run(
     state: u32,
     goal: u32,
 ) -> Result<Option<Schedule>, Bound> {
+    if goal == FAILURE && tables.steps.table.has_huge_step {
+        return Err(Bound::Copies);
+    }
     let mut planner = Planner::to_state(tables, paths, state)?;
     let violates =
         |tables: &Tables<'_>, one: Transition| tables.steps.contains(tables.steps[one.step].effect.violated, goal);
