@@ -92,7 +92,7 @@ impl Tables<'_> {
         if self.steps.has_crashed(local) {
             return Ok(true);
         }
-        let is_alone = self.steps.is_serial(local) || self.steps.has_bug(Mutation::DeadInBatch);
+        let is_alone = self.steps.acts_alone(local, message);
         let guesses = is_alone && self.reductions.eager && !self.is_warming_up && !self.learned.counts_orbits;
         let may_be_dead = guesses || self.steps.message(message).is_absorbed;
         Ok(may_be_dead && self.learned.dead.guess(&mut self.steps, [local, counters, message])?)

@@ -2,7 +2,8 @@
 //!
 //! At a `serial` node, a message is *quiet* in a local state if receiving it has the same effect as an idle step, and *dead*
 //! if it is quiet in every local state that known steps lead to with the counters that are left. At other nodes a quiet message
-//! may still matter in a batch, so it is dead only if the node already keeps its fact.
+//! may still matter in a batch, so it is dead only if the node already keeps its fact, or if the rules are
+//! [additive](super::monotonicity::is_additive).
 //!
 //! When the search drops a dead copy, we replace its delivery in the run that we follow by an idle step. That changes no fact
 //! that anything can notice, and leaves the run fair. New steps can revive a message, so each drop is a guess until

@@ -193,6 +193,32 @@ fn is_staging_invisible(program: &Program, kept: &[bool]) -> bool {
     shown.all(|read| visibility[index(read)] != Visibility::Mixed || kept[index(read)] && !is_deduced(read))
 }
 
+/// Returns whether a batch always derives the union of what its members derive alone, as at a node that only relays and collects.
+/// That holds by induction over the strata if each rule has at most one atom that depends on arrivals, and reads it positively.
+pub fn is_additive(program: &Program) -> bool {
+    let mut varies = vec![false; program.relations.len()];
+    let mut is_changed = true;
+    while std::mem::take(&mut is_changed) {
+        for rule in program.rules.iter().filter(|rule| rule.kind != RuleKind::Inductive) {
+            if rule.kind == RuleKind::Async || rule.reads().any(|read| varies[index(read)]) {
+                is_changed |= !std::mem::replace(&mut varies[index(rule.head.relation)], true);
+            }
+        }
+    }
+    let is_linear = |rule: &Rule| {
+        rule.reads().filter(|&read| varies[index(read)]).count() <= usize::from(!rule.head.is_aggregated())
+            && rule.negative.iter().all(|atom| !varies[index(atom.relation)])
+    };
+    // A snapshot can hide that a message has derived a fact, if the next step has it anyway. It must then have it after any batch.
+    let visibility = program.visibility();
+    let kept = Polarities::of(program).kept;
+    let mut shown =
+        program.observers.iter().flat_map(Rule::reads).chain(program.properties.iter().map(|goal| goal.relation));
+    let is_plain =
+        shown.all(|read| !varies[index(read)] || visibility[index(read)] != Visibility::Mixed || kept[index(read)]);
+    is_plain && !program.merges() && program.rules.iter().all(is_linear)
+}
+
 /// Returns for each relation whether the time at which its facts appear can matter.
 fn order_sensitive(program: &Program, polarities: &Polarities, can_fail: bool, bug: Option<Mutation>) -> Vec<bool> {
     let merges = |relation| program.relation(relation).lattice.is_some();

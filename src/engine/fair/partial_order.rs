@@ -256,6 +256,17 @@ impl Tables<'_> {
         if may_be_dropped || withdraws_offer && !self.steps.has_bug(Mutation::EagerOffers) {
             return Ok(None);
         }
+        // The search takes no batch with a dead message, so we know none of those that the eager step makes pointless.
+        for other in if self.steps.is_serial(local) { Vec::new() } else { self.steps.list(question.available).to_vec() }
+        {
+            let steps = &mut self.steps;
+            if steps.acts_alone(local, other)
+                && self.learned.dead.seems_dead(steps, [after, 0, other])?
+                && !is_quiet(steps, local, other)?
+            {
+                return Ok(None);
+            }
+        }
         let mut others = Vec::new();
         for (action, inbox) in self.competitors(question, after, used)? {
             let other = self.steps.step(local, action, inbox)?;
@@ -299,7 +310,7 @@ impl Tables<'_> {
         }
         for &other in &messages {
             let (action, inbox) = self.steps.reception(other);
-            let may_be_dead = self.steps.message(other).is_absorbed || self.steps.is_serial(local);
+            let may_be_dead = self.steps.message(other).is_absorbed || self.steps.acts_alone(local, other);
             if [local, after].iter().any(|&from| self.steps.is_known(from, action, inbox))
                 || may_be_dead && self.learned.dead.seems_dead(&mut self.steps, [after, 0, other])?
             {

@@ -4,7 +4,7 @@
 //! a known one, so they may occur in no run.
 
 use super::Options;
-use super::monotonicity::{Treatment, treatments};
+use super::monotonicity::{Treatment, is_additive, treatments};
 use crate::eval::store::FactId;
 use crate::reduce::Mutation;
 use crate::system::asynchronous::{Asynchronous, Counting};
@@ -154,6 +154,8 @@ pub struct Steps<'p> {
     pub system: Asynchronous<'p>,
     pub table: Table,
     pub budget: Budget,
+    /// See [`is_additive`].
+    is_additive: bool,
     treatments: Vec<Treatment>,
     mutation: Option<Mutation>,
 }
@@ -181,6 +183,7 @@ impl<'p> Steps<'p> {
             table,
             budget: budget.clone(),
             treatments: treatments(program, options.reductions, options.can_fail),
+            is_additive: is_additive(program) || is_planted(options.reductions.mutation, Mutation::DeadInBatch),
             mutation: options.reductions.mutation,
         }
     }
@@ -291,6 +294,11 @@ impl<'p> Steps<'p> {
 
     pub fn is_serial(&self, local: u32) -> bool {
         self.program.is_serial(NodeId(self.local(local).node))
+    }
+
+    /// Returns whether a message that has no effect by itself in a local state has none in any step from there.
+    pub fn acts_alone(&self, local: u32, message: u32) -> bool {
+        self.is_serial(local) || self.is_additive && self.message(message).staged.is_none()
     }
 
     /// Returns the node that takes a step.
