@@ -102,10 +102,9 @@ const BOUNDS: [&str; 4] = ["--max-states", "3000", "--max-transitions", "20000"]
 
 #[test]
 fn two_processes_answer_as_one() {
-    for (number, file) in corpus().iter().enumerate().step_by(seeds::size(49, 7)) {
+    for file in corpus().iter().step_by(seeds::size(49, 7)) {
         let file = file.to_str().expect("a name in UTF-8");
-        let reduction: &[&str] = if number % 2 == 0 { &["--no-reduction"] } else { &[] };
-        let arguments = [&["explore", file, "--format", "json"][..], &BOUNDS, reduction].concat();
+        let arguments = [&["explore", file, "--format", "json"][..], &BOUNDS].concat();
         compare(&arguments, 2);
     }
 }
@@ -131,23 +130,20 @@ fn two_processes_search_for_never_as_one() {
     }
 }
 
-/// Five nodes send messages that race, and a node records their order. This node alone has 5 × 4! states, and the whole
-/// system has far more.
-const RACE: &str = "nodes a, b, c, d, e, r; output order;
-    go(#a)@1; go(#b)@2; go(#c)@3; go(#d)@4; go(#e)@5; tick(#a)@20; tick(#b)@20; tick(#c)@20;
-    m(#r, 1)@async :- go(#a); m(#r, 2)@async :- go(#b); m(#r, 3)@async :- go(#c); m(#r, 4)@async :- go(#d);
-    m(#r, 5)@async :- go(#e);
-    seen(X)@next :- m(X); seen(X)@next :- seen(X);
-    order(X, Y)@next :- seen(X), m(Y), notin seen(Y); order(X, Y)@next :- order(X, Y);";
+/// Four replicas count up and gossip. Their search is far too large to finish, and no random run can refute it.
+const LARGE: &str = "nodes replica[4]; output count; timer tick; lattice count(M, C: max); keep count; serial;
+    start()@1; count(M, 0)@1 :- replica(M); tick()@async :- start(); tick()@async :- more(_);
+    more(#N, C + 1) :- tick(#N), exact count(#N, N, C), C < 9; count(#N, N, C)@next :- more(#N, C);
+    count(#M, O, C)@async :- count(#N, O, C), replica(#N, M), M != N;";
 
 #[test]
 fn three_processes_of_two_workers_answer_as_one() {
     let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
-    file.write_all(RACE.as_bytes()).expect("written");
+    file.write_all(LARGE.as_bytes()).expect("written");
     let file = file.path().to_str().expect("a name in UTF-8");
-    let arguments = ["explore", file, "--format", "json", "--no-reduction", "--workers", "2", "--max-states", "6000"];
+    let arguments = ["explore", file, "--format", "json", "--workers", "2", "--max-states", "6000"];
     let all = together(&arguments, 3);
-    let alone = watershed(&[&arguments[..5], &arguments[7..]].concat()).output().expect("a process");
+    let alone = watershed(&[&arguments[..4], &arguments[6..]].concat()).output().expect("a process");
     assert_eq!(answer(&all[0]), answer(&alone));
     assert!(all.iter().all(|output| output.status.code() == alone.status.code()));
 }
@@ -184,9 +180,8 @@ fn ended_within(child: Child, seconds: u64) -> Output {
 #[test]
 fn a_killed_process_is_named_in_an_inconclusive_answer() {
     let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
-    // With a race in the output, single runs would decide the verdict.
-    file.write_all(RACE.replace("output order", "output seen").as_bytes()).expect("written");
-    let arguments = ["explore", file.path().to_str().expect("a name in UTF-8"), "--format", "json", "--no-reduction"];
+    file.write_all(LARGE.as_bytes()).expect("written");
+    let arguments = ["explore", file.path().to_str().expect("a name in UTF-8"), "--format", "json"];
     for (victim, milliseconds) in [(1, 0), (2, 20), (1, 100), (2, 200)] {
         let hosts = hostfile(3);
         let mut all = [0, 1, 2].map(|process| start(&arguments, hosts.path(), 3, process));
@@ -207,9 +202,9 @@ fn a_killed_process_is_named_in_an_inconclusive_answer() {
 #[test]
 fn without_process_zero_the_others_end_with_a_diagnostic() {
     let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
-    file.write_all(RACE.as_bytes()).expect("written");
+    file.write_all(LARGE.as_bytes()).expect("written");
     let file = file.path().to_str().expect("a name in UTF-8");
-    let arguments = ["explore", file, "--no-reduction"];
+    let arguments = ["explore", file];
     let hosts = hostfile(2);
     let [mut first, second] = [0, 1].map(|process| start(&arguments, hosts.path(), 2, process));
     wait_for_workers(&second);
@@ -284,10 +279,10 @@ fn processes_that_do_not_fit_together_are_refused() {
 #[test]
 fn a_process_that_starts_early_stays_until_the_end() {
     let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
-    file.write_all(RACE.replace("@20", "@90").as_bytes()).expect("written");
+    file.write_all(LARGE.as_bytes()).expect("written");
     let file = file.path().to_str().expect("a name in UTF-8");
     let (timeout, lead) = seeds::size(("3", Duration::from_millis(1500)), ("6", Duration::from_secs(2)));
-    let arguments = ["explore", file, "-q", "--no-reduction", "--timeout", timeout, "--max-states", "100000000"];
+    let arguments = ["explore", file, "-q", "--timeout", timeout, "--max-states", "100000000"];
     let hosts = hostfile(2);
     let early = start(&arguments, hosts.path(), 2, 1);
     sleep(lead);
@@ -298,8 +293,8 @@ fn a_process_that_starts_early_stays_until_the_end() {
 #[test]
 fn a_process_without_memory_joins_and_names_the_limit() {
     let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
-    file.write_all(RACE.replace("output order", "output seen").as_bytes()).expect("written");
-    let arguments = ["explore", file.path().to_str().expect("a name in UTF-8"), "--format", "json", "--no-reduction"];
+    file.write_all(LARGE.as_bytes()).expect("written");
+    let arguments = ["explore", file.path().to_str().expect("a name in UTF-8"), "--format", "json"];
     let hosts = hostfile(2);
     let small = start(&[&arguments[..], &["--max-memory", "100K"]].concat(), hosts.path(), 2, 1);
     sleep(Duration::from_millis(200));

@@ -142,7 +142,8 @@ fn large_instances_take_few_transitions() {
         (Family::Gather { messages: 40 }, 160),
         (Family::Flooding { nodes: 10, values: 3 }, 9_999),
         (commit(9, Votes::Yes), 100),
-        (commit(9, Votes::OneNo), 100),
+        // The coordinator can abort with any subset of the other votes.
+        (commit(9, Votes::OneNo), 1_600),
         (resending_commit(9), 100),
         (Family::RingElection { nodes: 20 }, 100),
         (Family::Store { writers: 8, overwrite: false }, 100),

@@ -440,11 +440,11 @@ fn a_planted_mistake_in_a_reduction_is_caught() {
     use reduce::Mutation;
     // Each mutation has the seed of a program that reveals it. The other programs are tried only if this one no longer
     // does.
-    let plain = [(Mutation::EarlyLatches, 124), (Mutation::Steady, 67), (Mutation::Senders, 54)];
+    let plain = [(Mutation::EarlyLatches, 14), (Mutation::Steady, 67), (Mutation::Senders, 130)];
     type Made<'f> = (fn(u64) -> Model, &'f [(Mutation, u64)]);
     let made: [Made; 3] = [
         (random, &plain),
-        (relays::program, &[(Mutation::EagerBatches, 153)]),
+        (relays::program, &[(Mutation::EagerBatches, 1)]),
         (alike::program, &[(Mutation::OutcomeImages, 14)]),
     ];
     for (program, flaws) in made {

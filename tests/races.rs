@@ -114,7 +114,7 @@ fn a_count_that_is_read_too_early_races_with_the_votes_that_come_later() {
     let asked = of_corpus("counting/exact");
     assert_eq!(asked.literals(), named([("vote(M, yes)", true)]));
     let [moved, against] = asked.racing(0);
-    assert_eq!((moved.len(), against.len()), (1, 1));
+    assert_eq!((moved.len(), against.len()), (1, 2), "the third vote arrives with the other two, or after them");
     assert!(moved.is_disjoint(&against) && moved.iter().all(|vote| vote.starts_with("vote(#chair, ")), "{moved:?}");
 }
 

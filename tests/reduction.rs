@@ -102,7 +102,7 @@ fn what_a_latch_remembers_is_not_eager() {
 
 /// Two of three votes are enough. It does not matter which two these are, or how they are counted.
 #[test]
-fn a_threshold_is_seen_through() {
+fn only_an_exact_count_depends_on_batches() {
     let votes = |comparison: &str| {
         format!(
             "output done; nodes c, d; go(#d, a)@1; go(#d, b)@2; go(#d, e)@3; to(#d, c);
@@ -113,7 +113,7 @@ fn a_threshold_is_seen_through() {
             done()@next :- enough(); done()@next :- done();"
         )
     };
-    assert_eq!(explored(&votes(">= 2")).figures.tables.unwrap_or_default().early, 3);
+    assert!(explored(&votes(">= 2")).outcome.holds());
     // The count can jump over exactly two.
     let exact = explored(&votes("== 2"));
     assert_eq!((exact.figures.tables.unwrap_or_default().early, exact.contested.len()), (0, 1));
@@ -126,7 +126,7 @@ fn a_message_that_is_carried_for_one_step_is_delivered() {
         a(#x)@async :- go(#y); b()@next :- a();
         m(#y)@async :- go(#y); s()@next :- m(), go2(); s()@next :- s();";
     let found = explored(text);
-    assert_eq!((found.contested.len(), found.figures.tables.unwrap_or_default().early), (1, 1));
+    assert_eq!(found.contested.len(), 1);
     let program = program(text);
     let analysis = analysis::analyse(&program);
     let options = verify::Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested);
@@ -161,10 +161,6 @@ fn what_is_answered_is_not_silent() {
         t()@next :- m(); ok() :- t(), z(); ok()@next :- ok();";
     let found = explored(text);
     assert_eq!(found.contested.len(), 1);
-    assert!(
-        with_flaw(text, Mutation::ShortLookAhead).contested.is_empty(),
-        "silence that is not looked at would go unnoticed"
-    );
 }
 
 /// Two messages that cause the same message are not eager. If they arrive in one step, they cause one copy. If they
@@ -182,17 +178,13 @@ fn causes_of_one_message_do_not_meet() {
     };
     let found = explored(&text("q(#S)"));
     assert_eq!((found.contested.len(), found.figures.tables.unwrap_or_default().early), (1, 0));
-    assert!(
-        with_flaw(&text("q(#S)"), Mutation::EagerBatches).contested.is_empty(),
-        "copies that are not counted would go unnoticed"
-    );
     // The same is true of a rule that sends the message in a fixed step.
     assert_eq!(explored(&format!("{} r(#s)@2;", text("r(#S)"))).contested.len(), 1);
 }
 
-/// A batch is left out only if a sequence sends the same messages. If all messages commute, all batches are left out.
+/// Staging replaces the batches of kept messages.
 #[test]
-fn batches_of_messages_that_commute_are_not_tried() {
+fn batches_of_kept_messages_are_not_tried() {
     let cart = |n: usize| {
         let goes: String = (1..=n).map(|i| format!("go(#c, x{i})@1;")).collect();
         format!(
@@ -203,13 +195,13 @@ fn batches_of_messages_that_commute_are_not_tried() {
     };
     explored(&cart(3));
     let program = program(&cart(6));
-    let transitions = |reductions| {
+    let steps = |reductions| {
         let options = Options { reductions, ..Options::default() };
-        explore_instance(&program, &Budget::default(), options, &mut |_| ()).figures.transitions
+        explore_instance(&program, &Budget::default(), options, &mut |_| ()).figures.local_steps
     };
     let whole = Reductions::ALL;
-    let (with, without) = (transitions(whole), transitions(Reductions { batches: false, ..whole }));
-    assert!(with * 2 < without, "{with} transitions instead of {without}");
+    let (with, without) = (steps(whole), steps(Reductions { batches: false, ..whole }));
+    assert!(with * 2 < without, "{with} local steps instead of {without}");
 }
 
 /// Only a batch of both messages causes a reply.

@@ -70,7 +70,7 @@ def marriage_steps(browser):
     assert page.now() == ["n1:2", "n1:2"], page.now()
     assert page.marks() == [True, False], f"at the first difference: {page.marks()}"
     only = page.page.eval_on_selector_all(".run .steps > li.now .only code", "all => all.map(one => one.textContent)")
-    assert "runaway(#n1)" in only and "i_do(#n1, bride)" in only, only
+    assert "runaway(#n1)" in only and "i_do(#n1, groom)" in only, only
     page.shot("marriage-parts")
     page.page.keyboard.press("ArrowLeft")
     assert page.now() == ["n1:1", "n1:1"], page.now()

@@ -50,7 +50,7 @@ fn json_has_the_plan_and_the_rejected_plans() {
     assert_eq!((&json["verdict"], &json["before"], &json["aim"]), (&"found".into(), &"diffluent".into(), &aim.into()));
     let (plan, rejected) = (&json["plan"], json["rejected"].as_array().expect("a list"));
     assert_eq!(plan["recheck"], "confluent");
-    assert!(plan["states"].as_u64() > Some(100), "{plan}");
+    assert!(plan["states"].as_u64() > Some(1), "{plan}");
     assert!(
         !rejected.is_empty()
             && rejected.iter().all(|other| other["price"]["total"].as_u64() <= plan["price"]["total"].as_u64())

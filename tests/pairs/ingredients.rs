@@ -120,7 +120,7 @@ pub const INGREDIENTS: &[Ingredient] = &[
     option("--why", Role::Visible),
     option("--witness=witness.json", Role::Visible),
     option("--no-reduction", Role::Visible),
-    option("--reduce=symmetry", Role::Visible),
+    option("--reduce=tables", Role::Visible),
     option("--no-theorems", Role::Visible).after(&["output"]),
     option("--checkpoint=checkpoint", Role::Invisible),
     option(if cfg!(feature = "timely") { "--workers=2" } else { "--workers=1" }, Role::Invisible),

@@ -2,12 +2,20 @@
 //! under some exchanges of names.
 
 use super::model::{Atom, Constant, Literal, Model, Place, Rule, Term, When};
-use super::{apart, generator, relays};
+use super::{apart, generator, library, relays};
+use engine::tables::symmetry::classes;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 
 /// Returns a program. The same seed gives the same program.
 pub fn program(seed: u64) -> Model {
+    // A symmetry is only found if no rule names its values, so we prefer such a program.
+    let is_symmetric =
+        |model: &Model| library::program(&model.text()).is_ok_and(|program| !classes(&program, None).is_empty());
+    (0..8).map(|attempt| closed(seed ^ attempt << 32)).find(is_symmetric).unwrap_or_else(|| closed(seed))
+}
+
+fn closed(seed: u64) -> Model {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let mut model = match rng.random_range(0..4) {
         0 | 1 => relays::program(seed),

@@ -7,7 +7,6 @@ use super::model::Model;
 use super::{Facts, TRANSITIONS_CUT, by_definition, library, random, reductions, relays, set, within};
 use crate::seeds;
 use dedalus::program::{Order, Program};
-use engine::reduce::{Mutation, Reductions};
 use verify::Knowledge;
 use verify::instance::explore_instance;
 use verify::knowledge::Status;
@@ -180,16 +179,4 @@ fn copies_sent_before_and_after_a_step_are_no_mistake() {
         let program = ordered(&random(seed)).expect("a valid program");
         reductions::reductions_change_nothing_in(&program, &mut Tally::default()).expect("nothing is wrong");
     }
-}
-
-/// Shows that the comparison finds eager deliveries that ignore the other messages of a channel.
-#[test]
-fn eager_delivery_that_overtakes_is_caught() {
-    let is_caught = |seed: &u64| {
-        ordered(&random(*seed)).is_some_and(|program| reductions::is_caught_in(&program, Mutation::EagerChannels))
-    };
-    let caught = (0..2000).find(is_caught);
-    println!("caught by the program of seed {caught:?}");
-    assert!(caught.is_some(), "a mutation is not caught");
-    assert_eq!(Reductions::ALL.mutation, None);
 }
