@@ -1,7 +1,7 @@
 //! The search for violations of `never`, on tables of local steps.
 //!
 //! Such a property needs no fair run, and no message has to be delivered. Nodes have few local states, so each local step
-//! is evaluated once, and all reductions come from the results. They need no ground rules.
+//! is evaluated once, and all reductions come from the results.
 //!
 //! | File | What it leaves out |
 //! |---|---|
@@ -64,7 +64,7 @@ pub enum End {
     Dismissed,
     /// A rule fails with a runtime error.
     Failure,
-    /// A limit was reached. [`Bound::Copies`] means that the program needs the general search, for example because an
+    /// A limit was reached. [`Bound::Copies`] means that the program needs another search, for example because an
     /// ordered channel grows, or because a node can receive too many batches.
     Bound(Bound),
 }

@@ -164,7 +164,7 @@ pub struct CheckObject {
     pub contested_complete: bool,
     /// The number of states whose transitions were not all explored.
     pub frontier: usize,
-    /// The cap on the number of copies of messages that are sent forever. 0 if all copies were counted exactly.
+    /// The reference search's cap on the copies of messages that are sent forever. 0 if it needed none, or another search answered.
     pub copies_cap: u32,
     /// The number of maximal fair components.
     pub fair_components: usize,
@@ -201,7 +201,7 @@ pub struct CheckObject {
 /// What reductions left out of a search.
 #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
 pub struct ReductionObject {
-    /// The number of messages that are delivered as soon as their addressee takes a step.
+    /// The number of distinct messages that arrive as soon as they are sent.
     pub eager_messages: usize,
     /// The number of partially expanded states, for each reduction.
     pub states_in_part: BTreeMap<&'static str, usize>,

@@ -43,13 +43,13 @@ impl Threads {
         &SINGLE
     }
 
-    /// Sets [`Self::grain`]. Tests use a small grain, so that small programs need several threads and rounds.
+    /// Sets [`Self::grain`]. Tests use a small grain, so that small programs need several threads.
     #[must_use]
     pub fn with_grain(self, grain: NonZeroUsize) -> Self {
         Threads { grain: grain.get(), ..self }
     }
 
-    /// The number of transitions that a thread takes before it asks for more work.
+    /// The least number of transitions that is worth a thread of its own.
     pub fn grain(&self) -> usize {
         self.grain
     }

@@ -26,7 +26,7 @@ pub struct ClusterOptions {
     /// Number of workers in each process [default: 1]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     workers: Option<String>,
-    /// Number of processes that share the search. Start each with the same program and options [default: 1]
+    /// Number of processes, which add memory but no speed. Start each with the same program and options [default: 1]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     processes: Option<String>,
     /// Number of this process, counted from 0. Process 0 prints the answer [default: 0]

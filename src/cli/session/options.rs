@@ -343,7 +343,7 @@ pub struct LimitOptions {
     /// Number of threads for the search. The answer does not depend on it [default: one for each processor]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     pub threads: Option<String>,
-    /// Explore every choice in every state: use no reductions
+    /// Use the reference search, which explores every choice in every state on one thread
     #[arg(long, help_heading = "Search")]
     pub no_reduction: bool,
     /// Use only these reductions, such as `eager,symmetry`. If a name is wrong, all are listed [default: all]

@@ -1,4 +1,4 @@
-//! Finds symbols that no rule and no fact distinguishes, without ground rules.
+//! Finds symbols that no rule and no fact distinguishes.
 //!
 //! A *renaming* permutes symbols everywhere: as locations, in columns, and inside tuples, sets and maps. The symbols of
 //! a *class* meet three conditions:

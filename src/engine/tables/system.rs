@@ -25,7 +25,7 @@ use search::words::map_growth;
 use semantics::budget::Bound;
 use std::io;
 
-/// If the snapshots of one state have more combinations, the program needs the general search.
+/// If the snapshots of one state have more combinations, the program needs another search.
 const MAX_COMBINATIONS: usize = 1 << 18;
 
 /// The kinds of multisets in a state.

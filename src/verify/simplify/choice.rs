@@ -6,8 +6,8 @@
 //! Inputs from `may` rules are no race either. All of this is about runs in which each node gets the same inputs. Runs with
 //! inputs that only a fault enables are not compared.
 //!
-//! The search compares outputs and choices together, and finds their ultimate models. The answer follows from the list of
-//! all models, so it is open unless this list is complete. Results about properties carry over as they are.
+//! The search on tables compares the outcomes itself if it can. Otherwise, the answer follows from the list of all ultimate models
+//! of outputs and choices, so it is open unless this list is complete. Results about properties carry over as they are.
 
 use super::{Simplification, Solver};
 use crate::instance::figures::SearchStatistics;

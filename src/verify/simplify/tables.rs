@@ -1,8 +1,7 @@
 //! Decides a problem that has only `never` properties by the search on tables of local steps ([`engine::tables`]).
 //!
-//! That search has no partial-order reduction, and tries all batches. So if messages can be staged, the search for fair runs
-//! ([`engine::fair`]) goes first, and this one is attempted beside it. That search also takes over if messages pile up on an ordered
-//! channel.
+//! It has no partial-order reduction, and tries all batches. So if messages can be staged, it is only attempted beside the search
+//! for fair runs ([`engine::fair`]), which also takes over if messages pile up on an ordered channel.
 //!
 //! The order of channels only removes runs. So a property that holds without it holds with it, and a search without it is
 //! attempted beside the other.

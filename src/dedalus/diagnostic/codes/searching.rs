@@ -1,4 +1,4 @@
-//! Codes `07` about searches that may not end, and about reductions.
+//! Codes `07` about searches that may not end.
 
 use super::{Code, Entry};
 
