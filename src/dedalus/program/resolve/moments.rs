@@ -13,9 +13,10 @@
 //! No rule of a node reads a hidden relation, so they change no run.
 
 use crate::diagnostic::{Diagnostic, codes};
+use crate::program::rule::Comparator;
 use crate::program::{
-    Atom, Destination, Expr, Head, HeadTerm, NegatedTerm, Program, Promise, Relation, RelationId, Rule, RuleKind, Term,
-    VariableId, Visibility, When,
+    Atom, Condition, Destination, Expr, Head, HeadTerm, NegatedTerm, Program, Promise, Relation, RelationId, Rule,
+    RuleKind, Term, VariableId, Visibility, When,
 };
 use crate::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
@@ -187,13 +188,25 @@ impl Writer<'_> {
         self.program.rules.push(view);
     }
 
-    /// Lets the atoms at the location of an event read the step of that event. Among the negated atoms, only the helper
-    /// counts that stands in for an event elsewhere in a `forall`.
+    /// Returns whether a relation is defined by `N != N` on its location. Such a *marker* has no facts, and stands in for an event in
+    /// another part of a `forall`. We go by its rule, so that the output of `expand` means the same as its input.
+    fn is_marker(&self, relation: RelationId) -> bool {
+        let mut rules = self.program.rules.iter().filter(|rule| rule.head.relation == relation);
+        let is_void = |rule: &Rule| match (&rule.conditions[..], rule.location) {
+            ([Condition::Compare { comparator: Comparator::Ne, left, right, .. }], Some(Term::Variable(node))) => {
+                [left, right] == [&Expr::Variable(node); 2]
+            }
+            _ => false,
+        };
+        rules.next().is_some_and(is_void) && rules.next().is_none()
+    }
+
+    /// Lets the atoms at the location of an event read the step of that event. Among the negated atoms, only a marker counts.
     fn read_copies(&mut self, rule: &mut Rule) {
         let atoms = atoms(rule);
         let positives = rule.positive.len();
         let mut events: Vec<usize> = (0..atoms.len()).filter(|&at| self.program.is_event(atoms[at].0)).collect();
-        events.retain(|&at| at < positives || self.program.helpers.contains(&atoms[at].0));
+        events.retain(|&at| at < positives || self.is_marker(atoms[at].0));
         let positive = rule.positive.iter_mut().map(|atom| &mut atom.relation);
         for (read, &(_, node)) in positive.chain(rule.negative.iter_mut().map(|atom| &mut atom.relation)).zip(&atoms) {
             let Some(&event) = events.iter().find(|&&at| atoms[at].1 == node) else { continue };
