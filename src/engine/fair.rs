@@ -51,7 +51,7 @@ pub use judge::Findings;
 pub use outcomes::Ending;
 pub use steps::FAILURE;
 
-use crate::reduce::{Mutation, Reductions};
+use crate::reduce::Reductions;
 use crate::system::asynchronous::variety::{self, Sample, Variety};
 use crate::tables::renaming::Renaming;
 use crate::tables::{End, Savings, Search};
@@ -66,6 +66,7 @@ use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
 use std::io;
 use stems::{COPIES, EAGER, Stems, unpack};
+use steps::List;
 use tables::{Access, Tables};
 
 /// Returns whether the search covers programs with a feature.
@@ -104,7 +105,10 @@ const MANY_STEPS: usize = 1 << 14;
 const MANY_VALUES: usize = 8;
 
 /// The number of states that are read from the store at a time.
-const FETCHED_AT_ONCE: usize = 1 << 12;
+const FETCHED_AT_ONCE: usize = 1 << 10;
+
+/// The number of these that a thread tests at a time.
+const SHARE: usize = 1 << 6;
 
 /// How much the search remembers about lasting messages.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -162,7 +166,7 @@ struct Control {
     renamed_steps: usize,
     next_review: usize,
     /// The states with a partial expansion, each with its note.
-    reduced: Vec<(u32, Vec<u32>)>,
+    reduced: Vec<(u32, List)>,
     /// The number of expanded states in which a message is due twice, since one was last found to be pumped.
     crowded: usize,
     searches: usize,
@@ -222,7 +226,7 @@ impl<'p> FairSearch<'p> {
     /// Returns what the reductions have left out.
     pub fn savings(&self) -> Savings {
         let tables = &self.stems.tables;
-        let eager = self.control.reduced.iter().filter(|(_, note)| note[0] == EAGER).count();
+        let eager = self.control.reduced.iter().filter(|&&(_, note)| tables.steps.list(note)[0] == EAGER).count();
         Savings {
             covered: (self.cover.states() - self.cover.frontier()).saturating_sub(self.cover.expanded),
             dead: tables.learned.dead.count(),
@@ -281,7 +285,7 @@ impl<'p> FairSearch<'p> {
     fn read_notes(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
         for (state, note) in std::mem::take(&mut self.cover.notes) {
             if note != [COPIES] {
-                self.control.reduced.push((state, note));
+                self.control.reduced.push((state, self.stems.tables.steps.intern(&note)));
                 continue;
             }
             self.control.crowded += 1;
@@ -324,19 +328,21 @@ impl<'p> FairSearch<'p> {
 
     /// Tests the reduced states with all known steps, and puts those back into the queue whose reduction is no longer justified.
     fn confirm_reductions(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
-        let mut access = Access::Write(&mut self.stems.tables);
-        let mut invalid = Vec::new();
-        for chunk in self.control.reduced.chunks(FETCHED_AT_ONCE) {
-            access.steps.budget.check()?;
-            let states: Vec<u32> = chunk.iter().map(|&(state, _)| state).collect();
-            for (at, state) in (Paths { cover: &self.cover, store }).uncovered(&states)? {
-                let is_valid = match &chunk[at].1[..] {
-                    &[EAGER, transition] => access.is_eager(&state, transition)?,
-                    note => access.is_persistent(&state, &note[1..])?,
-                };
-                invalid.extend((!is_valid && !access.steps.has_bug(Mutation::StaleReductions)).then_some(states[at]));
-            }
-        }
+let tables = &mut self.stems.tables;
+let mut invalid = Vec::new();
+for chunk in self.control.reduced.chunks(FETCHED_AT_ONCE) {
+tables.steps.budget.check()?;
+let states: Vec<u32> = chunk.iter().map(|&(state, _)| state).collect();
+let uncovered = Paths { cover: &self.cover, store }.uncovered(&states)?;
+// Threads settle what the remembered answers allow.
+let mut shares: Vec<Vec<_>> = uncovered.chunks(SHARE).map(Vec::from_iter).collect();
+tables.steps.budget.threads.share(&mut shares, |_, open| {
+open.retain(|(at, state)| Access::Read(tables).is_justified(state, tables.steps.list(chunk[*at].1)) != Ok(true));
+});
+for &(at, ref state) in shares.into_iter().flatten() {
+let note = tables.steps.list(chunk[at].1).to_vec();
+if !Access::Write(tables).is_justified(state, &note)? { invalid.push(states[at]); }
+}}
         invalid.sort_unstable();
         self.control.reduced.retain(|(state, _)| invalid.binary_search(state).is_err());
         self.cover.expand_again(&invalid);

@@ -13,7 +13,7 @@ use std::fmt;
 /// The reductions that are switched on (`--reduce` and `--no-reduction`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Reductions {
-    /// Drop dead messages. With `persistent`, also take eager steps, and with `batches`, deliver early messages at once.
+    /// Drop dead messages and take eager steps. With `batches`, also deliver early messages at once.
     pub eager: bool,
     /// If a set of nodes can receive nothing more until one of them moves, try only the moves of these nodes.
     pub persistent: bool,

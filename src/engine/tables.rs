@@ -52,6 +52,9 @@ pub fn supports(feature: Feature) -> bool {
     }
 }
 
+/// A short list that needs no allocation. Threads that allocate compete for the counter behind `--max-memory`.
+pub(crate) type Inline<T> = smallvec::SmallVec<[T; 24]>;
+
 /// Dead messages are first confirmed at this many states, and then whenever they have doubled.
 const FIRST_CONFIRMATION: usize = 1 << 6;
 

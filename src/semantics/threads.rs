@@ -43,15 +43,10 @@ impl Threads {
         &SINGLE
     }
 
-    /// Sets [`Self::grain`]. Tests use a small grain, so that small programs need several threads.
+    /// Sets the least number of transitions that is worth a thread. With a small one, tests get threads for small programs.
     #[must_use]
     pub fn with_grain(self, grain: NonZeroUsize) -> Self {
         Threads { grain: grain.get(), ..self }
-    }
-
-    /// The least number of transitions that is worth a thread of its own.
-    pub fn grain(&self) -> usize {
-        self.grain
     }
 
     /// Returns the threads for about this many transitions. For a few, waking other threads costs more than it saves.

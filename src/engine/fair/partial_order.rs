@@ -35,6 +35,7 @@ use super::tables::{Access, Query, Tables};
 use crate::reduce::Mutation;
 use dedalus::program::{Feature, NodeId};
 use rustc_hash::{FxHashMap, FxHashSet};
+use crate::tables::Inline;
 use semantics::budget::Bound;
 use serde::{Deserialize, Serialize};
 
@@ -379,8 +380,8 @@ fn may_repeat(steps: &Steps<'_>, sending: &[u32]) -> bool {
 
 /// The messages that each node may receive, and the nodes that have got more of them since they were last asked.
 struct LookAhead {
-    available: Vec<List>,
-    is_pending: Vec<bool>,
+    available: Inline<List>,
+    is_pending: Inline<bool>,
     latest: usize,
 }
 
@@ -390,7 +391,7 @@ impl LookAhead {
         let available =
             state.nodes.iter().map(|&configuration| access.ask(Query::Available { configuration, without: None }));
         let available = available.collect::<Result<_, _>>()?;
-        Ok(LookAhead { available, is_pending: vec![true; state.nodes.len()], latest: last })
+        Ok(LookAhead { available, is_pending: Inline::from_elem(true, state.nodes.len()), latest: last })
     }
 
     /// Takes the pending nodes in rotation, so that each is asked about few different sets.
@@ -497,14 +498,14 @@ impl Access<'_, '_> {
     }
 
     /// Returns the persistent set with the fewest moves, unless it has all of them. `moves` has the number for each node.
-    pub fn persistent_set(&mut self, state: &State, moves: &[usize]) -> Result<Option<Vec<u32>>, Bound> {
+    pub fn persistent_set(&mut self, state: &State, moves: &[usize]) -> Result<Option<Inline<u32>>, Bound> {
         let mut fewest: usize = moves.iter().sum();
         let mut best = None;
         for (seed, mut count) in moves.iter().copied().enumerate() {
             if count == 0 || count >= fewest || !self.must_move(state.nodes[seed])? {
                 continue;
             }
-            let mut held = vec![seed as u32];
+            let mut held = Inline::from_elem(seed as u32, 1);
             while count < fewest
                 && let Some(intruder) = self.intruder(state, &held)?
             {

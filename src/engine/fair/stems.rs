@@ -15,6 +15,7 @@ use rustc_hash::FxHashMap;
 use search::cover::{Expansion, Monotone, Word};
 use search::system::{OMEGA, Stop};
 use search::words::{map_growth, number};
+use crate::tables::Inline;
 use semantics::budget::Bound;
 
 /// The kinds of multisets in a state: the lower and the upper bound of a buffer, and what is left of the limits.
@@ -77,33 +78,42 @@ impl Access<'_, '_> {
     }
 
     /// Returns the last transitions of the moves that the search takes in a state.
-    fn select(&mut self, state: &State, expansion: &mut Expansion) -> Result<Vec<u32>, Bound> {
-        let reorders = self.reductions.persistent && !self.learned.counts_orbits;
+    fn select(&mut self, state: &State, expansion: &mut Expansion) -> Result<Inline<u32>, Bound> {
+        let reorders = self.may_reorder && !self.learned.counts_orbits;
         if reorders
             && self.reductions.eager
             && let Some(transition) = self.eager_transition(state)?
         {
             expansion.notes.push(vec![EAGER, transition]);
-            return Ok(vec![transition]);
+            return Ok(Inline::from_elem(transition, 1));
         }
-        let mut moves = Vec::with_capacity(self.nodes);
+        let mut moves = Inline::new();
         for &configuration in &state.nodes {
             let [own, violated, _] = self.ask_for(Query::Summary { configuration })?;
             expansion.violated.extend(self.steps.list(violated));
             moves.push(own);
         }
-        let counts: Vec<usize> = moves.iter().map(|&own| self.steps.list(own).len()).collect();
-        let held = if reorders { self.persistent_set(state, &counts)? } else { None };
+        let counts: Inline<usize> = moves.iter().map(|&own| self.steps.list(own).len()).collect();
+        let held = if reorders && self.reductions.persistent { self.persistent_set(state, &counts)? } else { None };
         let [.., crashes] = self.faults_left(state.ledger);
-        let mut selected = Vec::with_capacity(counts.iter().sum());
+        let mut selected = Inline::new();
         for node in (0..self.nodes).filter(|&node| held.as_ref().is_none_or(|held| held.contains(&(node as u32)))) {
-            selected.extend(self.steps.list(moves[node]));
+            selected.extend_from_slice(self.steps.list(moves[node]));
             if crashes > 0 {
                 selected.extend(self.silent_step(state.nodes[node])?);
             }
         }
         expansion.notes.extend(held.map(|held| [&[PERSISTENT], &held[..]].concat()));
         Ok(selected)
+    }
+
+    /// Returns whether the known steps still justify the partial expansion that a note describes.
+    pub fn is_justified(&mut self, state: &State, note: &[u32]) -> Result<bool, Bound> {
+        match *note {
+            _ if self.steps.has_bug(Mutation::StaleReductions) => Ok(true),
+            [EAGER, transition] => self.is_eager(state, transition),
+            _ => self.is_persistent(state, &note[1..]),
+        }
     }
 
     /// Returns a transition that stands for all silent ones in which a node could crash, unless a move does.

@@ -17,6 +17,7 @@ use crate::reduce::Mutation;
 use crate::system::asynchronous::parts::{Item, Part, Parts};
 use crate::tables::renaming::{Renaming, Scratch};
 use dedalus::program::{Fact, Program, Value};
+use crate::tables::Inline;
 use semantics::budget::Bound;
 
 /// A renaming: the image of each node, and of each fact.
@@ -184,7 +185,7 @@ impl Access<'_, '_> {
             return Ok(0);
         }
         while let Some(renaming) = &self.renaming {
-            let mut words = Vec::with_capacity(2 * self.nodes + 2);
+            let mut words = Inline::new();
             words.extend(state.nodes.iter().flat_map(|&one| [self[one].local, one]));
             words.extend([state.history, state.ledger]);
             match renaming.represent(&mut words, &mut Scratch::default()) {

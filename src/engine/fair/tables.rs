@@ -115,6 +115,8 @@ pub struct Tables<'p> {
     pub learned: Learned,
     pub renaming: Option<Renaming>,
     pub reductions: Reductions,
+    /// Whether the program allows partial-order reduction.
+    pub may_reorder: bool,
     pub nodes: usize,
     /// Whether configurations include snapshots, because all of these are tested.
     pub is_watched: bool,
@@ -136,8 +138,6 @@ impl<'p> Tables<'p> {
     pub fn new(program: &'p Program, budget: &Budget, options: &Options) -> Self {
         let nodes = program.nodes.len();
         let is_watched = needs_every_snapshot(program);
-        let mut reductions = options.reductions;
-        reductions.persistent &= !is_watched && program.is_within(super::partial_order::supports);
         let learned = Learned {
             has_lasted: vec![false; program.relations.len()],
             is_hastened: vec![false; nodes],
@@ -149,7 +149,8 @@ impl<'p> Tables<'p> {
             cache: Cache::default(),
             learned,
             renaming: None,
-            reductions,
+reductions: options.reductions,
+may_reorder: !is_watched && program.is_within(super::partial_order::supports),
             nodes,
             is_watched,
             is_warming_up: false,

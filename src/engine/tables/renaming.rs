@@ -12,6 +12,7 @@ use crate::reduce::names::{Colors, Palette};
 use crate::system::asynchronous::parts::{Part, Parts};
 use dedalus::program::{Fact, Program, Value};
 use rustc_hash::FxHashMap;
+use super::Inline;
 use search::sorting::SharedSort;
 use search::words::{growth_of, map_growth, number};
 use std::ops::Range;
@@ -42,9 +43,9 @@ struct Permutation {
 /// Buffers for reuse.
 #[derive(Debug, Default)]
 pub struct Scratch {
-    colors: Vec<([u64; 2], u32)>,
-    images: Vec<u32>,
-    state: Vec<u32>,
+    colors: Inline<([u64; 2], u32)>,
+ images: Inline<u32>,
+ state: Inline<u32>,
 }
 
 /// The symmetries of a program, and their effects on the parts of states.

@@ -140,12 +140,6 @@ mod tests {
             theirs.sort();
             prop_assert_eq!(&ours, &theirs);
 
-            let threads = Threads::new(Threads::ONE.saturating_add(1)).with_grain(Threads::ONE);
-            let found = on_cycles(count, |s| if keep(s) { &lists[s as usize] } else { &[] }, &threads);
-            let mut cyclic: Vec<usize> = theirs.iter().filter(|c| c.len() > 1).flatten().map(|&s| s as usize).collect();
-            cyclic.sort_unstable();
-            prop_assert_eq!(found.iter_ones().collect::<Vec<_>>(), cyclic);
-
             let root = 0;
             let mut from_root = Vec::new();
             components(

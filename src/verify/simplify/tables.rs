@@ -37,15 +37,15 @@ fn solve(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
     if !is_wanted || program.nodes.is_empty() {
         return None;
     }
-    let general = |solver: &mut Solver<'_>| solver.solve(program);
+    let of_fair_runs = |solver: &mut Solver<'_>| solver.solve(program);
     if engine::fair::reduces_batches(program, options.reductions) {
-        return Some(with_attempts(solver, BESIDE_FAIR, |solver| attempt(program, true, solver), general));
+        return Some(with_attempts(solver, BESIDE_FAIR, |solver| attempt(program, true, solver), of_fair_runs));
     }
     if !program.has(Feature::Fifo) {
         return search(program, solver);
     }
     let unordered = relaxation::unordered(program);
-    let ordered = |solver: &mut Solver<'_>| search(program, solver).unwrap_or_else(|| general(solver));
+    let ordered = |solver: &mut Solver<'_>| search(program, solver).unwrap_or_else(|| of_fair_runs(solver));
     Some(with_attempts(solver, UNORDERED, |solver| attempt(&unordered, false, solver), ordered))
 }
 
