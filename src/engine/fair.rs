@@ -328,21 +328,26 @@ impl<'p> FairSearch<'p> {
 
     /// Tests the reduced states with all known steps, and puts those back into the queue whose reduction is no longer justified.
     fn confirm_reductions(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
-let tables = &mut self.stems.tables;
-let mut invalid = Vec::new();
-for chunk in self.control.reduced.chunks(FETCHED_AT_ONCE) {
-tables.steps.budget.check()?;
-let states: Vec<u32> = chunk.iter().map(|&(state, _)| state).collect();
-let uncovered = Paths { cover: &self.cover, store }.uncovered(&states)?;
-// Threads settle what the remembered answers allow.
-let mut shares: Vec<Vec<_>> = uncovered.chunks(SHARE).map(Vec::from_iter).collect();
-tables.steps.budget.threads.share(&mut shares, |_, open| {
-open.retain(|(at, state)| Access::Read(tables).is_justified(state, tables.steps.list(chunk[*at].1)) != Ok(true));
-});
-for &(at, ref state) in shares.into_iter().flatten() {
-let note = tables.steps.list(chunk[at].1).to_vec();
-if !Access::Write(tables).is_justified(state, &note)? { invalid.push(states[at]); }
-}}
+        let tables = &mut self.stems.tables;
+        let mut invalid = Vec::new();
+        for chunk in self.control.reduced.chunks(FETCHED_AT_ONCE) {
+            tables.steps.budget.check()?;
+            let states: Vec<u32> = chunk.iter().map(|&(state, _)| state).collect();
+            let uncovered = Paths { cover: &self.cover, store }.uncovered(&states)?;
+            // Threads settle what the remembered answers allow.
+            let mut shares: Vec<Vec<_>> = uncovered.chunks(SHARE).map(Vec::from_iter).collect();
+            tables.steps.budget.threads.share(&mut shares, |_, open| {
+                open.retain(|(at, state)| {
+                    Access::Read(tables).is_justified(state, tables.steps.list(chunk[*at].1)) != Ok(true)
+                });
+            });
+            for &(at, ref state) in shares.into_iter().flatten() {
+                let note = tables.steps.list(chunk[at].1).to_vec();
+                if !Access::Write(tables).is_justified(state, &note)? {
+                    invalid.push(states[at]);
+                }
+            }
+        }
         invalid.sort_unstable();
         self.control.reduced.retain(|(state, _)| invalid.binary_search(state).is_err());
         self.cover.expand_again(&invalid);

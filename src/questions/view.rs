@@ -163,17 +163,19 @@ pub fn search(statistics: &Statistics, figures: &SearchStatistics) -> Vec<Row> {
     if figures.searches == 0 {
         return Vec::new();
     }
-    let mut rows = vec![Row::new(
-        "search",
-        format!(
-            "{}; {} to known states; {} in which runs end",
-            counted(statistics.local_steps, "local step"),
-            counted(statistics.duplicates as u64, "transition"),
-            counted(statistics.schedules as u64, "component")
-        ),
-    )];
+    let steps = counted(statistics.local_steps, "local step");
+    let duplicates = counted(statistics.duplicates as u64, "transition");
+    let mut rows = vec![Row::new("search", format!("{steps}; {duplicates} to known states"))];
+    let components = counted(statistics.schedules as u64, "fair component");
+    let loops = match (figures.tables.map(|savings| savings.level), figures.loop_states) {
+        (Some(0), _) => None,
+        (Some(level), 0) => Some(format!("level {level}: none found that could matter")),
+        (Some(level), states) => Some(format!("level {level}: {components} among {}", counted(states as u64, "state"))),
+        (None, _) => Some(format!("level 3 (reference search): {components}")).filter(|_| statistics.schedules > 0),
+    };
+    rows.extend(loops.map(|loops| Row::new("loops", loops)));
     let mut reductions = Vec::new();
-    if let Some(Savings { covered, dead, symmetric, early, lasting, eager, persistent, level }) = figures.tables {
+    if let Some(Savings { covered, dead, symmetric, early, lasting, eager, persistent, .. }) = figures.tables {
         let counts = [
             (covered, "covered state", ""),
             (dead, "dead message", ""),
@@ -186,8 +188,6 @@ pub fn search(statistics: &Statistics, figures: &SearchStatistics) -> Vec<Row> {
         reductions.push("silent steps merged".to_string());
         reductions.extend(used.map(|(count, noun, rest)| counted(count as u64, noun) + rest));
         reductions.extend((symmetric > 0).then(|| format!("{symmetric} symmetric nodes and values")));
-        let loops = format!("{} at level {level}", counted(figures.loop_states as u64, "state"));
-        rows.extend((level > 0).then(|| Row::new("loops", loops)));
     }
     if figures.cap > 0 {
         reductions.push(format!("message counts capped at {}", figures.cap));

@@ -327,7 +327,10 @@ mod tests {
     use dedalus::schedule::ScheduledStep;
 
     fn fails(steps: usize) -> Status<Schedule> {
-        Status::Fails(Schedule { stem: vec![ScheduledStep::of(NodeId(0), []); steps], cycle: Vec::new() })
+        Status::Fails(Schedule {
+            stem: vec![ScheduledStep::of(dedalus::program::NodeId(0), []); steps],
+            cycle: Vec::new(),
+        })
     }
 
     fn merged([one, other]: [Status<Schedule>; 2]) -> Status<Schedule> {

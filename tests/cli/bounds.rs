@@ -124,7 +124,7 @@ fn schedules_and_duplicates_are_counted() {
         ["states", "transitions", "schedules", "duplicates"].map(|name| statistics[name].as_u64().unwrap_or_default());
     assert_eq!((states, transitions, schedules, duplicates), (7, 19, 3, 19 - 6), "{statistics}");
     let verbose = with_input(&["explore", "-", "--no-reduction", "--verbose"], program).stdout;
-    assert!(verbose.contains("13 transitions to known states; 3 components in which runs end"), "{verbose}");
+    assert!(verbose.contains("13 transitions to known states") && verbose.contains(": 3 fair components"), "{verbose}");
 }
 
 /// `coordinate` generates clocks that stop after the last event of their node. No single rule shows that, so the

@@ -120,7 +120,7 @@ pub const INGREDIENTS: &[Ingredient] = &[
     option("--why", Role::Visible),
     option("--witness=witness.json", Role::Visible),
     option("--no-reduction", Role::Visible),
-    option("--reduce=tables", Role::Visible),
+    option("--reduce=tables", Role::Visible).with("ping(#a)@async :- go(#b); go(#b)@1; keep ping;"),
     option("--no-theorems", Role::Visible).after(&["output"]),
     option("--checkpoint=checkpoint", Role::Invisible),
     option(if cfg!(feature = "timely") { "--workers=2" } else { "--workers=1" }, Role::Invisible),

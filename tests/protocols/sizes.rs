@@ -21,13 +21,17 @@ fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/protocols")
 }
 
-/// Returns the verdict, the states and the transitions of `check`.
-fn check(arguments: &str) -> (String, u64, u64) {
+fn answer(arguments: &str) -> Value {
     let mut command = Command::new(env!("CARGO_BIN_EXE_watershed"));
     let output = command.current_dir(folder()).args(["check", "--format", "json"]).args(arguments.split(' ')).output();
     let output = output.expect("a process");
     assert_ne!(output.status.code(), Some(2), "{arguments}: {}", String::from_utf8_lossy(&output.stderr));
-    let answer: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    serde_json::from_slice(&output.stdout).expect("JSON")
+}
+
+/// Returns the verdict, the states and the transitions of `check`.
+fn check(arguments: &str) -> (String, u64, u64) {
+    let answer = answer(arguments);
     let count = |name: &str| answer["statistics"][name].as_u64().expect("a number");
     (answer["verdict"].as_str().expect("a verdict").to_string(), count("states"), count("transitions"))
 }
@@ -53,7 +57,7 @@ fn each_protocol_gets_its_answer_within_its_states() {
 
 #[test]
 fn threads_do_not_change_the_search_on_tables() {
-    for name in ["raft.ded", "termination.ded"] {
+    for name in ["raft.ded", "termination.ded", "dynamo.ded --no-theorems"] {
         assert_eq!(check(&format!("{name} --threads 3")), check(&format!("{name} --threads 1")));
     }
 }
@@ -72,6 +76,25 @@ fn the_command_saves_the_search_on_tables_at_a_limit() {
     assert!(file.exists());
     assert_eq!(check(&saved), check(program));
     assert!(!file.exists());
+}
+
+#[test]
+fn a_resumed_search_for_fair_runs_ends_like_an_unbroken_one() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let program = "dynamo.ded --no-theorems";
+    let saved = format!("{program} --checkpoint {}", directory.path().join("search").display());
+    for limit in [3_000, 10_000] {
+        assert_eq!(check(&format!("{saved} --max-states {limit}")).0, "inconclusive");
+    }
+    assert_eq!(check(&saved), check(program));
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_search_stays_within_a_small_memory_limit() {
+    let statistics = &answer("dynamo.ded --no-theorems --const clients=3 --max-memory 100MiB")["statistics"];
+    let peak = statistics["peak_bytes"].as_u64().expect("a number");
+    assert!((50 << 20..100 << 20).contains(&peak), "{statistics}");
 }
 
 #[test]

@@ -33,9 +33,9 @@ use super::states::State;
 use super::steps::{Action, EMPTY, List, Source, Steps};
 use super::tables::{Access, Query, Tables};
 use crate::reduce::Mutation;
+use crate::tables::Inline;
 use dedalus::program::{Feature, NodeId};
 use rustc_hash::{FxHashMap, FxHashSet};
-use crate::tables::Inline;
 use semantics::budget::Bound;
 use serde::{Deserialize, Serialize};
 

@@ -11,11 +11,11 @@ use super::states::State;
 use super::steps::{FAILURE, List};
 use super::tables::{Access, Query, Tables};
 use crate::reduce::Mutation;
+use crate::tables::Inline;
 use rustc_hash::FxHashMap;
 use search::cover::{Expansion, Monotone, Word};
 use search::system::{OMEGA, Stop};
 use search::words::{map_growth, number};
-use crate::tables::Inline;
 use semantics::budget::Bound;
 
 /// The kinds of multisets in a state: the lower and the upper bound of a buffer, and what is left of the limits.

@@ -15,9 +15,9 @@ use super::steps::{EMPTY, List, Local, Message, Step, Steps};
 use super::tables::{Access, Tables};
 use crate::reduce::Mutation;
 use crate::system::asynchronous::parts::{Item, Part, Parts};
+use crate::tables::Inline;
 use crate::tables::renaming::{Renaming, Scratch};
 use dedalus::program::{Fact, Program, Value};
-use crate::tables::Inline;
 use semantics::budget::Bound;
 
 /// A renaming: the image of each node, and of each fact.

@@ -7,12 +7,12 @@
 //! Local states count first, so that a state and one that covers it mostly get the same
 //! renaming. If facts relate values of the same color, some renamings of a state remain apart.
 
+use super::Inline;
 use super::symmetry::renamed;
 use crate::reduce::names::{Colors, Palette};
 use crate::system::asynchronous::parts::{Part, Parts};
 use dedalus::program::{Fact, Program, Value};
 use rustc_hash::FxHashMap;
-use super::Inline;
 use search::sorting::SharedSort;
 use search::words::{growth_of, map_growth, number};
 use std::ops::Range;
@@ -44,8 +44,8 @@ struct Permutation {
 #[derive(Debug, Default)]
 pub struct Scratch {
     colors: Inline<([u64; 2], u32)>,
- images: Inline<u32>,
- state: Inline<u32>,
+    images: Inline<u32>,
+    state: Inline<u32>,
 }
 
 /// The symmetries of a program, and their effects on the parts of states.

@@ -194,7 +194,7 @@ impl Writer<'_> {
         let mut rules = self.program.rules.iter().filter(|rule| rule.head.relation == relation);
         let is_void = |rule: &Rule| match (&rule.conditions[..], rule.location) {
             ([Condition::Compare { comparator: Comparator::Ne, left, right, .. }], Some(Term::Variable(node))) => {
-                [left, right] == [&Expr::Variable(node); 2]
+                matches!((left, right), (&Expr::Variable(one), &Expr::Variable(other)) if [one, other] == [node; 2])
             }
             _ => false,
         };
