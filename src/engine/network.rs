@@ -331,10 +331,10 @@ mod tests {
         let mut buffers = Buffers::new(1, &Budget::default());
         let mut id = EMPTY;
         for _ in 0..3 {
-            id = buffers.add(id, &[7], |_| Count::Exact);
+            id = buffers.add(id, &[7], |_| false);
         }
         assert_eq!(contents(&buffers, id), [(7, 3)]);
-        let listed = buffers.deliveries(id, 0, |_| false).expect("few").to_vec();
+        let listed = buffers.deliveries(id, 0).expect("few").to_vec();
         let rests: Vec<_> = listed.iter().map(|d| contents(&buffers, d.rest)).collect();
         assert_eq!(rests, [vec![(7, 3)], vec![(7, 2)], vec![(7, 1)], vec![]]);
         assert_eq!(listed.iter().filter(|d| buffers.inbox(d.inbox).is_empty()).count(), 1);
@@ -343,10 +343,10 @@ mod tests {
     #[test]
     fn omega_can_be_kept_or_left_at_any_count() {
         let mut buffers = Buffers::new(1, &Budget::default());
-        let one = buffers.add(EMPTY, &[7], |_| Count::UpToCap);
-        let two = buffers.add(one, &[7], |_| Count::UpToCap);
+        let one = buffers.add(EMPTY, &[7], |_| true);
+        let two = buffers.add(one, &[7], |_| true);
         assert!(buffers.saturated(two) && !buffers.saturated(one));
-        let listed = buffers.deliveries(two, 0, |_| false).expect("few").to_vec();
+        let listed = buffers.deliveries(two, 0).expect("few").to_vec();
         let rests: Vec<_> = listed.iter().map(|d| contents(&buffers, d.rest)).collect();
         assert_eq!(rests, [vec![(7, OMEGA)], vec![(7, OMEGA)], vec![(7, 1)], vec![]]);
         assert!(buffers.inbox(listed[0].inbox).is_empty() && buffers.inbox(listed[1].inbox) == [7]);
@@ -355,29 +355,16 @@ mod tests {
     #[test]
     fn deliveries_are_the_sub_multisets() {
         let mut buffers = Buffers::new(1, &Budget::default());
-        let id = buffers.add(EMPTY, &[1, 2, 3], |_| Count::Exact);
-        let id = buffers.add(id, &[2], |_| Count::Exact);
-        assert_eq!(buffers.deliveries(id, 0, |_| false).expect("few").len(), 2 * 3 * 2);
-    }
-
-    #[test]
-    fn forced_facts_are_in_every_delivery() {
-        let mut buffers = Buffers::new(9, &Budget::default());
-        let id = buffers.add(EMPTY, &[1, 2, 3], |_| Count::Presence);
-        let id = buffers.add(id, &[1, 2], |fact| if fact == 1 { Count::Presence } else { Count::Exact });
-        assert_eq!(contents(&buffers, id), [(1, 1), (2, 2), (3, 1)]);
-        let listed = buffers.deliveries(id, 3, |fact| fact != 2).expect("few").to_vec();
-        let shown: Vec<_> =
-            listed.iter().map(|d| (buffers.inbox(d.inbox).to_vec(), contents(&buffers, d.rest))).collect();
-        assert_eq!(shown, [(vec![1, 3], vec![(2, 2)]), (vec![1, 2, 3], vec![(2, 1)]), (vec![1, 2, 3], vec![])]);
-        assert_eq!(buffers.deliveries(id, 0, |_| false).expect("few").len(), 2 * 3 * 2);
+        let id = buffers.add(EMPTY, &[1, 2, 3], |_| false);
+        let id = buffers.add(id, &[2], |_| false);
+        assert_eq!(buffers.deliveries(id, 0).expect("few").len(), 2 * 3 * 2);
     }
 
     #[test]
     fn covering_is_strict_and_names_what_grew() {
         let mut buffers = Buffers::new(9, &Budget::default());
-        let a = buffers.add(EMPTY, &[1], |_| Count::Exact);
-        let b = buffers.add(a, &[1, 2], |_| Count::Exact);
+        let a = buffers.add(EMPTY, &[1], |_| false);
+        let b = buffers.add(a, &[1, 2], |_| false);
         assert_eq!(buffers.covered(a, b), Some(vec![1, 2]));
         assert_eq!(buffers.covered(b, a), None);
         assert_eq!(buffers.covered(a, a), Some(vec![]));

@@ -8,7 +8,7 @@ fn exact() -> FifoBuffers {
 }
 
 fn sent(buffers: &mut FifoBuffers, sets: &[&[u32]]) -> u32 {
-    sets.iter().fold(crate::network::EMPTY, |buffer, set| buffers.send(buffer, 0, 1, &[], set))
+    sets.iter().fold(crate::network::EMPTY, |buffer, set| buffers.send(buffer, 0, 1, set))
 }
 
 /// Lists the deliveries and the remaining sets by definition: all subsets of the copies in which no copy
@@ -32,7 +32,7 @@ fn by_definition(sets: &[&[u32]]) -> BTreeSet<(Vec<u32>, Vec<Vec<u32>>)> {
 }
 
 fn unrolled(buffers: &FifoBuffers, buffer: u32) -> Vec<Vec<u32>> {
-    let runs = buffers.parts(buffer).1.into_iter().flat_map(|(_, runs)| runs);
+    let runs = buffers.parts(buffer).into_iter().flat_map(|(_, runs)| runs);
     runs.flat_map(|(set, copies)| (0..copies).map(move |_| set)).map(|set| buffers.sets.get(set).to_vec()).collect()
 }
 
@@ -62,10 +62,10 @@ fn deliveries_are_those_that_overtake_nothing() {
 #[test]
 fn channels_of_different_senders_have_no_order() {
     let mut buffers = exact();
-    let one = buffers.send(crate::network::EMPTY, 2, 1, &[], &[7]);
-    let both = buffers.send(one, 0, 1, &[], &[7]);
-    let again = buffers.send(crate::network::EMPTY, 0, 1, &[], &[7]);
-    assert_eq!(buffers.send(again, 2, 1, &[], &[7]), both);
+    let one = buffers.send(crate::network::EMPTY, 2, 1, &[7]);
+    let both = buffers.send(one, 0, 1, &[7]);
+    let again = buffers.send(crate::network::EMPTY, 0, 1, &[7]);
+    assert_eq!(buffers.send(again, 2, 1, &[7]), both);
     let listed = buffers.deliveries(both, 1).expect("few").to_vec();
     let drawn: Vec<Vec<(u32, u32)>> = listed.iter().map(|d| buffers.drawn(d.inbox).collect()).collect();
     assert_eq!(drawn, [vec![], vec![(0, 7)], vec![(2, 7)], vec![(0, 7), (2, 7)]]);
