@@ -238,7 +238,7 @@ fn order_sensitive(program: &Program, polarities: &Polarities, can_fail: bool, b
                 RuleKind::Inductive => true,
                 RuleKind::Deductive => polarities.kept[index(head)] || program.nevers().any(|never| never == head),
             };
-            // Even a rule without a runtime error can overflow, or make a step infinite.
+            // An early fact can keep a body from matching, or replace the value for which a rule fails.
             let may_hide_error = rule.can_err && (!grows || can_fail && rule.reads().any(merges));
             if notices || may_hide_error && !rule.is_exact_persistence() {
                 rule.reads().for_each(|read| is_changed |= !std::mem::replace(&mut sensitive[index(read)], true));
