@@ -72,7 +72,7 @@ fn outcomes(program: &Program, comparison: Comparison, is_final: bool) -> Knowle
         contested,
         undecided: if is_final { undecided } else { Vec::new() },
         chosen,
-        models_found: real - (endings.len() - models.len()),
+        models_found: if has_endings { models.len() } else { real },
         models_complete: has_all && endings.len() == real,
         models,
         endings: endings.into_iter().filter(|_| has_endings).collect(),

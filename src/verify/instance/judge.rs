@@ -93,26 +93,25 @@ impl Judge<'_> {
         // because all its loops may lead above the cap.
         let only = over.map(|over| &over.models).filter(|models| is_decided && models.complete && models.len() == 1);
         let listed = only.unwrap_or(&under.models);
-        known.models_found = listed.len();
         known.models_complete = complete
             && is_decided
             && listed.complete
             && listed.len() <= self.options.max_models
             && over.is_none_or(|over| over.models.complete && over.models.len() == listed.len());
+        let has_endings = self.target.program.faults.crashes > 0 || self.target.program.compares_inputs();
         let mut models: Vec<Model> = Vec::new();
         for model in 0..listed.len().min(self.options.max_models) {
             let facts = listed.facts(&mut self.system, model);
             models.push(facts.into_iter().map(|output| self.system.output(output)).collect());
-            if self.target.program.faults.crashes > 0 || self.target.program.compares_inputs() {
+            if has_endings {
                 known.endings.insert(self.ending(listed, model));
             }
         }
         known.models = models;
         known.models.sort();
         // Models that differ only in their inputs, or in which nodes have crashed, have the same facts.
-        let count = known.models.len();
         known.models.dedup();
-        known.models_found -= count - known.models.len();
+        known.models_found = if has_endings { known.models.len() } else { listed.len() };
     }
 
     /// Returns the facts that become permanently true in all runs of a reading, and those that do in some.
