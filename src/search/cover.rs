@@ -105,12 +105,15 @@ pub struct Arrival {
 const SHARE: usize = 1 << 5;
 
 /// The maximum number of states in a turn, and about the maximum number of their successors.
-const MAX_TURN: usize = 1 << 10;
+const MAX_TURN: usize = 1 << 12;
 const MAX_SUCCESSORS: usize = 1 << 15;
 
 /// A successor of a state often covers one of the next states, which then need not be expanded. So neighbors get different
 /// turns.
 const STRIDE: usize = 16;
+
+/// Once turns may have this many states, keeping all threads busy matters more, so a short queue gets a shorter stride.
+const MIN_SHARED_TURN: usize = 1 << 8;
 
 /// The expansion of a state of a turn, and the digests of its first successors.
 #[derive(Debug, Default)]
@@ -142,8 +145,9 @@ pub struct Cover {
     candidates: Candidates,
     /// The states that wait for their turn, by priority.
     queues: BTreeMap<u32, VecDeque<u32>>,
-    /// The states of the current turns. This one takes one in [`STRIDE`], from the offset `phase` on.
+    /// The states of the current turns. This one takes one in `stride`, from the offset `phase` on.
     block: Vec<u32>,
+    stride: usize,
     phase: usize,
     /// The number of states in the queues and in the block.
     waiting: usize,
@@ -165,7 +169,7 @@ pub struct Cover {
 impl Cover {
     /// Starts a search of `system` from the state with these words. Its store must be empty.
     pub fn new(system: &dyn Monotone, initial: Vec<u32>) -> Self {
-        let mut cover = Cover { order: Order::new(system.words()), ..Cover::default() };
+        let mut cover = Cover { order: Order::new(system.words()), stride: STRIDE, ..Cover::default() };
         cover.add_candidate(system, &initial, Arrival::default());
         cover
     }
@@ -244,15 +248,16 @@ impl Cover {
                 {
                     let count = queue.get().len().min(STRIDE * size);
                     self.block.extend(queue.get_mut().drain(..count));
+                    self.stride = if size < MIN_SHARED_TURN { STRIDE } else { count.div_ceil(size) };
                     if queue.get().is_empty() {
                         queue.remove();
                     }
                 }
-                let turn = self.block.iter().copied().skip(self.phase).step_by(STRIDE);
+                let turn = self.block.iter().copied().skip(self.phase).step_by(self.stride);
                 let states: Vec<u32> = turn.filter(|state| !self.loops.contains_key(state)).collect();
                 self.expand(system, store, &states, budget)?;
                 self.phase += 1;
-                if self.phase >= STRIDE.min(self.block.len()) {
+                if self.phase >= self.stride.min(self.block.len()) {
                     self.waiting -= self.block.drain(..).len();
                     self.phase = 0;
                 }
@@ -317,7 +322,8 @@ impl Cover {
             self.candidates.digests.extend_from_slice(digests);
             self.candidates.arrivals.extend((0..number(digests.len())).map(|successor| Arrival { parent, successor }));
         }
-        (self.expanded, self.transitions) = (self.expanded + waiting.len(), transitions);
+        self.expanded += waiting.len();
+        self.transitions = transitions;
         Ok(())
     }
 
