@@ -1,9 +1,11 @@
-//! Compares the search for fair runs with the reference search, on random protocols with retries, gossip and counters.
+//! Compares the search for fair runs with the reference search, on random protocols with retries, gossip and counters,
+//! and on the programs in `tests/fair`, each of which needs a particular condition of a reduction.
 
 use crate::seeds;
 use crate::unreduced::{Verified, compare};
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::load::Input;
+use engine::fair::monotonicity::needs_every_snapshot;
 use engine::reduce::{Mutation, Reductions};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
@@ -11,7 +13,8 @@ use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use verify::instance::{Detail, Options};
+use std::path::{Path, PathBuf};
+use verify::instance::{Detail, Options, explore_instance};
 use verify::plan::Until;
 use verify::{Answer, Plan, Problem};
 
@@ -77,26 +80,29 @@ fn program(seed: u64) -> Option<(String, Program)> {
     Some((format!("{text}\n{:?}", program.faults), program))
 }
 
-fn answer(program: &Program, options: Options, max_transitions: usize) -> Answer {
+/// Returns the answer of a search, or `None` if it finds a runtime error.
+fn answer(program: &Program, options: Options, max_transitions: usize) -> Option<Answer> {
     let plan = Plan { methods: &[], ..Plan::CHECK }.until(Until::AllDecided).searching(options);
     let budget = Budget { max_transitions, ..Budget::default() };
-    verify::decide(&Problem::new(program, &analysis::analyse(program)), plan, &budget, &mut |_| ())
-        .expect("no rule fails")
+    verify::decide(&Problem::new(program, &analysis::analyse(program)), plan, &budget, &mut |_| ()).ok()
 }
 
-fn reference(program: &Program) -> Answer {
+fn reference(program: &Program) -> Option<Answer> {
     answer(program, Options { reductions: Reductions::NONE, ..Options::DEFAULT }, 8_000)
 }
 
+fn is_open(answer: &Answer) -> bool {
+    answer.goals.iter().any(|goal| answer.ruling(goal).holds().is_none())
+}
+
 /// Returns how the search has decided a program, or how it contradicts the reference search.
-fn check(seed: u64, program: &Program, right: &Answer, mutation: Option<Mutation>) -> Result<&'static str, String> {
-    let options = Options {
-        reductions: Reductions { mutation, ..Reductions::ALL },
-        detail: if seed.is_multiple_of(3) { Detail::Models } else { Detail::Verdict },
-        is_large: seed.is_multiple_of(2),
-        ..Options::DEFAULT
-    };
+fn check(program: &Program, right: Option<&Answer>, options: Options) -> Result<&'static str, String> {
     let found = catch_unwind(AssertUnwindSafe(|| answer(program, options, 30_000))).map_err(|_| "it panics")?;
+    let (right, found) = match (right, found) {
+        (Some(right), Some(found)) => (right, found),
+        (None, None) => return Ok("runtime error"),
+        _ => return Err("only one search finds a runtime error".to_string()),
+    };
     for goal in right.goals.iter() {
         if let [Some(right), Some(given)] = [right, &found].map(|answer| answer.ruling(goal).holds())
             && right != given
@@ -107,7 +113,6 @@ fn check(seed: u64, program: &Program, right: &Answer, mutation: Option<Mutation
     if let Verified::Different(what) = compare(program, &right.known, &found.known) {
         return Err(what);
     }
-    let is_open = |answer: &Answer| answer.goals.iter().any(|goal| answer.ruling(goal).holds().is_none());
     Ok(match found.known.figures.tables.map(|savings| savings.level) {
         _ if is_open(right) => "open in the reference search",
         _ if is_open(&found) => "open on the tables only",
@@ -120,9 +125,11 @@ fn check(seed: u64, program: &Program, right: &Answer, mutation: Option<Mutation
 #[test]
 fn random_protocols_have_the_answers_of_the_reference_search() {
     let count = seeds::count(seeds::size(300, 10_000));
-    let result = |seed| {
+    let result = |seed: u64| {
         let Some((text, program)) = program(seed) else { return "invalid" };
-        let checked = check(seed, &program, &reference(&program), None);
+        let detail = if seed.is_multiple_of(3) { Detail::Models } else { Detail::Verdict };
+        let options = Options { detail, is_large: seed.is_multiple_of(2), ..Options::DEFAULT };
+        let checked = check(&program, Some(&reference(&program).expect("no rule fails")), options);
         checked.inspect_err(|what| println!("seed {seed}: {what}\n{text}")).unwrap_or("wrong")
     };
     let mut tally: BTreeMap<&str, u64> = BTreeMap::new();
@@ -134,11 +141,24 @@ fn random_protocols_have_the_answers_of_the_reference_search() {
     assert!(count < 100 || tally["level 1"] * 3 >= count, "too few programs are compared");
 }
 
-/// Each bug must give a wrong answer for some program.
-#[test]
-fn deliberate_bugs_are_detected() {
+/// Compares the two searches directly if they test every snapshot, because [`verify::decide`] leaves that to a third one.
+fn check_snapshots(program: &Program, options: Options) -> Result<(), String> {
+    if !needs_every_snapshot(program) {
+        return Ok(());
+    }
+    let [right, found] = [Reductions::NONE, options.reductions].map(|reductions| {
+        explore_instance(program, &Budget::default(), Options { reductions, ..options }, &mut |_| ())
+    });
+    match compare(program, &right, &found) {
+        Verified::Different(what) => Err(what),
+        Verified::Same | Verified::AsFarAsDecided => Ok(()),
+    }
+}
+
+/// The deliberate bugs of this search.
+const BUGS: [Mutation; 35] = {
     use Mutation::*;
-    let mut bugs = vec![
+    [
         NeverLasting,
         LastingMustArrive,
         CoverDue,
@@ -174,12 +194,84 @@ fn deliberate_bugs_are_detected() {
         DeadAfterRestart,
         DeadImages,
         SilentHistory,
-    ];
-    for seed in seeds::range(seeds::count(2_000)) {
-        let Some((_, program)) = program(seed) else { continue };
-        let right = reference(&program);
-        let is_detected = |bug| right.known.cut.is_none() && check(seed, &program, &right, Some(bug)).is_err();
-        bugs.extract_if(.., |bug| is_detected(*bug)).for_each(|bug| println!("{bug:?}: seed {seed}"));
+    ]
+};
+
+/// A program in `tests/fair`, with what its header lines say. Each of these is optional, and can list several values.
+///
+/// - `// bug: EagerTimers` names a bug that has to change the answer.
+/// - `// faults: restarts 1` allows faults.
+/// - `// reduce: persistent` switches the other reductions off, because they would hide a mistake.
+/// - `// search: large` starts with the random runs and the symmetry of a large search.
+struct Case {
+    program: Program,
+    options: Options,
+    bugs: Vec<Mutation>,
+}
+
+impl Case {
+    fn read(path: &Path) -> Result<Case, String> {
+        let text = std::fs::read_to_string(path).expect("a readable file");
+        let header = |key: &'static str| {
+            text.lines().filter_map(move |line| line.strip_prefix(key)).flat_map(|list| list.split(", "))
+        };
+        let mut resolving = resolve::Options::default();
+        for fault in header("// faults: ") {
+            let (limit, count) = match fault.split_once(' ') {
+                Some(("omissions", count)) => (&mut resolving.faults.omissions, count),
+                Some(("duplications", count)) => (&mut resolving.faults.duplications, count),
+                Some(("restarts", count)) => (&mut resolving.faults.restarts, count),
+                Some(("crashes", count)) => (&mut resolving.faults.crashes, count),
+                _ => return Err(format!("unknown fault `{fault}`")),
+            };
+            *limit = count.parse().expect("a number of faults");
+        }
+        let (program, _) =
+            verify::read::read(&[Input::Path(path.into())], &resolving).program.ok_or("it is invalid")?;
+        let reductions = header("// reduce: ").map(|name| Reductions::only(name).expect("a reduction"));
+        let options = Options {
+            reductions: reductions.reduce(Reductions::and).unwrap_or_default(),
+            // Asking for models would turn all relations into outputs, which leaves little to reduce.
+            detail: if program.outputs_declared { Detail::Models } else { Detail::Verdict },
+            is_large: header("// search: ").any(|size| size == "large"),
+            ..Options::DEFAULT
+        };
+        let bug = |name| BUGS.into_iter().find(|bug| format!("{bug:?}") == name).ok_or(format!("unknown bug `{name}`"));
+        Ok(Case { program, options, bugs: header("// bug: ").map(bug).collect::<Result<_, _>>()? })
     }
-    assert!(bugs.is_empty(), "no program detects {bugs:?}");
+
+    /// Checks that the search is right, and that each of the bugs makes it wrong. Returns these bugs.
+    fn run(self) -> Result<Vec<Mutation>, String> {
+        let Case { program, options, bugs } = self;
+        let right = reference(&program);
+        let decided = check(&program, right.as_ref(), options)?;
+        if decided.starts_with("open") {
+            return Err(decided.to_string());
+        }
+        check_snapshots(&program, options)?;
+        for &bug in &bugs {
+            let reductions = Reductions { mutation: Some(bug), ..options.reductions };
+            if check(&program, right.as_ref(), Options { reductions, ..options }).is_ok() {
+                return Err(format!("{bug:?} does not change the answer"));
+            }
+        }
+        Ok(bugs)
+    }
+}
+
+#[test]
+fn deliberate_bugs_are_detected() {
+    let folder = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fair")).expect("a folder");
+    let mut paths: Vec<PathBuf> = folder.map(|entry| entry.expect("an entry").path()).collect();
+    paths.sort();
+    let mut undetected = BUGS.to_vec();
+    let mut failures = Vec::new();
+    for path in paths {
+        match Case::read(&path).and_then(Case::run) {
+            Ok(detected) => undetected.retain(|bug| !detected.contains(bug)),
+            Err(what) => failures.push(format!("{}: {what}", path.display())),
+        }
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    assert!(undetected.is_empty(), "no program detects {undetected:?}");
 }
