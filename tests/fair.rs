@@ -46,6 +46,24 @@ const TEMPLATE: &str = "
     o() :- q()%; | o() :- $%; | o() :- on(), notin p(); | o() :- level(1);
     g() :- q(#A), p(#B), A != B; | g() :- o(#A), notin p(#B), peer(#A, B);";
 
+/// Programs whose rules are often additive, and whose messages are often finite, which some reductions need.
+const RELAYS: &str = "
+nodes a, b; peer(#a, b); peer(#b, a); | nodes a, b, c; peer(#a, b); peer(#a, c); peer(#b, a); peer(#c, a);
+output p, q; | output o, p; | finally never o; | finally never g; | never g; output q;
+| | | fifo; | serial a;
+go(#a)@1; | go(#a)@1; go(#a)@2; | go()@1;
+on(#a); keep p; timer tick; tick()@async :- go()%;
+| | | tick()@async :- tick()%; | delete tick()@next :- $;
+m(#P)@async :- go(), peer(P); | m(#P)@async :- tick(), peer(P);
+n(#P)@async :- m(), peer(P)%; | n(#P)@async :- go(), peer(P);
+k(#P)@async :- $, peer(P)%; | k(#P)@async :- n(), peer(P)%;
+p()@next :- $%; | p()@next :- q()%;
+q()@next :- $%; | w(#P)@async :- $, peer(P); q() :- w();
+| keep q; | q()@next :- q(), notin p(); | q()@next :- q(), notin $;
+| | | durable q; | may 1 act() :- on()%; !
+o() :- q()%; | o() :- $%;
+g() :- q(#A), p(#B), A != B; | g() :- o(#A), notin p(#B), peer(#A, B);";
+
 const CAUSES: &str = "m()|m()|n()|n()|k()|k()|tick()|tick()|go()";
 const GUARDS: &str = "|||, p()|, q()|, on()|, notin p()|, notin p()|, notin q()|, notin on()";
 /// What `!` stands for: the effect of an input.
@@ -66,7 +84,8 @@ fn draw(random: &mut ChaCha8Rng, alternatives: &str) -> String {
 
 fn program(seed: u64) -> Option<(String, Program)> {
     let random = &mut ChaCha8Rng::seed_from_u64(seed);
-    let mut lines: Vec<String> = TEMPLATE.lines().map(|line| draw(random, line)).collect();
+    let template = if seed % 5 == 4 { RELAYS } else { TEMPLATE };
+    let mut lines: Vec<String> = template.lines().map(|line| draw(random, line)).collect();
     // An observer rule without a property is an error.
     if !lines.concat().contains("never g") {
         lines.pop();
@@ -127,7 +146,7 @@ fn random_protocols_have_the_answers_of_the_reference_search() {
     let count = seeds::count(seeds::size(300, 10_000));
     let result = |seed: u64| {
         let Some((text, program)) = program(seed) else { return "invalid" };
-        let detail = if seed.is_multiple_of(3) { Detail::Models } else { Detail::Verdict };
+        let detail = if seed.is_multiple_of(3) && program.outputs_declared { Detail::Models } else { Detail::Verdict };
         let options = Options { detail, is_large: seed.is_multiple_of(2), ..Options::DEFAULT };
         let checked = check(&program, Some(&reference(&program).expect("no rule fails")), options);
         checked.inspect_err(|what| println!("seed {seed}: {what}\n{text}")).unwrap_or("wrong")

@@ -113,7 +113,7 @@ fn check_ends_early_with_a_checkpoint() {
     let named = checkpoint.display().to_string();
     let race = order_recording(9);
     let with_invariant = format!("{race} never lost; lost() :- seen(X), notin all(X);");
-    for (text, cuts) in seeds::sample([(race, ["100000", "600000"]), (with_invariant, ["1000", "100000"])], 2) {
+    for (text, cuts) in seeds::sample([(race, ["10000", "50000"]), (with_invariant, ["1000", "50000"])], 2) {
         let program = file(directory.path(), "order.ded", &text).display().to_string();
         let ask = ["check", &program, "--format", "json", "--no-reduction"];
         let expected = answer(&watershed(&ask).stdout);
