@@ -46,8 +46,7 @@ fn each_protocol_gets_its_answer_within_its_states() {
         _ => None,
     };
     let mut rows: Vec<(String, String, u64)> = page.lines().filter_map(row).collect();
-    // Only one row is diffluent, so it stays although it is large.
-    rows.retain(|(_, verdict, states)| seeds::is_full() || *states <= 20_000 || verdict == "diffluent");
+    rows.retain(|(.., states)| seeds::is_full() || *states <= 20_000);
     assert!(rows.len() > seeds::size(30, 40));
     rows.par_iter().for_each(|(arguments, right, max_states)| {
         let (verdict, states, _) = check(&format!("{arguments} --threads 1 --deny warnings"));

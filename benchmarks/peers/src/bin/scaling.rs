@@ -2,9 +2,6 @@
 
 #![forbid(unsafe_code)]
 
-#[path = "../../../generators/family.rs"]
-mod family;
-
 use std::error::Error;
 use std::io::read_to_string;
 use std::net::TcpListener;
@@ -13,7 +10,6 @@ use std::process::{Command, ExitCode, Stdio};
 use std::time::Instant;
 
 use clap::Parser;
-use family::{Family, Votes};
 use serde_json::Value;
 use wait4::Wait4;
 use watershed_peers::cli::positive;
@@ -26,7 +22,7 @@ type Result<T> = std::result::Result<T, Box<dyn Error>>;
 #[derive(Parser)]
 struct Args {
     /// Number of runs of each setting
-    #[arg(short = 'k', long, default_value_t = 3, value_parser = positive)]
+    #[arg(short = 'k', long, default_value_t = 1, value_parser = positive)]
     runs: usize,
     /// Explore only programs whose name contains this text
     #[arg(long, default_value = "", value_name = "TEXT")]
@@ -50,34 +46,32 @@ struct Run {
     answer: Value,
 }
 
-/// Returns each program with its name and its maximum number of states.
-fn programs() -> [(&'static str, Family, &'static str); 5] {
-    let commit = Family::TwoPhaseCommit { agents: 7, votes: Votes::Either, resend: false };
-    [
-        ("order-recording 8", Family::OrderRecording { messages: 8 }, "20000000"),
-        ("Paxos, 4 acceptors", Family::Paxos { acceptors: 4, proposers: 2 }, "20000000"),
-        ("2PC 7, either vote, up to a limit", commit, "5000000"),
-        ("Paxos, 3 proposers", Family::Paxos { acceptors: 3, proposers: 3 }, "20000000"),
-        ("order-recording 9", Family::OrderRecording { messages: 9 }, "20000000"),
-    ]
-}
+const PROTOCOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../protocols");
 
-/// Explores `program.ded` in a folder.
-fn explore((_, executable, threads, processes): Setting<'_>, folder: &Path, states: &str) -> Result<Run> {
+/// The name of each search, and its arguments.
+const PROGRAMS: [(&str, &str); 2] = [
+    ("Raft, 3 elections", "raft.ded --const elections=3"),
+    ("Dynamo, 2 faults", "dynamo.ded --omissions 1 --duplications 1"),
+];
+
+/// Checks a protocol. The hostfile goes into `folder`.
+fn explore((_, executable, threads, processes): Setting<'_>, folder: &Path, arguments: &str) -> Result<Run> {
     let listeners = (0..processes).map(|_| Ok(TcpListener::bind("127.0.0.1:0")?)).collect::<Result<Vec<_>>>()?;
     let hosts = listeners.into_iter().map(|listener| Ok(format!("{}\n", listener.local_addr()?)));
     std::fs::write(folder.join("hosts"), hosts.collect::<Result<String>>()?)?;
     let (start, mut children) = (Instant::now(), Vec::new());
     for process in 0..processes.max(1) {
-        let mut line = format!(
-            "explore program.ded --no-reduction --format json --threads {threads} --max-states {states} \
+        let line = format!(
+            "check {arguments} --no-theorems --format json --threads {threads} --max-states 100000000 \
             --max-transitions 1000000000 --max-memory 8GiB --timeout 600"
         );
-        if processes > 0 {
-            line += &format!(" --processes {processes} --rank {process} --hostfile hosts");
-        }
         let mut command = Command::new(executable.canonicalize()?);
-        children.push(command.args(line.split(' ')).current_dir(folder).stdout(Stdio::piped()).spawn()?);
+        command.args(line.split(' ')).current_dir(PROTOCOLS).stdout(Stdio::piped());
+        if processes > 0 {
+            command.args([format!("--processes={processes}"), format!("--rank={process}")]);
+            command.arg("--hostfile").arg(folder.join("hosts"));
+        }
+        children.push(command.spawn()?);
     }
     let output = read_to_string(children[0].stdout.take().ok_or("no output")?)?;
     let mut bytes = 0;
@@ -88,8 +82,6 @@ fn explore((_, executable, threads, processes): Setting<'_>, folder: &Path, stat
     for key in ["wall_seconds", "peak_bytes"] {
         answer["statistics"][key].take();
     }
-    // Only processes have the note about fingerprints.
-    answer["diagnostics"].as_array_mut().ok_or("no diagnostics")?.retain(|diagnostic| diagnostic["code"] != "N0622");
     Ok(Run { seconds, megabytes: bytes as f64 / 1e6, answer })
 }
 
@@ -98,7 +90,6 @@ fn run(args: &Args) -> Result<()> {
     let mut settings = vec![
         ("1 thread", ours, 1, 0),
         ("2 threads", ours, 2, 0),
-        ("1 process", ours, 1, 1),
         ("2 processes", ours, 1, 2),
         ("4 processes", ours, 1, 4),
     ];
@@ -107,9 +98,8 @@ fn run(args: &Args) -> Result<()> {
     }
     println!("| program | states | transitions | setting | s | speed | MB | memory |");
     println!("|---|---:|---:|---|---:|---:|---:|---:|");
-    for (name, family, states) in programs().into_iter().filter(|(name, ..)| name.contains(&args.only)) {
-        std::fs::write(folder.path().join("program.ded"), family.program())?;
-        let series = |_| settings.iter().map(|&setting| explore(setting, folder.path(), states)).collect();
+    for (name, arguments) in PROGRAMS.into_iter().filter(|(name, ..)| name.contains(&args.only)) {
+        let series = |_| settings.iter().map(|&setting| explore(setting, folder.path(), arguments)).collect();
         let all: Vec<Vec<Run>> = (0..args.runs).map(series).collect::<Result<_>>()?;
         let expected = &all[0][0].answer;
         let count = |key: &str| thousands(expected["statistics"][key].as_u64().unwrap_or(0));
