@@ -183,20 +183,3 @@ impl fmt::Display for Reductions {
         f.write_str(&names.join(","))
     }
 }
-
-/// What the tests of several reductions use.
-#[cfg(test)]
-pub(crate) mod testing {
-    use dedalus::program::{Program, resolve};
-    use dedalus::source::SourceMap;
-    use dedalus::syntax::parser;
-
-    /// Returns the program with this text.
-    pub fn program(text: &str) -> Program {
-        let mut sources = SourceMap::new();
-        let file = sources.add("test.ded", text);
-        let (tree, _) = parser::parse(&sources, file);
-        let (program, diagnostics) = resolve::resolve(&sources, &[tree], &resolve::Options::default());
-        program.unwrap_or_else(|| panic!("{text}\n{diagnostics:?}"))
-    }
-}
