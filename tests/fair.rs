@@ -49,7 +49,8 @@ const TEMPLATE: &str = "
 /// Programs whose rules are often additive, and whose messages are often finite, which some reductions need.
 const RELAYS: &str = "
 nodes a, b; peer(#a, b); peer(#b, a); | nodes a, b, c; peer(#a, b); peer(#a, c); peer(#b, a); peer(#c, a);
-output p, q; | output o, p; | finally never o; | finally never g; | never g; output q;
+output p, q; | output o, p; | finally never o; | finally never g; | never g; output q; \
+    | finally never h; history h; h() :- $, $;
 | | | fifo; | serial a;
 go(#a)@1; | go(#a)@1; go(#a)@2; | go()@1;
 on(#a); keep p; timer tick; tick()@async :- go()%;

@@ -216,7 +216,8 @@ pub fn is_additive(program: &Program) -> bool {
         program.observers.iter().flat_map(Rule::reads).chain(program.properties.iter().map(|goal| goal.relation));
     let is_plain =
         shown.all(|read| !varies[index(read)] || visibility[index(read)] != Visibility::Mixed || kept[index(read)]);
-    is_plain && !program.merges() && program.rules.iter().all(is_linear)
+    // History rules can combine arrivals too.
+    is_plain && !program.merges() && !program.has(Feature::History) && program.rules.iter().all(is_linear)
 }
 
 /// Returns for each relation whether the time at which its facts appear can matter.
