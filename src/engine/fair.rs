@@ -525,7 +525,8 @@ impl Search for FairSearch<'_> {
 
     fn finish(&mut self, store: &mut dyn Store, end: End) -> End {
         let is_too_large = matches!(end, End::Bound(Bound::States | Bound::Transitions | Bound::Time | Bound::Memory));
-        if is_too_large && self.cover.states() > 0 {
+        // If the search was about to start over, its states no longer fit its tables.
+        if is_too_large && self.control.is_started && self.cover.states() > 0 {
             // The states so far may show a counterexample. If another limit prevents that, the answer names the first one.
             let _ = self.replay_violations(store);
             if matches!(end, End::Bound(Bound::States | Bound::Transitions)) {
