@@ -1,7 +1,7 @@
 //! Compares the outcomes of a search. What all of them agree on is certain, but only real ones can differ or be listed.
 
 use super::outcomes::{CRASHED, Ending, Outcomes, Replayer};
-use super::steps::List;
+use super::steps::{EMPTY, List};
 use super::tables::Tables;
 use super::{Detail, Options};
 use dedalus::program::{LocatedFact, NodeId};
@@ -12,6 +12,9 @@ use semantics::budget::Bound;
 
 /// The number of outcomes that we replay if a verdict is enough, and the number of replays that may fail.
 const MAX_REPLAYS: usize = 64;
+
+/// Many sequences of inputs can lead to one model, so this many endings may be listed however few models are wanted.
+const MAX_ENDINGS: usize = 1 << 16;
 
 /// What a search says about outcomes. All lists of facts are sorted.
 #[derive(Debug, Clone, Default)]
@@ -75,10 +78,13 @@ fn varying(tables: &Tables<'_>, outcomes: &Outcomes, groups: &[Vec<usize>]) -> V
 
 /// Returns the groups of outcomes that have to agree, those with several members first.
 fn groups(tables: &Tables<'_>, outcomes: &Outcomes, options: &Options) -> Vec<Vec<usize>> {
-    let Some(choices) = &options.choices else { return vec![(0..outcomes.count()).collect()] };
+    // Only the first outcomes may be replayed and listed, and those without a crash say the most.
+    let mut all: Vec<usize> = (0..outcomes.count()).collect();
+    all.shared_sort_by_key(|&outcome| outcomes.row(outcome).0.contains(&CRASHED));
+    let Some(choices) = &options.choices else { return vec![all] };
     let mut keys = Slices::default();
     let mut groups = Vec::new();
-    for outcome in 0..outcomes.count() {
+    for outcome in all {
         let (outputs, inputs) = outcomes.row(outcome);
         let mut key = vec![inputs];
         for (node, &facts) in (0..).zip(outputs).filter(|&(_, &facts)| facts != CRASHED) {
@@ -102,6 +108,17 @@ fn located(tables: &Tables<'_>, facts: &[Output], except: &[Output]) -> Vec<Loca
         .collect();
     facts.shared_sort();
     facts
+}
+
+/// Returns the endings of the first of some outcomes, as long as they have at most `max_models` distinct models.
+fn first_endings(tables: &Tables<'_>, outcomes: &Outcomes, among: &[usize], max_models: usize) -> Vec<Ending> {
+    let mut models = Slices::default();
+    let is_listed = |&&outcome: &&usize| {
+        let sets = outcomes.row(outcome).0.iter().map(|&set| if set == CRASHED { EMPTY } else { set });
+        (models.intern(&Vec::from_iter(sets)) as usize) < max_models
+    };
+    let listed = among.iter().take(max_models.max(MAX_ENDINGS)).take_while(is_listed);
+    listed.map(|&outcome| outcomes.ending(tables, outcome)).collect()
 }
 
 /// Returns the first fact that one ending has, and another lacks at a running node.
@@ -216,11 +233,7 @@ impl Replayer<'_, '_> {
             contested: located(self.tables, &contested, &[]),
             undecided: located(self.tables, &disputed, &contested),
             chosen: located(self.tables, &differing, &disputed),
-            endings: real
-                .iter()
-                .take(options.max_models)
-                .map(|&outcome| outcomes.ending(self.tables, outcome))
-                .collect(),
+            endings: first_endings(self.tables, outcomes, &real, options.max_models),
             real: real.len(),
             has_all: are_groups_whole && outcomes.is_complete && real.len() == outcomes.count(),
             agrees,
