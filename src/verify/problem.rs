@@ -63,6 +63,11 @@ impl Goals {
                 (_, status) => status,
             };
         }
+        // Without its properties, a program asks for confluence, so a search may have put differences down to the inputs.
+        if program.choices.is_empty() && !program.compares_inputs() {
+            found.contested.append(&mut found.chosen);
+            found.contested.sort();
+        }
         Knowledge { properties, ..if self.outcome { found } else { found.without_outcome() } }
     }
 }
