@@ -247,7 +247,8 @@ impl Program {
     }
 
     fn broken_function(&self) -> Option<Diagnostic> {
-        let parts = self.rules.iter().flat_map(|rule| rule.exprs().map(move |expr| (rule, expr)));
+        let parts =
+            self.rules.iter().chain(&self.observers).flat_map(|rule| rule.exprs().map(move |expr| (rule, expr)));
         let mut checked = BTreeSet::new();
         parts.flat_map(|(rule, expr)| expr.parts().map(move |part| (rule, part))).find_map(|(rule, part)| {
             let Expr::Apply(Function::Own(own), _) = part else { return None };
