@@ -243,8 +243,7 @@ impl CheckObject {
         let Case { program, analysis, answer, sources, .. } = *case;
         let findings = &answer.known;
         let figures = &findings.figures;
-        let complete =
-            (findings.certain.is_some() && findings.undecided.is_empty()) || matches!(answer.basis, Basis::Theorem(_));
+        let complete = findings.has_all_facts(program) || matches!(answer.basis, Basis::Theorem(_));
         // If the search is incomplete, an empty list does not mean that there are no such facts.
         let known = |facts: &[_]| (complete || !facts.is_empty()).then(|| shown(program, facts));
         CheckObject {

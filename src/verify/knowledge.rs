@@ -207,6 +207,15 @@ pub struct Knowledge {
 }
 
 impl Knowledge {
+    /// Returns whether every fact of every ultimate model is certain, contested or chosen. If a value that merges flickers, it can
+    /// settle on any join of its parts, and only a complete list of models has all of these.
+    pub fn has_all_facts(&self, program: &Program) -> bool {
+        let merges = |one: &LocatedFact| program.relation(one.fact.relation).lattice.is_some();
+        self.certain.is_some()
+            && self.undecided.is_empty()
+            && (self.models_complete || !self.contested.iter().any(merges))
+    }
+
     /// Creates the knowledge in which all goals of a program are open.
     pub fn open(program: &Program) -> Self {
         Knowledge { properties: vec![Status::Open; program.properties.len()], ..Knowledge::default() }

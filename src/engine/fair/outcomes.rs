@@ -56,7 +56,8 @@ pub struct Outcomes {
     /// Each row has the set of output facts of each node, and then the list of inputs.
     rows: Slices,
     evidence: Vec<Evidence>,
-    /// Whether these are all. Otherwise, each fact that some run has or lacks is still in one of them, or missing from one.
+    /// Whether these are all. Otherwise, each fact that some run has or lacks is still in one of them, or missing from one,
+    /// where a value that merges counts as its parts.
     pub is_complete: bool,
     has_exact_paths: bool,
 }

@@ -232,10 +232,7 @@ fn excludes(program: &Program, findings: &Knowledge, model: &BTreeSet<NamedFact>
     if findings.models_complete {
         return true;
     }
-    let Some(certain) = &findings.certain else { return false };
-    if !findings.undecided.is_empty() {
-        return false;
-    }
+    let Some(certain) = findings.certain.as_ref().filter(|_| findings.has_all_facts(program)) else { return false };
     let certain: BTreeSet<NamedFact> = certain.iter().map(|fact| named(program, fact)).collect();
     let contested: BTreeSet<NamedFact> = findings.contested.iter().map(|fact| named(program, fact)).collect();
     !certain.is_subset(model) || model.iter().any(|fact| !certain.contains(fact) && !contested.contains(fact))
