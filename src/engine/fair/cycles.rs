@@ -84,19 +84,26 @@ fn retain_cyclic(
     loop {
         let component = local_components(steps, cyclic, of_local);
         cyclic.retain(|&step| component[steps[step].from as usize] == component[steps[step].effect.to as usize]);
-        let mut recurs = vec![false; steps.table.messages.len().max(steps.program.relations.len())];
+        let mut senders = vec![0usize; steps.table.messages.len().max(steps.program.relations.len())];
         cyclic
             .iter()
             .flat_map(|&step| steps.posted(step))
-            .for_each(|message| recurs[of_message(message) as usize] = true);
-        let comes = |&message: &u32| {
-            recurs[of_message(message) as usize]
-                || steps.message(message).is_offer() && !steps.has_bug(Mutation::CyclicInputs)
-        };
+            .for_each(|message| senders[of_message(message) as usize] += 1);
         let before = cyclic.len();
-        cyclic.retain(|&step| steps.list(steps[step].inbox).iter().all(comes));
+        // A step usually became known after its cause, so one pass removes a whole chain of messages.
+        cyclic.retain(|&step| {
+            let comes = |&message: &u32| {
+                senders[of_message(message) as usize] > 0
+                    || steps.message(message).is_offer() && !steps.has_bug(Mutation::CyclicInputs)
+            };
+            let stays = steps.list(steps[step].inbox).iter().all(comes);
+            if !stays {
+                steps.posted(step).for_each(|message| senders[of_message(message) as usize] -= 1);
+            }
+            stays
+        });
         if cyclic.len() == before {
-            return (component, recurs);
+            return (component, senders.iter().map(|&count| count > 0).collect());
         }
     }
 }

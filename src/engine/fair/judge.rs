@@ -67,7 +67,7 @@ impl Findings {
         self.loop_states = loops.origins.len();
         self.components = components.len();
         let max_models = options.max_models.max(options.choices.as_ref().map_or(2, |_| MAX_GROUPED_MODELS));
-        let mut outcomes = Outcomes::new(tables);
+        let mut outcomes = Outcomes::new(tables, is_final);
         // For each goal, the number of components that contradict it.
         let mut alarms: BTreeMap<u32, usize> = BTreeMap::new();
         for part in components {

@@ -13,6 +13,7 @@ use crate::reduce::Mutation;
 use crate::reduce::names::Names;
 use dedalus::program::{Feature, LocatedFact, NodeId};
 use dedalus::schedule::Schedule;
+use rustc_hash::FxHashSet;
 use search::sorting::InsertAll;
 use search::words::Slices;
 use semantics::budget::Bound;
@@ -62,15 +63,16 @@ pub struct Outcomes {
     has_exact_paths: bool,
 }
 
-/// Returns whether each path of the search is a run of the program in which the dead messages stay in flight.
-fn has_exact_paths(tables: &Tables<'_>) -> bool {
+/// Returns whether each path of the search is a run of the program in which the dead messages stay in flight. Until the
+/// search `is_final`, a message that it has dropped may not be dead at all.
+fn has_exact_paths(tables: &Tables<'_>, is_final: bool) -> bool {
     let program = tables.steps.program;
     // A step with an input receives nothing else, and a dead message holds up those behind it.
     let stages = tables.steps.table.messages.iter().any(|message| message.staged.is_some());
     !(tables.learned.has_lasted.contains(&true) && !tables.steps.has_bug(Mutation::Unreplayed)
         || program.is_timely()
         || stages && !program.environment.inputs.is_empty()
-        || program.has(Feature::Fifo) && tables.learned.dead.count() > 0)
+        || (program.has(Feature::Fifo) || !is_final) && tables.learned.dead.count() > 0)
 }
 
 /// Returns the distinct pairs of a node and the output facts of one of its steps, sorted.
@@ -83,12 +85,12 @@ fn outputs_of(tables: &Tables<'_>, edges: &[Edge]) -> Vec<[u32; 2]> {
 }
 
 impl Outcomes {
-    pub fn new(tables: &Tables<'_>) -> Self {
+    pub fn new(tables: &Tables<'_>, is_final: bool) -> Self {
         Outcomes {
             rows: Slices::default(),
             evidence: Vec::new(),
             is_complete: true,
-            has_exact_paths: has_exact_paths(tables),
+            has_exact_paths: has_exact_paths(tables, is_final),
         }
     }
 
@@ -257,10 +259,15 @@ impl Replayer<'_, '_> {
     fn run_in(&mut self, part: &[Edge], ending: &Ending) -> Result<Option<Schedule>, Bound> {
         let Replayer { tables, paths, loops, simulation } = self;
         let mut walk = Vec::new();
+        // Each set of output facts has to occur, or a fact that flickers could seem permanent.
+        let shown = |edge: &Edge| [tables.node_of(edge), tables.step_of(edge).effect.outputs];
+        let mut seen = FxHashSet::default();
         for pair in outputs_of(tables, part) {
-            let mut shows = |edge: &Edge| [tables.node_of(edge), tables.step_of(edge).effect.outputs] == pair;
-            if !walk.iter().any(shows) {
-                extend_walk(part, &mut walk, &mut shows);
+            if !seen.contains(&pair) {
+                tables.steps.budget.check()?;
+                let length = walk.len();
+                extend_walk(part, &mut walk, &mut |edge| shown(edge) == pair);
+                seen.extend(walk[length..].iter().map(shown));
             }
         }
         loops.close_fairly(tables, part, &mut walk)?;

@@ -14,6 +14,12 @@ use rustc_hash::FxHashMap;
 use search::cover::{Cover, Store};
 use semantics::budget::Bound;
 
+/// Each repetition of a free step can need several of an earlier one, so we give up after this many.
+const MAX_REPETITIONS: usize = 1 << 16;
+
+/// Planning takes quadratic time, so beyond this many steps it checks the limits. A shorter plan is finished even after a timeout.
+const LONG: usize = 1 << 10;
+
 /// A step of a plan.
 #[derive(Debug, Clone, Copy)]
 pub struct Planned {
@@ -71,6 +77,9 @@ impl<'t, 'p> Planner<'t, 'p> {
             Access::Write(planner.tables).take(&mut next, transition, variant, Sending::Once)?;
             planner.add_free_steps(&mut next, planner.state.nodes.clone())?;
             let permutation = Access::Write(planner.tables).represent(&mut next, step)?;
+            if planner.plan.len() >= LONG {
+                planner.tables.steps.budget.check()?;
+            }
             planner.rename(permutation)?;
             planner.state = state;
         }
@@ -168,17 +177,19 @@ impl<'t, 'p> Planner<'t, 'p> {
     }
 
     /// Returns the plan, with enough repetitions of free steps. `also_needed` has copies that should be left at its end.
-    pub fn finish(self, also_needed: &[u32]) -> Vec<Planned> {
-        let mut supply = Supply { steps: &self.tables.steps, plan: self.plan, unused: FxHashMap::default() };
+    /// Fails with [`Bound::Copies`] if that takes too many.
+    pub fn finish(self, also_needed: &[u32]) -> Result<Vec<Planned>, Bound> {
+        let left = self.plan.len() + MAX_REPETITIONS;
+        let mut supply = Supply { steps: &self.tables.steps, plan: self.plan, left, unused: FxHashMap::default() };
         for at in 0..supply.plan.len() {
             if std::mem::take(&mut supply.plan[at].times) > 0 {
-                supply.take(at);
+                supply.take(at)?;
             }
         }
         for &message in also_needed {
-            supply.consume(message, supply.plan.len()).into_iter().for_each(|free| supply.take(free));
+            supply.consume(message, supply.plan.len()).into_iter().try_for_each(|free| supply.take(free))?;
         }
-        supply.plan
+        Ok(supply.plan)
     }
 }
 
@@ -186,16 +197,22 @@ impl<'t, 'p> Planner<'t, 'p> {
 struct Supply<'s, 'p> {
     steps: &'s Steps<'p>,
     plan: Vec<Planned>,
+    /// The number of steps that may still be taken.
+    left: usize,
     /// For each message and position in the plan, the copies that are sent there minus those that are matched with them.
     unused: FxHashMap<[u32; 2], i32>,
 }
 
 impl Supply<'_, '_> {
     /// Takes the step at a position once more, and the free steps that it needs.
-    fn take(&mut self, position: usize) {
+    fn take(&mut self, position: usize) -> Result<(), Bound> {
         let steps = self.steps;
         let mut open = vec![position];
         while let Some(at) = open.pop() {
+            if at >= LONG {
+                steps.budget.check()?;
+            }
+            self.left = self.left.checked_sub(1).ok_or(Bound::Copies)?;
             let Planned { step, received, variant, .. } = self.plan[at];
             self.plan[at].times += 1;
             let sent = steps.list(steps[step].effect.sent).iter().filter(|&&sent| !steps.contains(variant.lost, sent));
@@ -204,6 +221,7 @@ impl Supply<'_, '_> {
             }
             open.extend(steps.list(received).iter().filter_map(|&message| self.consume(message, at)));
         }
+        Ok(())
     }
 
     /// Matches a copy that is needed at a position. Returns the position of a free step if that has to be repeated for it.

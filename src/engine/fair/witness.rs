@@ -52,7 +52,7 @@ pub fn finite_run(
             planner.add_silent_path(node, &|tables, configuration| tables[configuration].snapshot == snapshot)?;
         }
     }
-    let plan = planner.finish(&[]);
+    let Some(plan) = unless_impossible(planner.finish(&[]))? else { return Ok(None) };
     let Some(stem) = unless_impossible(Execution::of(tables, &plan))?.map(|run| run.steps) else { return Ok(None) };
     let budget = tables.steps.budget.with_grace_period();
     Ok(violating(tables.steps.program, goal, Schedule { stem, cycle: Vec::new() }, &budget))
@@ -76,6 +76,7 @@ pub fn lasso(
     let mut tried = None;
     for needed in [&[], &needed[..]] {
         let plan = Planner::to_loop(tables, paths, loops, walk[0].from)?.finish(needed);
+        let Some(plan) = unless_impossible(plan)? else { break };
         let length: u32 = plan.iter().map(|planned| planned.times).sum();
         if tried.replace(length) == Some(length) {
             break;

@@ -110,7 +110,7 @@ pub(crate) fn solve_afterwards(program: &Program, solver: &mut Solver<'_>) -> Op
     let next = relaxed(program).into_iter().next().filter(|_| program.is_within(supports))?;
     let mut found = Solver { simplifications: OF_RUNS, ..solver.reborrow() }.solve(&next);
     found.properties.iter_mut().filter(|status| status.fails()).for_each(|status| *status = Status::Open);
-    if found.outcome.holds() {
+    if found.outcome.holds() && !matches!(found.cut, Some(StopReason::RuntimeError { .. })) {
         return Some(found);
     }
     let figures = SearchStatistics { searches: found.figures.searches, ..SearchStatistics::default() };
