@@ -20,7 +20,8 @@
 //! is shorter. So we end at a state from which silent paths lead to the loop.
 //!
 //! Several reductions guess from the steps that are known so far. A search counts only after it has confirmed all guesses without
-//! finding another step, and then the known steps include those of all runs (`partial_order`).
+//! finding another step, and then the known steps include those of all runs (`partial_order`). Judging the loops may find
+//! further steps and drop further messages. But no run takes those steps, so these drops need no confirmation.
 //!
 //! **Levels.** Lasting messages add runs, so a counterexample counts only if it replays. If it does not, the search is repeated
 //! with more [`Precision`], and after that the caller falls back on the reference search, which counts copies.

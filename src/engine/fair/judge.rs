@@ -67,6 +67,7 @@ impl Findings {
         self.loop_states = loops.origins.len();
         self.components = components.len();
         let max_models = options.max_models.max(options.choices.as_ref().map_or(2, |_| MAX_GROUPED_MODELS));
+        // This must follow the graph, in which a message may become lasting for the first time.
         let mut outcomes = Outcomes::new(tables, is_final);
         // For each goal, the number of components that contradict it.
         let mut alarms: BTreeMap<u32, usize> = BTreeMap::new();
