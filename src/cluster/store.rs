@@ -1,7 +1,8 @@
 //! The states of a search ([`search::cover`]), stored by all workers.
 //!
 //! Process 0 expands the states, and needs its memory for the tables of the system. So if there are other processes, only their
-//! workers store states. Each stores some classes.
+//! workers store states. Each stores some classes. The exception is a search for fair runs on two processes: its states are
+//! wide and usually outweigh the tables, so both processes share them.
 
 use crate::Cluster;
 use crate::cluster::Command;
@@ -71,6 +72,11 @@ impl Shared<'_> {
 impl Store for Shared<'_> {
     fn offer(&mut self, order: &Order, offer: &Offer<'_>, _: &Budget) -> Result<Vec<Added>, Bound> {
         if self.sent.is_none() {
+            // Only fair runs have messages that are due, of which a covering state has fewer.
+            let is_fair = order.kinds().iter().any(|word| matches!(word, Word::Fewer(_)));
+            if is_fair && self.cluster.workers() == 2 * self.cluster.own_workers() {
+                self.first = 0;
+            }
             self.ask::<()>(Request::Open(order.kinds().to_vec(), self.first))?;
         }
         let definitions = order.definitions()[self.sent.replace(order.definitions().len()).unwrap_or(0)..].to_vec();
