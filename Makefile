@@ -97,7 +97,7 @@ test-all: lint
 
 bench: build
 	$(CARGO) build --locked --release --manifest-path benchmarks/peers/Cargo.toml
-	$(PEERS)/section one-thread $(PEERS)/compare -k 5 --threads 1 -- --threads 1
+	$(PEERS)/section one-thread $(PEERS)/compare -k 3 --threads 1 -- --threads 1
 	$(PEERS)/section scaling $(PEERS)/scaling $(if $(BASELINE),--baseline $(BASELINE))
 	$(PEERS)/section garbage $(PEERS)/garbage
 	$(PEERS)/section serial $(PEERS)/serial
