@@ -190,9 +190,11 @@ impl Traffic {
     }
 
     /// Returns what a delivery takes from the buffer `before`: the sender if senders are distinguished, the fact and
-    /// the number of copies. If the count in `before` is ω, the number is 1.
+    /// the number of copies. If a count is ω, the number is 1. On an ordered channel, a delivery can itself lead to ω, because what
+    /// is left of a set may join the equal sets behind it.
     pub fn taken(&self, before: u32, delivery: Delivery) -> Vec<(Option<u32>, u32, Copies)> {
-        let difference = |before: Copies, after: Copies| if before == OMEGA { 1 } else { before - after };
+        let difference =
+            |before: Copies, after: Copies| if before == OMEGA || after == OMEGA { 1 } else { before - after };
         match self {
             Traffic::Any(buffers) => {
                 let count =
