@@ -167,8 +167,8 @@ impl Checkpoints {
         self.state().began.elapsed() >= WORTH
     }
 
-    /// Saves a search: `contents` writes its segment. Segments of earlier searches stay in the file, segments of
-    /// later ones are dropped. If writing fails, [`Self::unwritten`] returns the reason.
+    /// Saves a search: `contents` writes its segment. Those of all other searches stay in the file, because a
+    /// resumed command can be stopped before it gets to them. If writing fails, [`Self::unwritten`] returns the reason.
     pub fn keep(&self, search: u64, contents: impl FnOnce(&mut Writer<'_>) -> io::Result<()>) {
         let mut state = self.state();
         let start = Instant::now();
@@ -327,7 +327,7 @@ impl State {
         file.write_all(&self.seal.of(MAGIC))?;
         let mut segments: Vec<Segment> = Vec::new();
         let mut at = HEADER;
-        for old in self.segments.iter().filter(|old| old.search < search) {
+        for old in self.segments.iter().filter(|old| old.search != search) {
             let mut from = File::open(&self.path)?;
             from.seek(SeekFrom::Start(old.start - SEGMENT))?;
             let copied = io::copy(&mut from.take(SEGMENT + old.length), file)?;
@@ -441,6 +441,7 @@ mod tests {
         first.keep(0, |to| to.put(&(1u32, vec![7u32; 1000])));
         first.keep(2, |to| to.put("two"));
         first.keep(2, |to| to.put("two again"));
+        first.keep(0, |to| to.put(&(1u32, vec![7u32; 1000])));
         assert_eq!(first.unwritten(), None);
         let again = open("a").expect("whole");
         let read = |number| again.load(number).expect("readable");

@@ -202,16 +202,17 @@ fn a_search_that_is_interrupted_leaves_a_file() {
     let directory = directory();
     let checkpoint = directory.path().join("kept");
     let named = checkpoint.display().to_string();
-    let endless = "s(#X, N + 1)@next :- s(#X, N); s(#a, 0)@1; m(#X)@async :- s(#X, N);";
+    // This search never starts over, so its states only grow, whenever the signal comes.
+    let endless = "s(#X, N + 1)@next :- s(#X, N); s(#a, 0)@1;";
     let program = file(directory.path(), "endless.ded", endless).display().to_string();
-    let ask = ["explore", &program, "--checkpoint", &named, "--format", "json"];
+    let ask = ["explore", &program, "--no-reduction", "--checkpoint", &named, "--format", "json"];
     let child = binary().args(ask).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("a process");
-    signal_after(&child, "-INT", Duration::from_millis(200));
+    signal_after(&child, "-INT", Duration::from_millis(400));
     let output = child.wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), Some(130), "{output:#?}");
     assert!(checkpoint.exists(), "nothing is left");
     let before = answer(&String::from_utf8(output.stdout).expect("UTF-8"));
-    let resumed = watershed(&[&ask[..], &["--timeout", "0"]].concat());
+    let resumed = watershed(&[&ask[..], &["--max-states", "1"]].concat());
     assert_eq!(resumed.code, Some(3), "{resumed:#?}");
     let states = |answer: &serde_json::Value| answer["statistics"]["states"].as_u64().expect("a number");
     let (found, kept) = (states(&before), states(&answer(&resumed.stdout)));
