@@ -42,7 +42,7 @@ mod plan;
 mod states;
 mod stems;
 mod steps;
-mod symmetry;
+pub(crate) mod symmetry;
 mod tables;
 mod warm_up;
 mod witness;
@@ -381,7 +381,8 @@ impl<'p> FairSearch<'p> {
             return;
         }
         self.control.has_considered_orbits = true;
-        let Some(renaming) = self.symmetries().filter(|_| tables.reductions.symmetry) else { return };
+        let is_allowed = tables.reductions.symmetry && tables.steps.program.is_within(symmetry::orbits_support);
+        let Some(renaming) = self.symmetries().filter(|_| is_allowed) else { return };
         if is_large || renaming.values().len() >= MANY_VALUES && !may_talk_forever(&tables.steps, renaming.values()) {
             self.stems.tables.learned.counts_orbits = true;
             self.control.is_symmetric = true;

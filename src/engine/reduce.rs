@@ -120,11 +120,14 @@ pub enum Mutation {
     Unreplayed,
 }
 
-/// The search for fair runs and those of its reductions that support fewer features.
-pub const SUPPORT: [(&str, Supports); 3] = [
+/// The search for fair runs and its reductions, each with the features that it supports.
+pub const SUPPORT: [(&str, Supports); 6] = [
     ("fair runs on tables", crate::fair::supports),
     ("partial order", crate::fair::partial_order::supports),
-    ("early facts", crate::fair::monotonicity::supports),
+    ("staging", crate::fair::monotonicity::staging_supports),
+    ("dead messages in batches", crate::fair::monotonicity::additivity_supports),
+    ("early facts", crate::fair::monotonicity::early_facts_support),
+    ("orbits", crate::fair::symmetry::orbits_support),
 ];
 
 /// Finds the switch of a reduction.

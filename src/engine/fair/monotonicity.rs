@@ -38,8 +38,40 @@ pub struct Treatment {
     pub is_inevitable: bool,
 }
 
+/// Returns whether the argument for staging covers programs with a feature.
+pub fn staging_supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        // The step that evaluates a staged fact derives what it would have derived from the message.
+        Outcome | Choice | LocalNever | Finally | Timers | Timely | Inputs | Must | Omissions | Duplications => true,
+        // Messages to a `serial` node, and those on an ordered channel, are not staged.
+        Serial | Fifo => true,
+        // A message is staged only as a relation that survives restarts, and never as a copy that merges.
+        Restarts | Crashes | SeenCrashes | Lattices => true,
+        // Observer rules count as readers, and `is_staging_invisible` covers their snapshots.
+        GlobalNever | Reachable | History => true,
+        // Staging would count as a step.
+        Drift => false,
+    }
+}
+
+/// Returns whether the argument of [`is_additive`] covers programs with a feature.
+pub fn additivity_supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        // These decide which batches arrive, and not what a batch derives.
+        Serial | Fifo | Drift | Timely | Omissions | Duplications | Restarts | Crashes | SeenCrashes => true,
+        // Timers and inputs come from asynchronous rules, so they count as arrivals.
+        Timers | Inputs | Must => true,
+        // Snapshots and columns that merge have conditions of their own.
+        Outcome | Choice | LocalNever | GlobalNever | Reachable | Finally | Lattices => true,
+        // History rules can combine arrivals too.
+        History => false,
+    }
+}
+
 /// Returns whether the argument for early facts covers programs with a feature.
-pub fn supports(feature: Feature) -> bool {
+pub fn early_facts_support(feature: Feature) -> bool {
     use Feature::*;
     match feature {
         Outcome | Choice | LocalNever | Reachable | Finally | Lattices | Omissions | Duplications => true,
@@ -216,8 +248,7 @@ pub fn is_additive(program: &Program) -> bool {
         program.observers.iter().flat_map(Rule::reads).chain(program.properties.iter().map(|goal| goal.relation));
     let is_plain =
         shown.all(|read| !varies[index(read)] || visibility[index(read)] != Visibility::Mixed || kept[index(read)]);
-    // History rules can combine arrivals too.
-    is_plain && !program.merges() && !program.has(Feature::History) && program.rules.iter().all(is_linear)
+    is_plain && !program.merges() && program.is_within(additivity_supports) && program.rules.iter().all(is_linear)
 }
 
 /// Returns for each relation whether the time at which its facts appear can matter.
@@ -253,10 +284,11 @@ fn order_sensitive(program: &Program, polarities: &Polarities, can_fail: bool, b
 pub fn treatments(program: &Program, reductions: Reductions, can_fail: bool) -> Vec<Treatment> {
     let polarities = Polarities::of(program);
     let is_watched = needs_every_snapshot(program);
-    if !reductions.batches || is_watched && !is_staging_invisible(program, &polarities.kept) {
+    let may_stage = reductions.batches && program.is_within(staging_supports);
+    if !may_stage || is_watched && !is_staging_invisible(program, &polarities.kept) {
         return vec![Treatment::default(); program.relations.len()];
     }
-    let may_be_early = reductions.eager && !is_watched && program.is_within(supports);
+    let may_be_early = reductions.eager && !is_watched && program.is_within(early_facts_support);
     let sensitive = order_sensitive(program, &polarities, can_fail, reductions.mutation);
     let treatment = |(id, staged_as): (usize, Option<RelationId>)| {
         let is_absorbed = staged_as.is_some_and(|target| polarities.kept[index(target)]);

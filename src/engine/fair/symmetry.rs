@@ -17,8 +17,23 @@ use crate::reduce::Mutation;
 use crate::system::asynchronous::parts::{Item, Part, Parts};
 use crate::tables::Inline;
 use crate::tables::renaming::{Renaming, Scratch};
-use dedalus::program::{Fact, Program, Value};
+use dedalus::program::{Fact, Feature, Program, Value};
 use semantics::budget::Bound;
+
+/// Returns whether the argument for orbits covers programs with a feature.
+pub fn orbits_support(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        // Outcomes are closed under renaming afterwards, and a renaming preserves each property.
+        Outcome | Choice | Finally | LocalNever | GlobalNever | Reachable | Lattices => true,
+        // A renaming covers the channels, the history and the faults so far.
+        Serial | Fifo | History | Omissions | Duplications | Restarts | Crashes | SeenCrashes => true,
+        // Timers and inputs are messages here, so a run that gets them forever does not fall silent.
+        Timers | Timely | Inputs | Must => true,
+        // No step is silent.
+        Drift => false,
+    }
+}
 
 /// A renaming: the image of each node, and of each fact.
 #[derive(Clone, Copy)]
