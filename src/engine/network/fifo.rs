@@ -153,6 +153,20 @@ impl FifoBuffers {
         all
     }
 
+    /// Returns how many copies of a fact a delivery takes from a lane, or 1 if the buffer `before` has ω copies.
+    pub fn taken(&self, before: u32, delivery: Delivery, lane: u32, fact: u32) -> Copies {
+        let count = |buffer, omega: Copies| {
+            let runs = self.parts(buffer).into_iter().filter(|channel| channel.0 == lane).flat_map(|channel| channel.1);
+            let runs = runs.filter(|run| self.sets.get(run.0).contains(&fact));
+            runs.map(|run| if run.1 == OMEGA { omega } else { run.1 }).fold(0, Copies::saturating_add)
+        };
+        match count(before, OMEGA) {
+            OMEGA => 1,
+            // A new ω means that the rest of one set has joined the K equal sets behind it.
+            copies => copies - count(delivery.rest, self.cap.saturating_add(1)),
+        }
+    }
+
     /// Returns all facts in flight, sorted.
     pub fn facts(&self, buffer: u32) -> Vec<u32> {
         let channels = self.contents(buffer);

@@ -190,11 +190,9 @@ impl Traffic {
     }
 
     /// Returns what a delivery takes from the buffer `before`: the sender if senders are distinguished, the fact and
-    /// the number of copies. If a count is ω, the number is 1. On an ordered channel, a delivery can itself lead to ω, because what
-    /// is left of a set may join the equal sets behind it.
+    /// the number of copies. If a count is ω, the number is 1.
     pub fn taken(&self, before: u32, delivery: Delivery) -> Vec<(Option<u32>, u32, Copies)> {
-        let difference =
-            |before: Copies, after: Copies| if before == OMEGA || after == OMEGA { 1 } else { before - after };
+        let difference = |before: Copies, after: Copies| if before == OMEGA { 1 } else { before - after };
         match self {
             Traffic::Any(buffers) => {
                 let count =
@@ -203,13 +201,7 @@ impl Traffic {
                 buffers.inbox(delivery.inbox).iter().map(taken).collect()
             }
             Traffic::Fifo(buffers, lanes) => {
-                let (full, rest) = (buffers.contents(before), buffers.contents(delivery.rest));
-                let count = |list: &[(u32, u32, Copies)], lane, fact| {
-                    list.iter().find(|&&(l, f, _)| (l, f) == (lane, fact)).map_or(0, |c| c.2)
-                };
-                let taken = |(lane, fact)| {
-                    (lanes.sender(lane), fact, difference(count(&full, lane, fact), count(&rest, lane, fact)))
-                };
+                let taken = |(lane, fact)| (lanes.sender(lane), fact, buffers.taken(before, delivery, lane, fact));
                 buffers.drawn(delivery.inbox).map(taken).collect()
             }
         }

@@ -118,3 +118,13 @@ fn covering_strikes_out_sets() {
     let other = sent(&mut buffers, &[&[2], &[1]]);
     assert_eq!(buffers.covered(old, other), None);
 }
+
+#[test]
+fn a_delivery_that_leads_above_the_cap_is_counted_exactly() {
+    let mut buffers = FifoBuffers::new(1, FxHashSet::from_iter([(0, 1, 7)]), &Budget::default());
+    let before = sent(&mut buffers, &[&[7, 8], &[7, 8], &[7, 8], &[7]]);
+    let deliveries = buffers.deliveries(before, 1).expect("few deliveries").to_vec();
+    let above = deliveries.into_iter().filter(|delivery| buffers.saturated(delivery.rest));
+    let taken = above.map(|delivery| [7, 8].map(|fact| buffers.taken(before, delivery, 0, fact)));
+    assert_eq!(Vec::from_iter(taken), [[2, 3]]);
+}
