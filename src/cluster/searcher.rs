@@ -40,6 +40,7 @@ impl Searcher for Workers {
     }
 
     fn search(&mut self, search: &mut dyn Search, _: &dyn Debug, supervisor: &mut Supervisor<'_>) -> End {
-        engine::tables::run_with(search, &mut self.cluster.store(), supervisor)
+        let mut store = self.cluster.store(search.has_wide_states());
+        engine::tables::run_with(search, &mut store, supervisor)
     }
 }

@@ -57,9 +57,11 @@ pub struct Shared<'c> {
 }
 
 impl Cluster {
-    /// Returns an empty store in which all workers take part.
-    pub fn store(&mut self) -> Shared<'_> {
-        Shared { first: self.own_workers() % self.workers(), cluster: self, sent: None }
+    /// Returns an empty store in which all workers take part. See [`engine::tables::Search::has_wide_states`].
+    pub fn store(&mut self, has_wide_states: bool) -> Shared<'_> {
+        let is_pair = self.workers() == 2 * self.own_workers();
+        let first = if has_wide_states && is_pair { 0 } else { self.own_workers() % self.workers() };
+        Shared { first, cluster: self, sent: None }
     }
 }
 
@@ -72,11 +74,6 @@ impl Shared<'_> {
 impl Store for Shared<'_> {
     fn offer(&mut self, order: &Order, offer: &Offer<'_>, _: &Budget) -> Result<Vec<Added>, Bound> {
         if self.sent.is_none() {
-            // Only fair runs have messages that are due, of which a covering state has fewer.
-            let is_fair = order.kinds().iter().any(|word| matches!(word, Word::Fewer(_)));
-            if is_fair && self.cluster.workers() == 2 * self.cluster.own_workers() {
-                self.first = 0;
-            }
             self.ask::<()>(Request::Open(order.kinds().to_vec(), self.first))?;
         }
         let definitions = order.definitions()[self.sent.replace(order.definitions().len()).unwrap_or(0)..].to_vec();

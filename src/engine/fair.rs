@@ -489,6 +489,10 @@ impl Search for FairSearch<'_> {
         &mut self.control.reported
     }
 
+    fn has_wide_states(&self) -> bool {
+        true
+    }
+
     fn may_pause(&self) -> bool {
         self.cover.is_between_turns() && (self.cover.frontier() > 0 || self.control.is_judging)
     }

@@ -101,6 +101,9 @@ pub trait Search {
     /// The progress that the supervisor saw last. A resumed search reports it again, so that other methods catch up.
     fn reported(&mut self) -> &mut Option<Progress>;
 
+    /// Whether its states usually need more memory than its tables, which decides how two processes divide them.
+    fn has_wide_states(&self) -> bool;
+
     /// Whether there is more to do, and this is a good time to ask the supervisor.
     fn may_pause(&self) -> bool;
 
@@ -289,6 +292,10 @@ impl Search for TableSearch<'_> {
 
     fn reported(&mut self) -> &mut Option<Progress> {
         &mut self.reported
+    }
+
+    fn has_wide_states(&self) -> bool {
+        false
     }
 
     fn may_pause(&self) -> bool {
