@@ -11,7 +11,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
 use semantics::budget::Budget;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use verify::instance::{Detail, Options, explore_instance};
@@ -216,6 +216,15 @@ const BUGS: [Mutation; 35] = {
         SilentHistory,
     ]
 };
+
+#[test]
+fn every_deliberate_bug_of_the_search_is_listed() {
+    let folder = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/engine/fair")).expect("a folder");
+    let code: String = folder.filter_map(|entry| std::fs::read_to_string(entry.ok()?.path()).ok()).collect();
+    let names = code.split("Mutation::").skip(1).filter_map(|rest| rest.split(|c: char| !c.is_alphabetic()).next());
+    let planted: BTreeSet<String> = names.map(str::to_string).collect();
+    assert_eq!(planted, BTreeSet::from(BUGS.map(|bug| format!("{bug:?}"))));
+}
 
 /// A program in `tests/fair`, with what its header lines say. Each of these is optional, and can list several values.
 ///
