@@ -20,7 +20,7 @@ const AT_ONCE: Options = Options { head_start: 1 << 18, ..Options::DEFAULT };
 fn answer(text: &str, options: Options) -> Option<Answer> {
     let input = Input::Text { name: "test.ded".to_string(), text: text.to_string() };
     let (program, analysis) = verify::read::read(&[input], &resolve::Options::default()).program?;
-    let plan = Plan { methods: &[], ..Plan::CHECK }.until(Until::AllDecided).searching(options);
+    let plan = Plan::CHECK.searches_only().until(Until::AllDecided).searching(options);
     let budget = Budget { max_transitions: 60_000, ..Budget::default() };
     verify::decide(&Problem::new(&program, &analysis), plan, &budget, &mut |_| ()).ok()
 }

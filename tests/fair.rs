@@ -102,7 +102,7 @@ fn program(seed: u64) -> Option<(String, Program)> {
 
 /// Returns the answer of a search, or `None` if it finds a runtime error.
 fn answer(program: &Program, options: Options, max_transitions: usize) -> Option<Answer> {
-    let plan = Plan { methods: &[], ..Plan::CHECK }.until(Until::AllDecided).searching(options);
+    let plan = Plan::CHECK.searches_only().until(Until::AllDecided).searching(options);
     let budget = Budget { max_transitions, ..Budget::default() };
     verify::decide(&Problem::new(program, &analysis::analyse(program)), plan, &budget, &mut |_| ()).ok()
 }

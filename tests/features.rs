@@ -9,7 +9,7 @@ use dedalus::program::feature::Supports;
 use dedalus::program::gap::{self, Construct, Gap};
 use std::fs;
 use std::path::Path;
-use verify::{methods, simplify};
+use verify::{Plan, simplify};
 
 const HEADER: &str = "| Shortcut | Kind | Off if the program has |\n|---|---|---|\n";
 
@@ -46,9 +46,10 @@ fn row(shortcut: &str, kind: &str, supports: Supports) -> String {
 
 #[test]
 fn the_book_says_which_features_each_shortcut_supports() {
-    let simplifications = simplify::ALL.iter();
-    let table: String = (methods::ALL.iter().map(|one| row(one.name, "method", one.supports)))
-        .chain(simplifications.map(|one| row(one.name, "simplification", one.supports)))
+    let mut seen = std::collections::BTreeSet::new();
+    let jobs = Plan::PROVE.shares.iter().chain(Plan::CHECK.shares).chain(Plan::EXPLORE.shares).map(|row| row.0);
+    let table: String = (jobs.filter(|job| seen.insert(job.name)).map(|job| row(job.name, "job", job.supports)))
+        .chain(simplify::SUPPORT.iter().map(|&(name, supports)| row(name, "simplification", supports)))
         .chain(engine::reduce::SUPPORT.iter().map(|&(name, supports)| row(name, "reduction", supports)))
         .collect();
     write_table("docs/book/src/methods.md", HEADER, &table);

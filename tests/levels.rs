@@ -184,7 +184,7 @@ fn functions(text: &str) -> Vec<Vec<&str>> {
 fn shortcuts_answer_for_each_feature_by_name() {
     let (mut findings, mut count) = (Vec::new(), 0);
     for source in sources() {
-        for lines in functions(&source.text).iter().filter(|lines| lines[0].contains("fn supports(feature: Feature)")) {
+        for lines in functions(&source.text).iter().filter(|lines| lines[0].contains("(feature: Feature) -> bool")) {
             count += 1;
             if !lines.contains(&"    match feature {") || lines.iter().any(|line| line.contains("_ =>")) {
                 findings.push(source.file.clone());
@@ -193,6 +193,35 @@ fn shortcuts_answer_for_each_feature_by_name() {
     }
     assert!(count >= 15, "only {count} shortcuts");
     none("`supports` is a `match` without a wildcard, so that a new feature does not compile", findings);
+}
+
+#[test]
+fn the_functions_of_verify_are_short() {
+    let mut findings = Vec::new();
+    for source in sources().iter().filter(|source| source.file.starts_with("src/verify/")) {
+        let long = functions(&source.text).into_iter().filter(|lines| lines.len() > 60);
+        findings.extend(long.map(|lines| format!("{}: {} has {} lines", source.file, lines[0], lines.len())));
+    }
+    none("a function of `verify` has at most 60 lines", findings);
+}
+
+#[test]
+fn the_modules_of_verify_form_no_cycle() {
+    let mut uses: Vec<[String; 2]> = Vec::new();
+    let word = |text: &str| text.chars().take_while(|&c| c.is_alphanumeric() || c == '_').collect::<String>();
+    for source in sources() {
+        let Some(user) = source.file.strip_prefix("src/verify/").map(word) else { continue };
+        for used in code_of(&source.text).split("crate::").skip(1).map(word).filter(|used| *used != user) {
+            assert!(used.starts_with(char::is_lowercase), "{} must name the module that it uses", source.file);
+            uses.push([user.clone(), used]);
+        }
+    }
+    assert!(uses.len() > 50, "only {} uses", uses.len());
+    // A module that uses no other is on no cycle.
+    while let Some(at) = uses.iter().position(|[_, used]| uses.iter().all(|[user, _]| user != used)) {
+        uses.swap_remove(at);
+    }
+    none("the modules of `verify` form no cycle", uses.iter().map(|pair| pair.join(" uses ")).collect());
 }
 
 /// Returns the pages of the repository. `tests/book.rs` checks the book.

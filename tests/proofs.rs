@@ -68,7 +68,7 @@ fn is_refuted(program: &Program, analysis: &Analysis, goal: Goal) -> bool {
     let problem =
         Problem { goals: Goals { outcome: goal == Goal::Outcome, properties }, ..Problem::new(program, analysis) };
     let budget = Budget { max_transitions: 3_000, max_facts: 500, ..Budget::default() };
-    decide(&problem, Plan { methods: &[], ..Plan::CHECK }, &budget, &mut |_| ())
+    decide(&problem, Plan::CHECK.searches_only(), &budget, &mut |_| ())
         .is_ok_and(|answer| answer.ruling(goal) == Ruling::Fails)
 }
 

@@ -55,7 +55,7 @@ use semantics::violation::check_violation;
 use std::collections::BTreeSet;
 use verify::datalog_model;
 use verify::knowledge::{Divergence, Status};
-use verify::{Knowledge, Verdict};
+use verify::{Evidence, Verdict};
 
 /// The maximum number of copies of a message that brute force counts. The first number is enough for most programs that
 /// do not resend messages. If it is not, the second one is tried.
@@ -181,7 +181,7 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
 }
 
 /// Compares what the library has found with a system that brute force has explored without exceeding a limit.
-fn compare_exactly(program: &Program, found: &Knowledge, under: &Explored, tally: &mut Tally) -> Result<(), String> {
+fn compare_exactly(program: &Program, found: &Evidence, under: &Explored, tally: &mut Tally) -> Result<(), String> {
     let figures = &found.figures;
     let certain = set(found.certain.as_deref().unwrap_or_default());
     let (contested, undecided) = (set(&found.contested), set(&found.undecided));

@@ -11,6 +11,7 @@ mod sizes;
 use crate::seeds;
 use dedalus::program::{Fact, Program, Value, resolve};
 use dedalus::syntax::load::Input;
+use engine::driver::{Driver, Storage};
 use engine::reduce::{Mutation, Reductions};
 use engine::system::asynchronous::{Asynchronous, Counting};
 use engine::tables::symmetry::exchange;
@@ -22,7 +23,6 @@ use rand::rngs::ChaCha8Rng;
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
-use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use verify::instance::Options;
 use verify::plan::Until;
@@ -57,7 +57,7 @@ pub fn protocol(seed: u64) -> Protocol {
 /// Decides a problem by the search alone, so that no random run can find what a reduction loses.
 fn search(problem: &Problem<'_>, options: Options, max_transitions: usize) -> Result<Answer, String> {
     let plan = if problem.goals.outcome { Plan::EXPLORE } else { Plan::CHECK.until(Until::AllDecided) };
-    let plan = Plan { methods: &[], ..plan.searching(options) };
+    let plan = plan.searching(options).searches_only();
     let budget = Budget { max_transitions, ..Budget::default() };
     match catch_unwind(AssertUnwindSafe(|| decide(problem, plan, &budget, &mut |_| ()))) {
         Ok(Ok(answer)) => Ok(answer),
@@ -96,7 +96,7 @@ fn compare(program: &Program, whole: &Answer, reduced: &Answer) -> Result<bool, 
     let (right, given) = (&whole.known, &reduced.known);
     if reduced.goals.outcome && right.models_complete && given.models_complete {
         let outcomes =
-            |known: &verify::Knowledge| (known.models.clone(), known.certain.clone(), known.contested.clone());
+            |known: &verify::Evidence| (known.models.clone(), known.certain.clone(), known.contested.clone());
         if outcomes(right) != outcomes(given) {
             return Err(format!("the outcomes are {:?}, but must be {:?}", outcomes(given), outcomes(right)));
         }
@@ -220,11 +220,11 @@ fn the_search_on_tables_reaches_the_same_snapshots() {
         let mut whole = Asynchronous::new(&program, &budget, &Counting::default());
         // A search that stops at a pumped message has seen only some of the snapshots.
         let is_complete = search::explore::explore(&mut whole, &budget).stopped.is_none();
-        let mut tables = TableSearch::new(&program, &budget, Reductions::ALL);
-        if engine::tables::run(&mut tables, None, &mut |_| ControlFlow::Continue(())) != End::Complete {
+        let mut tables = Driver::new(TableSearch::new(&program, &budget, Reductions::ALL), &(), &mut Storage::Memory);
+        if finish(&mut tables, &mut Storage::Memory) != End::Complete {
             return 0;
         }
-        let (right, given) = (whole.tested_snapshots(), tables.system().tested_snapshots());
+        let (right, given) = (whole.tested_snapshots(), tables.search.system().tested_snapshots());
         let given = with_images(&program, given.into_iter().collect());
         // The tables also test the initial snapshot, to which no step may lead.
         let mut initial = Vec::new();
@@ -299,5 +299,14 @@ fn small_programs_detect_further_deliberate_bugs() {
         let faults = resolve::Faults { restarts, ..resolve::Faults::default() };
         let protocol = Protocol { text: format!("never bad; {text}\n"), faults };
         assert!(detects(&protocol, 0, mutation), "{mutation:?}");
+    }
+}
+
+/// Runs a search on tables to its end.
+fn finish(driver: &mut Driver<TableSearch<'_>>, storage: &mut Storage<'_>) -> End {
+    loop {
+        if let Some(end) = driver.step(storage, false) {
+            return end;
+        }
     }
 }

@@ -5,7 +5,7 @@ use dedalus::program::{Program, resolve};
 use dedalus::syntax::load::{Input, load};
 use engine::reduce::{Mutation, Reductions};
 use semantics::budget::Budget;
-use verify::Knowledge;
+use verify::Evidence;
 use verify::instance::{Options, explore_instance};
 
 fn program(text: &str) -> Program {
@@ -15,11 +15,11 @@ fn program(text: &str) -> Program {
 }
 
 /// Searches with reductions, and compares the answer with a search without them.
-fn explored(text: &str) -> Knowledge {
+fn explored(text: &str) -> Evidence {
     explored_with(text, Options::default())
 }
 
-fn explored_with(text: &str, options: Options) -> Knowledge {
+fn explored_with(text: &str, options: Options) -> Evidence {
     let program = program(text);
     let found = explore_instance(&program, &Budget::default(), options, &mut |_| ());
     let unreduced = Options { reductions: Reductions::NONE, ..options };
@@ -28,12 +28,12 @@ fn explored_with(text: &str, options: Options) -> Knowledge {
     found
 }
 
-fn reduced(text: &str) -> Knowledge {
+fn reduced(text: &str) -> Evidence {
     explore_instance(&program(text), &Budget::default(), Options::default(), &mut |_| ())
 }
 
 /// Searches with a mutation of the reductions.
-fn with_flaw(text: &str, mutation: Mutation) -> Knowledge {
+fn with_flaw(text: &str, mutation: Mutation) -> Evidence {
     let options =
         Options { reductions: Reductions { mutation: Some(mutation), ..Reductions::ALL }, ..Options::default() };
     explore_instance(&program(text), &Budget::default(), options, &mut |_| ())
@@ -63,14 +63,13 @@ fn limits_are_checked_while_levels_are_narrow() {
     let budget = Budget { max_states: 20_000, ..Budget::default() };
     let counting = Default::default();
     let mut system = engine::system::asynchronous::Asynchronous::new(&program, &budget, &counting);
-    let (mut latest, mut longest) = (0, 0);
-    let found = search::explore::explore_until(&mut system, &budget, None, &mut |progress| {
-        longest = longest.max(progress.expanded - latest);
-        latest = progress.expanded;
-        std::ops::ControlFlow::Continue(())
-    });
-    longest = longest.max(found.graph.expanded() - latest);
-    assert!(longest <= 128, "{longest} states without a check");
+    let mut search = search::explore::ReferenceSearch::new(&mut system, budget.clone(), None);
+    while search.progress().expanded < 1_000 {
+        assert!(search.step(&mut system));
+    }
+    budget.interrupted.store(true, std::sync::atomic::Ordering::Relaxed);
+    while search.step(&mut system) {}
+    assert_eq!(search.progress().expanded, 1_000);
 }
 
 #[test]

@@ -4,59 +4,34 @@ use crate::properties::generator;
 use crate::seeds;
 use dedalus::program::{Order, resolve};
 use dedalus::syntax::load::Input;
-use engine::reduce::Reductions;
-use engine::system::asynchronous::Asynchronous;
-use engine::tables::{End, Search};
 use generator::Fragment;
-use search::explore::{Exploration, Supervisor, explore};
 use semantics::budget::{Bound, Budget};
 use semantics::violation::check_violation;
-use std::fmt::Debug;
-use verify::decision::{Context, decide_in};
-use verify::instance::Options;
-use verify::instance::searcher::{Alone, Searcher};
 use verify::knowledge::{Status, StopReason};
-use verify::plan::Until;
+use verify::plan::{Method, Until};
 use verify::read::read;
-use verify::{Answer, Basis, Plan, Problem, Verdict};
+use verify::{Answer, Basis, Plan, Problem, Verdict, decide};
 
 fn answer(text: &str, order: Order, budget: &Budget, until: Until) -> Option<Answer> {
-    answer_by(&mut Alone::default(), text, order, budget, until)
+    answer_by(Plan::CHECK.without_theorems(), text, order, budget, until)
 }
 
-fn answer_by(searcher: &mut dyn Searcher, text: &str, order: Order, budget: &Budget, until: Until) -> Option<Answer> {
+fn answer_by(plan: Plan, text: &str, order: Order, budget: &Budget, until: Until) -> Option<Answer> {
     let input = Input::Text { name: "test.ded".to_string(), text: text.to_string() };
     let read = read(&[input], &resolve::Options { order: Some(order), ..resolve::Options::default() });
     let (program, analysis) = read.program.filter(|(program, _)| !program.nodes.is_empty())?;
-    let context = Context { budget, searcher, watch: &mut |_| (), on_violation: &mut |_| () };
-    decide_in(&Problem::new(&program, &analysis), Plan::CHECK.without_theorems().until(until), context).ok()
+    decide(&Problem::new(&program, &analysis), plan.until(until), budget, &mut |_| ()).ok()
 }
 
-/// Gives up every search at its first state, so that only single runs can answer.
-struct GivingUp;
-
-impl Searcher for GivingUp {
-    fn explore(
-        &mut self,
-        system: &mut Asynchronous<'_>,
-        _: &dyn Debug,
-        budget: &Budget,
-        _: &mut Supervisor<'_>,
-    ) -> Exploration {
-        explore(system, &Budget { max_states: 1, ..budget.clone() })
-    }
-
-    fn search(&mut self, _: &mut dyn Search, _: &dyn Debug, _: &mut Supervisor<'_>) -> End {
-        End::Bound(Bound::States)
-    }
+/// Returns the plan of `check` with nothing but its random runs.
+fn without_search() -> Plan {
+    let shares = Plan::CHECK.shares.iter().copied().filter(|(kind, _)| kind.method == Method::Testing);
+    Plan { shares: Vec::from_iter(shares).leak(), ..Plan::CHECK }
 }
 
 /// Returns the answer that random runs give without a search.
 pub fn runs_only(problem: &Problem<'_>, budget: &Budget) -> Answer {
-    let options = Options { reductions: Reductions::NONE, ..Options::DEFAULT };
-    let context = Context { budget, searcher: &mut GivingUp, watch: &mut |_| (), on_violation: &mut |_| () };
-    let plan = Plan::CHECK.without_theorems().until(Until::AllDecided).searching(options);
-    decide_in(problem, plan, context).expect("no rule fails")
+    decide(problem, without_search().until(Until::AllDecided), budget, &mut |_| ()).expect("no rule fails")
 }
 
 /// Returns a program with a register that keeps the last of n writes.
@@ -155,7 +130,7 @@ fn runs_never_say_more_than_a_whole_search_and_find_most_of_what_it_finds() {
         else {
             continue;
         };
-        let cut = answer_by(&mut GivingUp, &text, order, &whole, Until::AllContested).expect("no rule errs");
+        let cut = answer_by(without_search(), &text, order, &whole, Until::AllContested).expect("no rule errs");
         let findings = &found.known;
         let is_open = |fact| findings.contested.contains(fact) || findings.undecided.contains(fact);
         assert!(cut.known.contested.iter().all(is_open), "{text}");

@@ -2,7 +2,7 @@
 
 use dedalus::program::{LocatedFact, Program};
 use std::collections::BTreeSet;
-use verify::{Goal, Knowledge};
+use verify::{Evidence, Goal};
 
 /// The result of a comparison.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,7 +16,7 @@ pub enum Verified {
 }
 
 /// Compares the results of two searches of the same instance.
-pub fn compare(program: &Program, whole: &Knowledge, reduced: &Knowledge) -> Verified {
+pub fn compare(program: &Program, whole: &Evidence, reduced: &Evidence) -> Verified {
     let show = |fact: &LocatedFact| program.show_fact(fact.node, &fact.fact);
     for (one, other) in [(whole, reduced), (reduced, whole)] {
         let certain: BTreeSet<&LocatedFact> = one.certain.iter().flatten().collect();
@@ -56,6 +56,6 @@ pub fn compare(program: &Program, whole: &Knowledge, reduced: &Knowledge) -> Ver
     Verified::Same
 }
 
-fn is_complete(known: &Knowledge) -> bool {
+fn is_complete(known: &Evidence) -> bool {
     known.cut.is_none() && known.undecided.is_empty()
 }

@@ -8,9 +8,7 @@
 mod cluster;
 pub mod connect;
 mod dataflow;
-mod searcher;
 mod store;
 
 pub use cluster::{Cluster, Layout, Left, is_lost_connection};
-pub use searcher::Workers;
-pub use store::Shared;
+pub use store::Workers;

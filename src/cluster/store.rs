@@ -4,9 +4,10 @@
 //! workers store states. Each stores some classes. The exception is a search for fair runs on two processes: its states are
 //! wide and usually outweigh the tables, so both processes share them.
 
-use crate::Cluster;
 use crate::cluster::Command;
 use crate::dataflow::{Letter, Mail};
+use crate::{Cluster, Layout};
+use engine::driver::SharedStore;
 use search::cover::{Added, Address, Fetched, Offer, Order, Shards, Store, Word};
 use semantics::budget::{Bound, Budget};
 use serde::de::DeserializeOwned;
@@ -46,32 +47,47 @@ impl Own {
     }
 }
 
-/// The stores of all workers, as process 0 sees them.
+/// The workers of this process, which are connected to all others. For process 0, they are one store.
 #[derive(Debug)]
-pub struct Shared<'c> {
-    cluster: &'c mut Cluster,
+pub struct Workers {
+    /// The threads and connections.
+    pub cluster: Cluster,
+    /// Whether this process made a search alone, because the reference search is not distributed.
+    pub searched_alone: bool,
     /// The length of the definitions that the workers have. `None` before the first offer.
     sent: Option<usize>,
     /// The first worker that stores states.
     first: usize,
 }
 
-impl Cluster {
-    /// Returns an empty store in which all workers take part. See [`engine::tables::Search::has_wide_states`].
-    pub fn store(&mut self, has_wide_states: bool) -> Shared<'_> {
-        let is_pair = self.workers() == 2 * self.own_workers();
-        let first = if has_wide_states && is_pair { 0 } else { self.own_workers() % self.workers() };
-        Shared { first, cluster: self, sent: None }
+impl SharedStore for Workers {
+    fn open(&mut self, has_wide_states: bool) {
+        self.clear();
+        let own = self.cluster.own_workers();
+        let all = self.cluster.workers();
+        self.first = if has_wide_states && all == 2 * own { 0 } else { own % all };
+    }
+
+    fn note_unused(&mut self) {
+        self.searched_alone = true;
     }
 }
 
-impl Shared<'_> {
+impl Workers {
+    /// Starts the workers of this process for searches within `budget`.
+    ///
+    /// # Errors
+    /// Returns an error if the operating system cannot start the threads.
+    pub fn start(budget: &Budget, layout: Layout) -> Result<Workers, String> {
+        Ok(Workers { cluster: Cluster::start(layout, budget)?, searched_alone: false, sent: None, first: 0 })
+    }
+
     fn ask<T: DeserializeOwned>(&mut self, request: Request) -> Result<Vec<T>, Bound> {
         self.cluster.ask(&Command::Store(request))?[self.first..].iter().map(Letter::value).collect()
     }
 }
 
-impl Store for Shared<'_> {
+impl Store for Workers {
     fn offer(&mut self, order: &Order, offer: &Offer<'_>, _: &Budget) -> Result<Vec<Added>, Bound> {
         if self.sent.is_none() {
             self.ask::<()>(Request::Open(order.kinds().to_vec(), self.first))?;

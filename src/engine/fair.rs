@@ -171,7 +171,6 @@ struct Control {
     /// The number of expanded states in which a message is due twice, since one was last found to be pumped.
     crowded: usize,
     searches: usize,
-    reported: Option<Progress>,
 }
 
 /// A search of all fair runs of a program.
@@ -483,10 +482,6 @@ impl Search for FairSearch<'_> {
             transitions: self.cover.transitions + self.stems.tables.learned.work,
             violates_invariant: is_refuted || !self.findings.violations.is_empty(),
         }
-    }
-
-    fn reported(&mut self) -> &mut Option<Progress> {
-        &mut self.control.reported
     }
 
     fn has_wide_states(&self) -> bool {

@@ -1,5 +1,6 @@
 //! A Dedalus program as a transition system: fast evaluators of local steps, messages in flight, and reductions.
 
+pub mod driver;
 pub mod eval;
 pub mod fair;
 pub mod log;

@@ -120,8 +120,9 @@ pub enum Mutation {
     Unreplayed,
 }
 
-/// The search for fair runs and its reductions, each with the features that it supports.
-pub const SUPPORT: [(&str, Supports); 6] = [
+/// The searches on tables and their reductions, each with the features that it supports.
+pub const SUPPORT: [(&str, Supports); 7] = [
+    ("safety on tables", crate::tables::supports),
     ("fair runs on tables", crate::fair::supports),
     ("partial order", crate::fair::partial_order::supports),
     ("staging", crate::fair::monotonicity::staging_supports),

@@ -28,9 +28,9 @@ use dedalus::program::{Feature, Program};
 use dedalus::schedule::Schedule;
 use places::{FAILURE, Places};
 use renaming::Renaming;
-use search::checkpoint::{Checkpoints, Reader, Writer};
-use search::cover::{Cover, Shards, Store};
-use search::explore::{Progress, Saving, Supervisor};
+use search::checkpoint::{Reader, Writer};
+use search::cover::{Cover, Store};
+use search::explore::Progress;
 use search::sorting::InsertAll;
 use search::system::{Stop, System as _};
 use semantics::budget::{Bound, Budget};
@@ -63,7 +63,7 @@ const FIRST_CONFIRMATION: usize = 1 << 6;
 pub enum End {
     /// It has covered all runs, or all properties are violated.
     Complete,
-    /// The supervisor does not need the rest.
+    /// The caller does not need the rest.
     Dismissed,
     /// A rule fails with a runtime error.
     Failure,
@@ -98,13 +98,10 @@ pub trait Search {
     /// The size of the search. The transitions include those before it last started over, and the steps in its tables.
     fn progress(&self) -> Progress;
 
-    /// The progress that the supervisor saw last. A resumed search reports it again, so that other methods catch up.
-    fn reported(&mut self) -> &mut Option<Progress>;
-
     /// Whether its states usually need more memory than its tables, which decides how two processes divide them.
     fn has_wide_states(&self) -> bool;
 
-    /// Whether there is more to do, and this is a good time to ask the supervisor.
+    /// Whether there is more to do, and this is a good time to let other jobs work.
     fn may_pause(&self) -> bool;
 
     /// Does some work, and returns why the search has ended, if it has.
@@ -129,56 +126,6 @@ pub trait Search {
     fn restore(&mut self, from: &mut Reader) -> io::Result<()>;
 }
 
-/// Runs a search in this process until there is a reason to end. With `saving`, it resumes from its checkpoint, and is saved.
-pub fn run(search: &mut dyn Search, saving: Option<Saving<'_>>, supervisor: &mut Supervisor<'_>) -> End {
-    let segment = saving.map(Saving::begin);
-    let mut store = Shards::default();
-    let restore = |from: &mut Reader| search.restore(from).and_then(|()| from.get()).map(|saved| store = saved);
-    if segment.is_some_and(|segment| !segment.resume(restore)) {
-        return End::Bound(Bound::Interrupt);
-    }
-    let save_if = |search: &dyn Search, store: &Shards, is_wanted| {
-        segment.iter().for_each(|to| to.save_if(is_wanted, |to| search.save(to).and_then(|()| to.put(store))));
-    };
-    let end = drive(search, &mut store, supervisor, &|search, store| save_if(search, store, Checkpoints::is_due));
-    let is_cut = matches!(end, End::Bound(bound) if bound != Bound::Copies);
-    save_if(search, &store, if is_cut { |_| true } else { Checkpoints::is_worth_keeping });
-    search.finish(&mut store, end)
-}
-
-/// Like [`run`], with the states in a store that must be empty, and is empty again afterwards. The search is not saved.
-pub fn run_with(search: &mut dyn Search, store: &mut impl Store, supervisor: &mut Supervisor<'_>) -> End {
-    let end = drive(search, store, supervisor, &|_, _| ());
-    let end = search.finish(store, end);
-    store.clear();
-    end
-}
-
-fn drive<S: Store>(
-    search: &mut dyn Search,
-    store: &mut S,
-    supervisor: &mut Supervisor<'_>,
-    after_turn: &dyn Fn(&dyn Search, &S),
-) -> End {
-    if search.reported().is_some_and(|progress| supervisor(progress).is_break()) {
-        return End::Dismissed;
-    }
-    loop {
-        if search.may_pause() {
-            let progress = search.progress();
-            *search.reported() = Some(progress);
-            if supervisor(progress).is_break() {
-                return End::Dismissed;
-            }
-        }
-        match search.advance(store) {
-            Err(bound) => return End::Bound(bound),
-            Ok(Some(end)) => return end,
-            Ok(None) => after_turn(search, store),
-        }
-    }
-}
-
 /// A search of all runs of a program for violations of its `never` properties.
 #[derive(Debug)]
 pub struct TableSearch<'p> {
@@ -190,7 +137,6 @@ pub struct TableSearch<'p> {
     confirm_at: usize,
     /// The work of the searches that had to start over.
     earlier: usize,
-    reported: Option<Progress>,
     /// The number of searches. Each wrong guess of dead messages starts another one.
     pub searches: usize,
 }
@@ -210,7 +156,7 @@ impl<'p> TableSearch<'p> {
         let mut tables = Tables::new(places);
         let cover = tables.start();
         let words = BTreeMap::new();
-        TableSearch { cover, words, tables, confirm_at: FIRST_CONFIRMATION, earlier: 0, reported: None, searches: 1 }
+        TableSearch { cover, words, tables, confirm_at: FIRST_CONFIRMATION, earlier: 0, searches: 1 }
     }
 
     /// Returns the end of a search whose violations leave nothing to find.
@@ -290,10 +236,6 @@ impl Search for TableSearch<'_> {
         }
     }
 
-    fn reported(&mut self) -> &mut Option<Progress> {
-        &mut self.reported
-    }
-
     fn has_wide_states(&self) -> bool {
         false
     }
@@ -351,7 +293,6 @@ impl Search for TableSearch<'_> {
         to.put(&self.cover)?;
         to.put(&self.confirm_at)?;
         to.put(&self.earlier)?;
-        to.put(&self.reported)?;
         to.put(&self.searches)
     }
 
@@ -360,7 +301,6 @@ impl Search for TableSearch<'_> {
         self.cover = from.get()?;
         self.confirm_at = from.get()?;
         self.earlier = from.get()?;
-        self.reported = from.get()?;
         self.searches = from.get()?;
         Ok(())
     }

@@ -5,14 +5,16 @@ pub mod classification;
 pub mod runs;
 
 use crate::answer::Statistics;
+use crate::prove::grounds::goal_name;
 use analysis::Theorem;
 use analysis::theorem::Known;
 use dedalus::escape;
 use dedalus::program::{FaultKind, FaultLimits, Order, Program, Property, RelationId};
 use engine::tables::Savings;
-use report::document::{Block, Part, Row, Text};
+use report::document::{Block, Part, Row, Shown, Text};
 use report::terminal::NEXT;
 use report::words::{counted, listed, size};
+use verify::answer::JobSummary;
 use verify::instance::figures::SearchStatistics;
 use verify::instances::Searched;
 
@@ -196,6 +198,22 @@ pub fn search(statistics: &Statistics, figures: &SearchStatistics) -> Vec<Row> {
         rows.push(Row::new("reduced by", reductions.join("; ")));
     }
     rows
+}
+
+/// Returns what each job did and decided, for `-v`.
+pub fn jobs(program: &Program, jobs: &[JobSummary]) -> Option<Part<'static>> {
+    let row = |job: &JobSummary| {
+        let goals: Vec<String> = job.decided.iter().map(|&goal| format!("`{}`", goal_name(program, goal))).collect();
+        let mut text = if goals.is_empty() { "no result".to_string() } else { format!("decided {}", goals.join(", ")) };
+        if job.work > 0 {
+            text += &format!(" after {} of work", counted(job.work as u64, "unit"));
+        }
+        if !job.stages.is_empty() {
+            text += &format!(" ({})", job.stages.join(", "));
+        }
+        Row::new(job.name, text)
+    };
+    (!jobs.is_empty()).then(|| rows("jobs", jobs.iter().map(row).collect()).heading("Jobs").shown(Shown::Verbose))
 }
 
 /// Returns the rows about a search of small instances. `instance` is the one that was found.

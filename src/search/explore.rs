@@ -12,10 +12,9 @@ mod saving;
 
 use crate::system::{MessageKey, Stop};
 pub use graph::Graph;
-pub use reference::{explore, explore_until};
-pub use saving::Saving;
+pub use reference::{ReferenceSearch, explore};
+pub use saving::Slot;
 use serde::{Deserialize, Serialize};
-use std::ops::ControlFlow;
 
 /// The result of a search.
 #[derive(Debug)]
@@ -55,12 +54,9 @@ pub enum Stopped {
     },
     /// A self-covering loop pumps these messages.
     Pumped(Vec<MessageKey>),
-    /// The caller does not need the rest of the search ([`Supervisor`]).
+    /// The caller does not need the rest of the search.
     Dismissed,
 }
-
-/// Sees the progress of a search between two rounds, and says whether the search goes on.
-pub type Supervisor<'a> = dyn FnMut(Progress) -> ControlFlow<()> + 'a;
 
 /// The progress of a search, for display.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]

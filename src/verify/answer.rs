@@ -3,7 +3,7 @@
 //! [`judge`] is the only function that turns knowledge into a verdict. Every run of an answer was replayed on the
 //! original program with the reference evaluator, together with the whole claim about it.
 
-use crate::knowledge::{Divergence, Knowledge, Reason, Status, StopReason};
+use crate::knowledge::{Divergence, Evidence, Knowledge, Reason, Status, StopReason};
 use crate::problem::{Goal, Goals, Inputs, Problem};
 use analysis::Theorem;
 use analysis::faultless::is_faultless;
@@ -144,6 +144,33 @@ pub struct Answer {
     pub examples: Vec<ReplayedViolation>,
     /// The goals that fail only in another case of a family than the one with these runs, each with the text of the case.
     pub elsewhere: Vec<(Goal, String)>,
+    /// What each job did, in the order of the table of shares. It is empty for an answer that sums up many instances.
+    pub jobs: Vec<JobSummary>,
+}
+
+/// What one job has contributed to an answer.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct JobSummary {
+    /// The name of the job.
+    pub name: &'static str,
+    /// Its counted work, in transitions or their equivalent. It is 0 for theorems and proofs.
+    pub work: usize,
+    /// The simplifications and algorithms that it went through.
+    pub stages: Vec<&'static str>,
+    /// The goals that it decided, or proved for all instances.
+    pub decided: Vec<Goal>,
+    pub(crate) has_worked: bool,
+}
+
+impl JobSummary {
+    pub(crate) fn add(&mut self, work: usize, mut stages: Vec<&'static str>, decided: impl Iterator<Item = Goal>) {
+        self.has_worked = true;
+        self.work += work;
+        stages.dedup();
+        stages.retain(|stage| !self.stages.contains(stage));
+        self.stages.extend(stages);
+        self.decided.extend(decided);
+    }
 }
 
 /// The answer to one question.
@@ -176,7 +203,7 @@ impl Answer {
     /// Creates the answer, and replays the runs that differ. `violations` has the replayed violations of `known`.
     pub(crate) fn new(
         problem: &Problem<'_>,
-        mut known: Knowledge,
+        mut known: Evidence,
         mut violations: Vec<ReplayedViolation>,
         budget: &Budget,
     ) -> Answer {
@@ -190,10 +217,10 @@ impl Answer {
         }
         if program.broken_law().is_some() {
             // The program has no meaning.
-            known = Knowledge {
+            known = Evidence {
                 cut: Some(StopReason::Bound(Bound::Law)),
                 figures: known.figures,
-                ..Knowledge::open(program)
+                ..Evidence::open(program)
             };
             (witness, violations) = (None, Vec::new());
         }
@@ -204,11 +231,12 @@ impl Answer {
             scope,
             basis,
             goals: problem.goals.clone(),
-            known,
+            known: Knowledge::new(known),
             witness,
             violations,
             examples: Vec::new(),
             elsewhere: Vec::new(),
+            jobs: Vec::new(),
         }
     }
 
@@ -257,7 +285,7 @@ impl Answer {
             let [one, other] = runs.each_ref().map(|run| run.ultimate_model(&problem.program));
             let contested = one.symmetric_difference(&other).cloned().collect();
             let outcome = Status::Fails(Divergence { fact, holds, lacks });
-            self.known.merge(Knowledge { outcome, contested, ..Knowledge::default() });
+            self.known.merge(Evidence { outcome, contested, ..Evidence::default() });
             self.witness = Some(witness.clone());
             (self.verdict, self.scope, self.basis) = judge(problem, &self.known, budget);
         }
@@ -265,11 +293,12 @@ impl Answer {
 }
 
 /// Returns the verdict on all goals together.
-pub(crate) fn judge(problem: &Problem<'_>, known: &Knowledge, budget: &Budget) -> (Verdict, Scope, Basis) {
+pub(crate) fn judge(problem: &Problem<'_>, known: &Evidence, budget: &Budget) -> (Verdict, Scope, Basis) {
     let goals = &problem.goals;
     let statuses = || goals.iter().map(|goal| known.status(goal));
+    let is_searched = known.cut.is_none() && known.figures.searches > 0;
     if statuses().any(|status| status.fails()) {
-        let is_complete = known.cut.is_none() && (!goals.outcome || known.certain.is_some());
+        let is_complete = is_searched && (!goals.outcome || known.certain.is_some());
         let verdict = if known.has_violation() { Verdict::Violated } else { Verdict::Diffluent };
         return (verdict, Scope::ThisInstance, if is_complete { Basis::Explored } else { Basis::Runs });
     }
@@ -281,7 +310,7 @@ pub(crate) fn judge(problem: &Problem<'_>, known: &Knowledge, budget: &Budget) -
     match (known.bound(), theorem) {
         (Some(Bound::Law), _) => inconclusive(Bound::Law),
         // These proofs are about unbounded values. Only `prove` lists their assumptions.
-        (_, Some(theorem)) if has_assumptions => {
+        (_, Some(theorem)) if has_assumptions || is_any => {
             (verdict, if is_any { Scope::AllInstances } else { Scope::ThisInstance }, Basis::Theorem(theorem))
         }
         // These limits cut steps short, and no argument covers that.
@@ -297,7 +326,7 @@ pub(crate) fn judge(problem: &Problem<'_>, known: &Knowledge, budget: &Budget) -
         }
         _ if is_any => inconclusive(Bound::Proof),
         _ if is_open => inconclusive(Bound::Copies),
-        _ if known.cut.is_some() && known.examples.len() == goals.count() => {
+        _ if !is_searched && !known.examples.is_empty() && known.examples.len() == goals.count() => {
             (verdict, Scope::ThisInstance, Basis::Runs)
         }
         _ => (verdict, Scope::ThisInstance, Basis::Explored),
@@ -305,7 +334,7 @@ pub(crate) fn judge(problem: &Problem<'_>, known: &Knowledge, budget: &Budget) -
 }
 
 /// Returns a theorem if all goals are proved. Among all inputs, `reachable` is about the program's own instance.
-fn theorem(problem: &Problem<'_>, known: &Knowledge) -> Option<Theorem> {
+fn theorem(problem: &Problem<'_>, known: &Evidence) -> Option<Theorem> {
     let mut theorem = None;
     for goal in problem.goals.iter() {
         let is_example =
@@ -385,7 +414,7 @@ fn settle_history(program: &Program, schedule: &Schedule, budget: &Budget) -> Re
 /// its laws, a run depends on the order of evaluation, and need not replay.
 ///
 /// # Panics
-/// Panics if no limit did. Then a method has found a run that does not exist, or that refutes nothing.
+/// Panics if no limit did. Then a job has found a run that does not exist, or that refutes nothing.
 fn limit_of(program: &Program, error: &ClaimError) -> Bound {
     let law = program.broken_law().map(|_| Bound::Law);
     law.or(error.bound())

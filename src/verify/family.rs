@@ -4,14 +4,13 @@
 //! runs of one case only. This is the first case with a violation, or else the first one with a divergence.
 
 use crate::answer::{Answer, Basis, Ruling, RuntimeFailure, Verdict};
-use crate::decision::{Context, decide_in};
-use crate::instance::figures::SearchStatistics;
-use crate::instance::searcher::Alone;
-use crate::knowledge::{Knowledge, Status, StopReason};
-use crate::methods::sampling;
+pub use crate::elsewhere::Found;
+use crate::knowledge::{Evidence, Knowledge, Status, StopReason};
 use crate::plan::{Plan, Until};
 use crate::problem::{Goal, Problem};
 use crate::read::Read;
+use crate::scheduler::{Context, Storage, decide_in};
+use crate::statistics::SearchStatistics;
 use analysis::Analysis;
 use dedalus::program::Program;
 use search::explore::Progress;
@@ -21,14 +20,8 @@ use std::cell::RefCell;
 /// Reading and analyzing a case takes about as long as this many transitions.
 const READING: usize = 1 << 9;
 
-/// The case whose runs an answer shows.
-#[derive(Debug)]
-pub struct Found {
-    /// The text of its instance or of its valuation.
-    pub text: String,
-    /// The program of the case.
-    pub read: Read,
-}
+/// The random runs after a search that gave up take about as long as this many transitions.
+pub(crate) const OPEN: usize = 1 << 16;
 
 /// Sees what happens while the cases of a family are decided. A function sees only the progress.
 pub trait Watcher {
@@ -96,14 +89,15 @@ impl<'f> Family<'f> {
         let (watcher, mut violated) = (RefCell::new(watcher), None);
         let context = Context {
             budget,
-            searcher: &mut Alone::default(),
+            storage: Storage::Memory,
             watch: &mut |progress| watcher.borrow_mut().progress(progress),
-            on_violation: &mut |answer| {
+            on_violation: Some(&mut |answer| {
                 watcher.borrow_mut().violation(answer, text, read);
                 violated = Some(Box::new(answer.clone()));
-            },
+            }),
         };
-        decide_in(&self.problem.instance(program, analysis), self.plan, context).map_err(|error| (error, violated))
+        let decided = decide_in(&self.problem.instance(program, analysis), self.plan, context);
+        decided.map(|(answer, _)| answer).map_err(|error| (error, violated))
     }
 
     /// Adds the answer for one case, and returns its verdict. With `unsettled`, the program stands only for a part of
@@ -147,7 +141,7 @@ impl<'f> Family<'f> {
 
     /// Returns the work so far, in transitions. Reading a case, and the runs after a search that gave up, count too.
     pub fn work(&self) -> usize {
-        self.figures.transitions + self.cases * READING + self.open_cases * sampling::LAST_WORK / 4
+        self.figures.transitions + self.cases * READING + self.open_cases * OPEN
     }
 
     /// Returns the first limit that left a goal open in some case.
@@ -158,8 +152,8 @@ impl<'f> Family<'f> {
     /// Returns the answer, and the case whose runs it shows. `cut` is the limit because of which cases are missing.
     pub fn finish(self, cut: Option<Bound>) -> (Answer, Option<Found>) {
         let holds = |goal| cut.is_none() && !self.is_over && self.holding.contains(&goal);
-        let Some((mut answer, found)) = self.found else {
-            let mut known = Knowledge::open(&self.problem.program);
+        let Some((answer, found)) = self.found else {
+            let mut known = Evidence::open(&self.problem.program);
             (known.figures, known.cut) = (self.figures, self.bound.or(cut).map(StopReason::Bound));
             for goal in self.problem.goals.iter().filter(|&goal| holds(goal)) {
                 match goal {
@@ -169,14 +163,15 @@ impl<'f> Family<'f> {
             }
             return (Answer::new(self.problem, known, Vec::new(), self.budget), None);
         };
+        let mut known = answer.known.into_evidence();
         for goal in self.problem.goals.iter().filter(|&goal| !holds(goal)) {
             match goal {
-                Goal::Outcome => reopen(&mut answer.known.outcome),
-                Goal::Property(index) => reopen(&mut answer.known.properties[index]),
+                Goal::Outcome => reopen(&mut known.outcome),
+                Goal::Property(index) => reopen(&mut known.properties[index]),
             }
         }
-        (answer.known.figures, answer.elsewhere) = (self.figures, self.failing);
-        (answer, Some(found))
+        known.figures = self.figures;
+        (Answer { known: Knowledge::new(known), elsewhere: self.failing, ..answer }, Some(found))
     }
 }
 

@@ -6,70 +6,21 @@
 
 mod columns;
 mod enumerate;
-pub mod random;
 mod universe;
 
-use crate::answer::{Answer, Scope, Verdict};
-use crate::decision::decide_by_rules;
-use crate::family::{Family, Found, Watcher, readable};
-use crate::methods::Turn;
-use crate::plan::Plan;
+use crate::answer::{Scope, Verdict};
+pub use crate::elsewhere::{Bounds, FamilyAnswer, Searched};
+use crate::family::{Family, Watcher, readable};
+use crate::plan::{Clock, Plan};
 use crate::problem::{Inputs, Problem};
 use crate::read::bare::Bare;
+use crate::scheduler::decide_by_rules;
 use dedalus::program::Program;
 use enumerate::next_level;
 use semantics::assumptions::is_excluded;
 use semantics::budget::{Bound, Budget};
-use std::fmt;
 use std::ops::ControlFlow;
 use universe::universes;
-
-/// The maximum size of instances.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Bounds {
-    /// The maximum number of nodes.
-    pub nodes: usize,
-    /// The maximum number of values in a column, in addition to the constants that rules name there.
-    pub values: usize,
-    /// The maximum number of facts of EDB relations, at all nodes together.
-    pub facts: usize,
-    /// The last local step at which facts of event relations are given.
-    pub steps: usize,
-}
-
-impl fmt::Display for Bounds {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Bounds { nodes, values, facts, steps } = self;
-        write!(f, "nodes<={nodes}, values<={values}, facts<={facts}, steps<={steps}")
-    }
-}
-
-/// The instances that were searched.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Searched {
-    /// The bounds on their size.
-    pub bounds: Bounds,
-    /// The number of checked instances. Instances that differ only in names count once.
-    pub instances: usize,
-    /// The number of these instances in which a rule fails with a runtime error before a violation is found. They
-    /// have no verdict.
-    pub erring: usize,
-    /// The number of instances that were not checked, because they break an assumption, or the `key` of an input.
-    pub excluded: usize,
-}
-
-/// The result of a search of small instances.
-#[derive(Debug)]
-pub struct FamilyAnswer {
-    /// The answer for the instance that was found, or for all instances if there is none.
-    pub answer: Answer,
-    /// The instance that is not confluent, if there is one. The answer is about this instance.
-    pub found: Option<Found>,
-    /// The instances that were searched. `None` if a theorem answered for all instances.
-    pub searched: Option<Searched>,
-    /// The first limit that left a goal open in some instance, or that ended the enumeration.
-    pub bound: Option<Bound>,
-}
 
 /// Why small instances cannot be searched.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -126,8 +77,8 @@ pub fn search_briefly(
     watcher: &mut dyn Watcher,
 ) -> Result<FamilyAnswer, NotSearched> {
     // What holds for all instances holds for the small ones.
-    let by_rules = |turn| decide_by_rules(problem, plan, turn, budget).filter(|_| !problem.program.rules.is_empty());
-    if let Some(answer) = by_rules(Turn::First) {
+    let by_rules = |clock| decide_by_rules(problem, plan, clock, budget).filter(|_| !problem.program.rules.is_empty());
+    if let Some(answer) = by_rules(Clock::default()) {
         return Ok(FamilyAnswer { answer, found: None, searched: None, bound: None });
     }
     let mut searched = Searched { bounds, instances: 0, erring: 0, excluded: 0 };
@@ -159,7 +110,7 @@ pub fn search_briefly(
     let bound = cut.or(family.bound());
     let (mut answer, found) = family.finish(cut);
     if answer.verdict == Verdict::Inconclusive
-        && let Some(answer) = by_rules(Turn::Last(answer.known.figures.transitions))
+        && let Some(answer) = by_rules(Clock { work: answer.known.figures.transitions, has_ended: true })
     {
         return Ok(FamilyAnswer { answer, found: None, searched: None, bound: None });
     }

@@ -1,20 +1,21 @@
 //! What is known about the goals of a problem.
 //!
-//! Knowledge grows only through [`Knowledge::merge`], which combines two results about the same problem.
+//! A job returns [`Evidence`], which is plain data. Once it is confirmed, it is merged into [`Knowledge`], which others can only read.
 
-use crate::instance::figures::SearchStatistics;
-use crate::problem::Goal;
+use crate::problem::{Goal, Goals};
+use crate::statistics::SearchStatistics;
 use analysis::Theorem;
-use dedalus::program::{LocatedFact, Program, RelationId};
+use dedalus::program::{LocatedFact, Program, PropertyKind, RelationId};
 use dedalus::schedule::Schedule;
 pub use engine::fair::Ending;
 pub use engine::system::asynchronous::variety::Variety;
+use engine::tables::End;
 use logic::semantic::Semantic;
 use search::system::Stop;
 use semantics::budget::Bound;
 use semantics::simulate::Impossible;
 use semantics::violation::failing_step;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// An ultimate model: the output facts that become permanently true in a run.
 pub type Model = BTreeSet<LocatedFact>;
@@ -140,6 +141,15 @@ pub enum StopReason {
 }
 
 impl StopReason {
+    /// Returns why a search on tables is not complete, apart from a runtime error.
+    pub(crate) fn of_end(end: End) -> Option<StopReason> {
+        match end {
+            End::Complete | End::Failure => None,
+            End::Dismissed => Some(StopReason::Dismissed),
+            End::Bound(bound) => Some(StopReason::Bound(bound)),
+        }
+    }
+
     /// Returns the runtime error of a finite run, if the reference evaluator finds one.
     pub(crate) fn of_failing(program: &Program, mut schedule: Schedule) -> Option<StopReason> {
         let step = failing_step(program, &schedule).filter(|step| step.why.bound().is_none())?;
@@ -160,9 +170,47 @@ impl StopReason {
     }
 }
 
-/// Everything that is known about an instance. Its runs have not been replayed, unless it is part of an answer.
+/// The confirmed evidence about a problem. It dereferences to [`Evidence`] for reading.
+#[derive(Debug, Clone)]
+pub struct Knowledge(Evidence);
+
+impl std::ops::Deref for Knowledge {
+    type Target = Evidence;
+
+    fn deref(&self) -> &Evidence {
+        &self.0
+    }
+}
+
+impl Knowledge {
+    pub(crate) fn new(confirmed: Evidence) -> Self {
+        Knowledge(confirmed)
+    }
+
+    /// Adds confirmed evidence ([`Evidence::merge`]).
+    pub(crate) fn merge(&mut self, confirmed: Evidence) {
+        self.0.merge(confirmed);
+    }
+
+    /// Records that another search takes over from one that was dismissed.
+    pub(crate) fn resume(&mut self) {
+        self.0.cut.take_if(|cut| *cut == StopReason::Dismissed);
+    }
+
+    /// Adds calls of a solver to the statistics.
+    pub fn count_solver_calls(&mut self, calls: u64) {
+        self.0.figures.solver_calls += calls;
+    }
+
+    /// Returns the contents.
+    pub fn into_evidence(self) -> Evidence {
+        self.0
+    }
+}
+
+/// What jobs have found out about an instance. Its runs have not been replayed, unless it is part of an answer.
 #[derive(Debug, Clone, Default)]
-pub struct Knowledge {
+pub struct Evidence {
     /// Whether the instance is confluent.
     pub outcome: Status<Divergence>,
     /// The status of each property, in the order of [`Program::properties`].
@@ -186,8 +234,8 @@ pub struct Knowledge {
     pub models_complete: bool,
     /// If nodes can crash, or if runs are compared by their inputs: each of `models` with each way in which it occurs.
     pub endings: BTreeSet<Ending>,
-    /// The runs that show `reachable` properties, each with the index of its property.
-    pub examples: Vec<(usize, Schedule)>,
+    /// The runs that show `reachable` properties, by the index of their property.
+    pub examples: BTreeMap<usize, Schedule>,
     /// If the cut is [`Bound::Timely`]: the relations whose messages pile up.
     pub busy: BTreeSet<RelationId>,
     /// A run with the requested ultimate model ([`crate::instance::run_with_model`]).
@@ -206,7 +254,7 @@ pub struct Knowledge {
     pub figures: SearchStatistics,
 }
 
-impl Knowledge {
+impl Evidence {
     /// Returns whether every fact of every ultimate model is certain, contested or chosen. If a value that merges flickers, it can
     /// settle on any join of its parts, and only a complete list of models has all of these.
     pub fn has_all_facts(&self, program: &Program) -> bool {
@@ -216,9 +264,9 @@ impl Knowledge {
             && (self.models_complete || !self.contested.iter().any(merges))
     }
 
-    /// Creates the knowledge in which all goals of a program are open.
+    /// Creates the evidence in which all goals of a program are open.
     pub fn open(program: &Program) -> Self {
-        Knowledge { properties: vec![Status::Open; program.properties.len()], ..Knowledge::default() }
+        Evidence { properties: vec![Status::Open; program.properties.len()], ..Evidence::default() }
     }
 
     /// Returns the status of a goal.
@@ -232,6 +280,43 @@ impl Knowledge {
     /// Returns whether some property is violated.
     pub fn has_violation(&self) -> bool {
         self.properties.iter().any(Status::fails)
+    }
+
+    /// Returns whether some goal fails, or some rule does.
+    pub(crate) fn is_refuted(&self) -> bool {
+        self.has_violation() || self.outcome.fails() || matches!(self.cut, Some(StopReason::RuntimeError { .. }))
+    }
+
+    /// Returns those of some goals that are open.
+    pub(crate) fn open_among(&self, goals: &Goals) -> Goals {
+        let properties = goals.properties.iter().copied().filter(|&index| self.properties[index].is_open());
+        Goals { outcome: goals.outcome && self.outcome.is_open(), properties: properties.collect() }
+    }
+
+    /// Records a limit, unless an earlier one or an error is recorded.
+    pub(crate) fn stop_at(&mut self, bound: Bound) {
+        self.cut = StopReason::worse(self.cut.take(), Some(StopReason::Bound(bound)));
+    }
+
+    /// Turns evidence about [`Goals::program`] into evidence about `program`.
+    pub(crate) fn widen(mut self, goals: &Goals, program: &Program) -> Evidence {
+        let mut properties = vec![Status::Open; program.properties.len()];
+        for (&index, status) in goals.properties.iter().zip(self.properties.drain(..)) {
+            properties[index] = match (program.properties[index].kind, status) {
+                (PropertyKind::Reachable, Status::Holds(_)) => Status::Fails(Schedule::default()),
+                (PropertyKind::Reachable, Status::Fails(example)) => {
+                    self.examples.insert(index, example);
+                    Status::EXPLORED
+                }
+                (_, status) => status,
+            };
+        }
+        // Without its properties, a program asks for confluence, so a search may have put differences down to the inputs.
+        if program.choices.is_empty() && !program.compares_inputs() {
+            self.contested.append(&mut self.chosen);
+            self.contested.sort();
+        }
+        Evidence { properties, ..if goals.outcome { self } else { self.without_outcome() } }
     }
 
     /// Returns whether some property is open.
@@ -254,21 +339,21 @@ impl Knowledge {
     pub fn with_divergence(self, divergence: Option<Divergence>) -> Self {
         let is_single = self.cut.is_none() && self.contested.is_empty() && self.undecided.is_empty();
         let otherwise = if is_single { Status::EXPLORED } else { Status::Open };
-        Knowledge { outcome: divergence.map_or(otherwise, Status::Fails), ..self }
+        Evidence { outcome: divergence.map_or(otherwise, Status::Fails), ..self }
     }
 
     /// Forgets everything about outcomes.
     #[must_use]
     pub fn without_outcome(self) -> Self {
-        let Knowledge { properties, examples, busy, cut, variety, figures, .. } = self;
-        Knowledge { properties, examples, busy, cut, variety, figures, ..Knowledge::default() }
+        let Evidence { properties, examples, busy, cut, variety, figures, .. } = self;
+        Evidence { properties, examples, busy, cut, variety, figures, ..Evidence::default() }
     }
 
     /// Adds another result about the same problem.
     ///
     /// # Panics
     /// Panics if the results contradict each other. That is an internal error, and better than a wrong verdict.
-    pub fn merge(&mut self, mut other: Knowledge) {
+    pub fn merge(&mut self, mut other: Evidence) {
         // Only a result about all runs has certain and undecided facts. One that is decided has more certain facts.
         if other.certain.is_some() && (self.certain.is_none() || other.outcome.holds() && !self.outcome.holds()) {
             (self.certain, self.undecided) = (other.certain.take(), std::mem::take(&mut other.undecided));
@@ -292,7 +377,7 @@ impl Knowledge {
     }
 
     /// Adds what some runs show, whichever other runs there are.
-    fn add_runs(&mut self, mut other: Knowledge) {
+    fn add_runs(&mut self, mut other: Evidence) {
         unite(&mut self.contested, other.contested);
         unite(&mut self.chosen, other.chosen);
         for facts in [&mut self.undecided, &mut self.chosen] {

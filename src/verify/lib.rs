@@ -1,8 +1,8 @@
 //! Decides the questions that a program asks. No other crate decides a verdict.
 //!
-//! A [`Problem`] is a program with its goals. A [`Plan`] says which [`methods`] take turns beside the exhaustive search,
-//! and when to stop. The search works on smaller problems ([`simplify`]). Everything that they find is merged into one
-//! [`Knowledge`], and the [`Answer`] is a function of it. [`decide`] is the loop. [`family`] decides many instances.
+//! A [`Problem`] is a program with its goals, and a [`Plan`] says which [`jobs`] work on it, with which shares, and when to stop.
+//! The [`scheduler`] runs them in one loop. Their [`Evidence`] is checked and merged into one [`Knowledge`], and the [`Answer`] is a
+//! function of that. [`family`] decides many instances.
 //!
 //! ```
 //! use dedalus::syntax::load::Input;
@@ -16,24 +16,29 @@
 //! assert_eq!(answer.expect("no rule fails").verdict, Verdict::Violated);
 //! ```
 
+mod agenda;
 pub mod answer;
-mod attempts;
+mod confirm;
 pub mod datalog_model;
-pub mod decision;
+pub mod elsewhere;
+mod exhaustive;
 pub mod family;
 pub mod instance;
 pub mod instances;
+pub mod jobs;
 pub mod knowledge;
-pub mod methods;
 pub mod plan;
 pub mod probe;
 pub mod problem;
 pub mod read;
+pub mod scheduler;
 pub mod simplify;
+pub mod statistics;
+mod task;
 pub mod valuations;
 
 pub use answer::{Answer, Basis, Ruling, RuntimeFailure, Scope, Verdict};
-pub use decision::decide;
-pub use knowledge::Knowledge;
+pub use knowledge::{Evidence, Knowledge};
 pub use plan::Plan;
 pub use problem::{Goal, Problem};
+pub use scheduler::decide;

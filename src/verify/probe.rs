@@ -10,9 +10,10 @@
 //! All work is counted and not timed. It depends on the size of the search that answered the questions of the program.
 
 use crate::instance::Options;
-use crate::instance::searcher::Alone;
-use crate::knowledge::{Knowledge, Status, StopReason};
-use crate::simplify::Solver;
+use crate::knowledge::{Evidence, Status};
+use crate::plan::{Plan, Until};
+use crate::problem::Problem;
+use crate::scheduler::{Context, gather};
 use dedalus::program::environment::NOWHERE;
 use dedalus::program::{
     Comparator, Condition, Destination, Expr, Head, HeadTerm, Program, Property, PropertyKind, Relation, Rule,
@@ -21,13 +22,11 @@ use dedalus::program::{
 use dedalus::schedule::Schedule;
 use engine::reduce::Reductions;
 use engine::sample::Sampler;
-use search::explore::Progress;
 use semantics::budget::Budget;
 use semantics::replay::replay;
 use semantics::simulate::Simulation;
 use semantics::violation::violation;
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::ControlFlow;
 
 /// The random runs take this many steps for each transition of the answer, within [`MIN_STEPS`] and [`MAX_STEPS`].
 const STEPS_PER_TRANSITION: usize = 8;
@@ -89,21 +88,16 @@ impl Prober<'_> {
     /// Finds out whether the bodies of `rules` are ever true. A head only says whether its rule is an observer rule.
     pub fn probe(&self, rules: &[Rule]) -> Vec<Truth> {
         let mut truths = self.sample(rules, false).truths;
-        let mut budget = self.limits();
-        while truths.contains(&Truth::Unknown) && budget.check().is_ok() {
+        if truths.contains(&Truth::Unknown) {
             let open = rules.iter().zip(&mut truths).filter(|(_, truth)| **truth == Truth::Unknown);
             let (rules, open): (Vec<Rule>, Vec<&mut Truth>) = open.map(|(rule, truth)| (rule.clone(), truth)).unzip();
-            let found = self.search(&with_probes(self.program, &rules, &[]), rules.len() == 1, &mut budget);
+            let found = self.search(&with_probes(self.program, &rules, &[]), Until::AllDecided, &mut self.limits());
             for (truth, status) in open.into_iter().zip(&found.properties) {
                 match status {
                     Status::Fails(_) => *truth = Truth::Sometimes(0),
                     Status::Holds(_) if found.cut.is_none() => *truth = Truth::Never,
                     Status::Holds(_) | Status::Open => {}
                 }
-            }
-            // Another search can decide more only if a violation has ended this one.
-            if !found.has_violation() || found.cut != Some(StopReason::Dismissed) {
-                break;
             }
         }
         truths
@@ -165,7 +159,7 @@ impl Prober<'_> {
         if !runs.is_empty() {
             return Some(runs);
         }
-        let found = self.search(program, true, budget);
+        let found = self.search(program, Until::Refuted, budget);
         let is_complete = found.cut.is_none() && !found.has_open_property();
         for (index, status) in found.properties.into_iter().enumerate() {
             if let Status::Fails(run) = status {
@@ -190,13 +184,12 @@ impl Prober<'_> {
         Sampler::new(program, &Budget { max_states: steps, max_transitions: steps, ..self.limits() })
     }
 
-    /// Searches a program with probes, and takes the work from `budget`. With `one_suffices`, a violation ends the search.
-    fn search(&self, program: &Program, one_suffices: bool, budget: &mut Budget) -> Knowledge {
-        let mut supervisor = |now: Progress| {
-            if now.violates_invariant && one_suffices { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-        };
-        let options = Options { reductions: self.reductions, ..Options::DEFAULT };
-        let found = Solver::new(budget, options, &mut Alone::default(), &mut supervisor).solve(program);
+    /// Searches a program with probes, and takes the work from `budget`.
+    fn search(&self, program: &Program, until: Until, budget: &mut Budget) -> Evidence {
+        let plan = Plan::CHECK.until(until).searching(Options { reductions: self.reductions, ..Options::DEFAULT });
+        let analysis = analysis::analyse(program);
+        let problem = Problem::new(program, &analysis).without_outcome();
+        let found = gather(&problem, plan, None, Context::new(budget, &mut |_| ()));
         *budget = budget.after(found.figures.states, found.figures.transitions);
         found
     }

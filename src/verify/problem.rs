@@ -1,9 +1,8 @@
 //! What is asked: a program, its goals, and the inputs for which they must hold.
 
-use crate::knowledge::{Knowledge, Status};
+use crate::read::bare::Bare;
 use analysis::Analysis;
-use dedalus::program::{Feature, Program, Promise, Property, PropertyKind};
-use dedalus::schedule::Schedule;
+use dedalus::program::{Feature, Program, Promise, Property};
 use semantics::assumptions::is_excluded;
 use std::borrow::Cow;
 
@@ -49,27 +48,6 @@ impl Goals {
         }
         Cow::Owned(narrowed)
     }
-
-    /// Turns knowledge about [`Self::program`] into knowledge about `program`.
-    pub(crate) fn widen(&self, program: &Program, mut found: Knowledge) -> Knowledge {
-        let mut properties = vec![Status::Open; program.properties.len()];
-        for (&index, status) in self.properties.iter().zip(found.properties.drain(..)) {
-            properties[index] = match (program.properties[index].kind, status) {
-                (PropertyKind::Reachable, Status::Holds(_)) => Status::Fails(Schedule::default()),
-                (PropertyKind::Reachable, Status::Fails(example)) => {
-                    found.examples.push((index, example));
-                    Status::EXPLORED
-                }
-                (_, status) => status,
-            };
-        }
-        // Without its properties, a program asks for confluence, so a search may have put differences down to the inputs.
-        if program.choices.is_empty() && !program.compares_inputs() {
-            found.contested.append(&mut found.chosen);
-            found.contested.sort();
-        }
-        Knowledge { properties, ..if self.outcome { found } else { found.without_outcome() } }
-    }
 }
 
 /// The networks and inputs for which the goals must hold.
@@ -94,13 +72,15 @@ pub struct Problem<'p> {
     pub goals: Goals,
     /// The networks and inputs that the questions are about.
     pub inputs: Inputs,
+    /// The program without its instance, if jobs may look for counterexamples in other instances.
+    pub bare: Option<&'p Bare>,
 }
 
 impl<'p> Problem<'p> {
     /// Creates the problem that a program states: all its properties, and confluence if it asks for it.
     pub fn new(program: &'p Program, analysis: &'p Analysis) -> Self {
         let goals = Goals { outcome: program.asks_for_outcome(), properties: (0..program.properties.len()).collect() };
-        Problem { program: Cow::Borrowed(program), analysis, goals, inputs: Inputs::Given }
+        Problem { program: Cow::Borrowed(program), analysis, goals, inputs: Inputs::Given, bare: None }
     }
 
     /// Returns the same goals for another instance of the program.

@@ -4,13 +4,13 @@
 mod cases;
 
 use crate::answer::{Answer, RuntimeFailure, Verdict};
-use crate::decision::decide_by_rules;
 use crate::family::{Family, Watcher};
-use crate::methods::Turn;
+use crate::plan::Clock;
 use crate::plan::{Plan, Until};
 use crate::problem::{Goals, Inputs, Problem};
 use crate::read::Read;
 use crate::read::open::Open;
+use crate::scheduler::decide_by_rules;
 use cases::{Case, Cases, Next};
 use logic::symbolic::oracle::Counts;
 use semantics::budget::{Bound, Budget};
@@ -103,7 +103,7 @@ pub fn search(
     if cases.are_none() {
         return Err(NoAnswer::Contradictory);
     }
-    if let Some(answer) = decide_by_rules(&problem, plan, Turn::First, budget) {
+    if let Some(answer) = decide_by_rules(&problem, plan, Clock::default(), budget) {
         return Ok(FamilyAnswer { answer, found: None, searched });
     }
     let mut family = Family::new(&problem, plan, budget);
@@ -148,7 +148,7 @@ pub fn search(
     }
     (searched.counts, searched.bound) = (cases.counts, family.bound().or(cases.bound));
     let (mut answer, found) = family.finish(cases.bound);
-    answer.known.figures.solver_calls += searched.counts.solved;
+    answer.known.count_solver_calls(searched.counts.solved);
     searched.answered =
         found.as_ref().and_then(|found| searched.cases.iter().position(|case| case.valuation == found.text));
     Ok(FamilyAnswer { answer, found: found.map(|found| found.read), searched })

@@ -7,7 +7,7 @@ use super::model::Model;
 use super::{Facts, TRANSITIONS_CUT, by_definition, library, random, reductions, relays, set, within};
 use crate::seeds;
 use dedalus::program::{Order, Program};
-use verify::Knowledge;
+use verify::Evidence;
 use verify::instance::explore_instance;
 use verify::knowledge::Status;
 
@@ -75,7 +75,7 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
 }
 
 /// Compares what the library has found with a system that brute force has explored without exceeding a limit.
-fn compare_exactly(program: &Program, found: &Knowledge, under: &Explored, tally: &mut Tally) -> Result<(), String> {
+fn compare_exactly(program: &Program, found: &Evidence, under: &Explored, tally: &mut Tally) -> Result<(), String> {
     let figures = &found.figures;
     let contested = set(&found.contested);
     let certain = found.certain.as_deref().map(set);

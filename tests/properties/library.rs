@@ -8,7 +8,7 @@ use engine::reduce::Reductions;
 use logic::laws;
 use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
-use verify::Knowledge;
+use verify::Evidence;
 use verify::instance;
 use verify::instance::explore_instance;
 use verify::knowledge::Status;
@@ -103,12 +103,12 @@ pub const WHOLE: instance::Options = instance::Options {
 };
 
 /// Searches without reductions.
-pub fn explore(program: &Program) -> Knowledge {
+pub fn explore(program: &Program) -> Evidence {
     explore_instance(program, &budget(), WHOLE, &mut |_| ())
 }
 
 /// Converts findings to names. Returns `None` if the search was cut.
-pub fn answer(program: &Program, findings: &Knowledge) -> Option<Answer> {
+pub fn answer(program: &Program, findings: &Evidence) -> Option<Answer> {
     if findings.cut.is_some() {
         return None;
     }

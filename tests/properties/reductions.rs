@@ -8,13 +8,13 @@ use dedalus::program::Program;
 use engine::reduce::{Mutation, Reductions};
 use semantics::replay::check_claim;
 use semantics::violation::check_violation;
-use verify::Knowledge;
+use verify::Evidence;
 use verify::instance;
 use verify::instance::explore_instance;
 use verify::knowledge::Status;
 
 /// Searches a program with these reductions.
-pub fn explore(program: &Program, reductions: Reductions) -> Knowledge {
+pub fn explore(program: &Program, reductions: Reductions) -> Evidence {
     explore_instance(program, &library::budget(), options(reductions), &mut |_| ())
 }
 
@@ -83,7 +83,7 @@ pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Res
     Ok(())
 }
 
-pub fn replayed(program: &Program, found: &Knowledge) -> Result<(), String> {
+pub fn replayed(program: &Program, found: &Evidence) -> Result<(), String> {
     let budget = library::budget();
     if let Some(divergence) = found.outcome.counterexample() {
         for (schedule, holds) in [(&divergence.holds, true), (&divergence.lacks, false)] {

@@ -9,6 +9,7 @@ use super::{alike, apart, library, random, relays};
 use crate::seeds;
 use dedalus::program::{Order, Program, resolve};
 use dedalus::syntax::load::Input;
+use engine::driver::SharedStore;
 use engine::reduce::Reductions;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
@@ -18,10 +19,10 @@ use semantics::threads::Threads;
 use std::hash::BuildHasher;
 use std::num::NonZeroUsize;
 use std::path::Path;
-use verify::instance::searcher::{Alone, Searcher};
-use verify::instance::{Detail, Options, explore_instance_with};
+use verify::instance::{Detail, Options, explore_instance_in};
 use verify::knowledge::Status;
 use verify::read::read;
+use verify::scheduler::{Context, Storage};
 use watershed::commands::test::walk;
 
 /// Returns an error that shows the first difference of two texts.
@@ -37,22 +38,19 @@ fn compare(program: &Program, budget: &Budget, options: Options, seed: u64, tall
     let [count, grain, workers] = [rng.random_range(1..4), 1 << rng.random_range(2..8), rng.random_range(2..4)]
         .map(|number| NonZeroUsize::new(number).expect("not 0"));
     let setting = format!("{options:?}, {} states, {} transitions", budget.max_states, budget.max_transitions);
-    let run = |searcher: &mut dyn Searcher, budget: &Budget| {
-        explore_instance_with(program, budget, options, searcher, &mut |_| ())
+    let run = |store: Option<&mut dyn SharedStore>, budget: &Budget| {
+        let storage = store.map_or(Storage::Memory, |store| Storage::Cluster(store));
+        explore_instance_in(program, options, Context { storage, ..Context::new(budget, &mut |_| ()) })
     };
-    let findings = run(&mut Alone::default(), budget);
+    let findings = run(None, budget);
     let expected = format!("{findings:?}");
     let budget = &Budget { threads: Threads::new(count).with_grain(grain), ..budget.clone() };
-    same(
-        &expected,
-        &format!("{:?}", run(&mut Alone::default(), budget)),
-        &format!("{count} threads, grain {grain}, {setting}"),
-    )?;
+    same(&expected, &format!("{:?}", run(None, budget)), &format!("{count} threads, grain {grain}, {setting}"))?;
     #[cfg(feature = "timely")]
     {
         let layout = cluster::Layout { workers: workers.get(), process: 0, connections: vec![None] };
         let mut crew = cluster::Workers::start(budget, layout)?;
-        let found = format!("{:?}", run(&mut crew, budget));
+        let found = format!("{:?}", run(Some(&mut crew), budget));
         tally.count_if(crew.searched_alone, "not distributed");
         crew.cluster.finish(0);
         same(&expected, &found, &format!("{workers} workers, grain {grain}, {setting}"))?;

@@ -4,15 +4,14 @@
 use crate::seeds;
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::load::Input;
+use engine::driver::{Driver, Storage};
 use engine::reduce::Reductions;
 use engine::tables::Search as _;
 use engine::tables::{End, TableSearch};
 use rayon::prelude::*;
 use search::checkpoint::Checkpoints;
-use search::explore::Saving;
 use semantics::budget::{Bound, Budget};
 use serde_json::Value;
-use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -104,16 +103,12 @@ fn a_resumed_search_on_tables_ends_like_an_unbroken_one() {
         let directory = tempfile::tempdir().expect("a directory");
         let search = |file: &str, max_states: usize| {
             let checkpoints = Checkpoints::open(&directory.path().join(file), &[], Duration::MAX).expect("a file");
-            let mut search = TableSearch::new(&program, &Budget { max_states, ..Budget::default() }, Reductions::ALL);
-            let mut first = None;
-            let end = engine::tables::run(
-                &mut search,
-                Some(Saving { checkpoints: &checkpoints, identity: 0 }),
-                &mut |progress| {
-                    first.get_or_insert(progress.states);
-                    ControlFlow::Continue(())
-                },
-            );
+            let search = TableSearch::new(&program, &Budget { max_states, ..Budget::default() }, Reductions::ALL);
+            let storage = &mut Storage::File(checkpoints);
+            let mut driver = Driver::new(search, &(), storage);
+            let first = driver.progress.states;
+            let end = super::finish(&mut driver, storage);
+            let search = driver.search;
             (first, (end, search.progress().states, search.progress().transitions, search.searches))
         };
         let (_, unbroken @ (_, states, ..)) = search("unbroken", usize::MAX);
@@ -121,7 +116,7 @@ fn a_resumed_search_on_tables_ends_like_an_unbroken_one() {
             assert_eq!(search("broken", limit).1.0, End::Bound(Bound::States));
         }
         let (first, resumed) = search("broken", usize::MAX);
-        assert!(first > Some(1), "the search has started over");
+        assert!(first > 1, "the search has started over");
         assert_eq!(resumed, unbroken);
     }
 }

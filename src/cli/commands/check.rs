@@ -21,10 +21,9 @@ use semantics::eval::RuntimeError;
 use semantics::violation::failing_step;
 use show::{Decided, secure, show};
 use std::path::PathBuf;
-use verify::decision::{Context, decide_by_rules, decide_in};
-use verify::instance::searcher::{Alone, Searcher as _};
-use verify::methods::Turn;
+use verify::plan::Clock;
 use verify::plan::Until;
+use verify::scheduler::{Context, decide_by_rules, decide_in};
 use verify::{Answer, Plan, Problem, RuntimeFailure};
 
 /// The arguments of `watershed check`.
@@ -207,10 +206,10 @@ impl<'a> Asking<'a> {
         let opened = self.question.checkpoint.open(&asked, loaded, self.shape.is_some());
         let checkpoints = opened.map_err(|wrong| session.report_without_span(&[*wrong])).ok()?;
         session.output().checkpoints.clone_from(&checkpoints);
-        let asked = format!("{command} {:?} {} {max_facts}", plan.methods, plan.search.reductions);
+        let asked = format!("{command} {:?} {} {max_facts}", plan.max_method, plan.search.reductions);
         Some(match &self.shape {
             Some(shape) => join(shape, loaded, &asked, &self.budget, session),
-            None => Role::Answers(Cluster::Alone(Alone { checkpoints })),
+            None => Role::Answers(Cluster::Alone(checkpoints)),
         })
     }
 
@@ -225,7 +224,7 @@ impl<'a> Asking<'a> {
         let Asking { question, plan, ref budget, .. } = *self;
         if loaded.program.nodes.is_empty() {
             let answer =
-                decide_by_rules(problem, plan, Turn::First, budget).filter(|_| !loaded.program.rules.is_empty());
+                decide_by_rules(problem, plan, Clock::default(), budget).filter(|_| !loaded.program.rules.is_empty());
             session.report_without_span(answer.is_none().then(no_nodes).as_slice());
             return answer.map(Ok);
         }
@@ -237,7 +236,14 @@ impl<'a> Asking<'a> {
             let program = (&loaded.program, &loaded.analysis);
             secure(self, &Case::new(self.command, [&names[0], &names[1]], &loaded.sources, program, answer), session);
         };
-        let mut decide = || decide_in(problem, plan, Context { budget, searcher: cluster, watch, on_violation });
+        let mut decide = || {
+            decide_in(
+                problem,
+                plan,
+                Context { budget, storage: cluster.storage(), watch, on_violation: Some(on_violation) },
+            )
+            .map(|(answer, _)| answer)
+        };
         let rests_on_file = checkpoints.as_ref().is_some_and(|checkpoints| !checkpoints.is_empty());
         let Some(answer) = (if rests_on_file { resumed(decide) } else { Some(decide()) }) else {
             return session.reject(question.checkpoint.misfit());
@@ -245,7 +251,7 @@ impl<'a> Asking<'a> {
         session.report_without_span(&cluster.diagnostics());
         if let Some(checkpoints) = &checkpoints {
             if budget.check().is_err() || answer.as_ref().is_ok_and(Answer::needs_greater_limits) {
-                cluster.note_limit();
+                checkpoints.note_cut();
             }
             let warning =
                 question.checkpoint.close(checkpoints).map_err(|wrong| session.report_without_span(&[*wrong]));

@@ -146,7 +146,7 @@ impl Answer for Rechecked {
 impl Answer for Proof<'_> {
     fn exit(&self) -> Exit {
         let found = self.found;
-        let limits = [found.cut, found.own.known.bound(), found.small.as_ref().and_then(|small| small.bound)];
+        let limits = [found.cut, found.own.known.bound(), found.others.small.as_ref().and_then(|small| small.bound)];
         match self.verdict() {
             Verdict::Confluent | Verdict::Holds => Exit::Yes,
             Verdict::Diffluent | Verdict::Violated => Exit::No,

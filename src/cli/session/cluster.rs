@@ -11,13 +11,10 @@ use dedalus::diagnostic::{Diagnostic, codes};
 #[cfg(feature = "timely")]
 use dedalus::escape;
 use dedalus::syntax::load::{Input, read_text};
-use engine::system::asynchronous::Asynchronous;
-use engine::tables::{End, Search};
-use search::explore::{Exploration, Supervisor};
+use search::checkpoint::Checkpoints;
 use semantics::budget::Budget;
-use std::fmt::Debug;
 use std::path::{Path, PathBuf};
-use verify::instance::searcher::{Alone, Searcher};
+use verify::scheduler::Storage;
 
 /// Options that distribute a search among processes and machines.
 #[derive(Debug, Clone, Default, clap::Args)]
@@ -144,7 +141,7 @@ fn secret(file: &Path) -> Result<String, Box<Diagnostic>> {
 #[derive(Debug)]
 pub enum Cluster {
     /// This process searches alone.
-    Alone(Alone),
+    Alone(Option<Checkpoints>),
     /// The workers of a timely computation share the search. The list has the address of each process.
     #[cfg(feature = "timely")]
     Workers(Box<cluster::Workers>, Vec<String>),
@@ -160,6 +157,15 @@ pub enum Role {
 }
 
 impl Cluster {
+    /// Returns where the search keeps its states.
+    pub fn storage(&mut self) -> Storage<'_> {
+        match self {
+            Cluster::Alone(checkpoints) => checkpoints.clone().map_or(Storage::Memory, Storage::File),
+            #[cfg(feature = "timely")]
+            Cluster::Workers(workers, _) => Storage::Cluster(&mut **workers),
+        }
+    }
+
     /// Says whether a process was lost, and whether the others could not help.
     pub fn diagnostics(&self) -> Vec<Diagnostic> {
         match self {
@@ -188,38 +194,6 @@ impl Cluster {
             Cluster::Workers(workers, _) => workers.cluster.finish(exit.code()),
         }
         exit
-    }
-}
-
-impl Searcher for Cluster {
-    fn explore(
-        &mut self,
-        system: &mut Asynchronous<'_>,
-        identity: &dyn Debug,
-        budget: &Budget,
-        supervisor: &mut Supervisor<'_>,
-    ) -> Exploration {
-        match self {
-            Cluster::Alone(alone) => alone.explore(system, identity, budget, supervisor),
-            #[cfg(feature = "timely")]
-            Cluster::Workers(workers, _) => workers.explore(system, identity, budget, supervisor),
-        }
-    }
-
-    fn search(&mut self, search: &mut dyn Search, identity: &dyn Debug, supervisor: &mut Supervisor<'_>) -> End {
-        match self {
-            Cluster::Alone(alone) => alone.search(search, identity, supervisor),
-            #[cfg(feature = "timely")]
-            Cluster::Workers(workers, _) => workers.search(search, identity, supervisor),
-        }
-    }
-
-    fn note_limit(&mut self) {
-        match self {
-            Cluster::Alone(alone) => alone.note_limit(),
-            #[cfg(feature = "timely")]
-            Cluster::Workers(workers, _) => workers.note_limit(),
-        }
     }
 }
 

@@ -149,6 +149,7 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> 
     }
     let search = view::search(statistics, figures).into_iter().chain(size::obstacles(case)).collect();
     parts.push(view::rows("search", search).shown(Shown::Verbose));
+    parts.extend(view::jobs(case.program, &case.answer.jobs));
     let points = case.analysis.points_of_order.iter().filter(|_| is_about_outcome).map(|point| point.span).collect();
     parts.push(Part::new("program", vec![Block::Program(case.sources, points)]).shown(Shown::OnPage));
     parts.push(next(case));

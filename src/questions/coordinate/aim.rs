@@ -90,7 +90,7 @@ pub fn own_models(
     options: instance::Options,
     watch: &mut dyn FnMut(Progress),
 ) -> (Vec<Shown>, bool) {
-    let as_shown = |findings: &verify::Knowledge| {
+    let as_shown = |findings: &verify::Evidence| {
         let models = findings.models.iter().map(|model| shown(program, model)).collect();
         (models, findings.models_complete)
     };

@@ -3,10 +3,10 @@
 use crate::coordinate::trial::{Trial, read_like};
 use dedalus::program::{FaultLimits, Program, PropertyKind};
 use semantics::budget::Budget;
-use verify::decision::decide_by_rules;
 use verify::instance;
-use verify::methods::Turn;
+use verify::plan::Clock;
 use verify::plan::Until;
+use verify::scheduler::decide_by_rules;
 use verify::{Answer, Goal, Plan, Problem, Ruling, decide};
 
 /// The number of states that a search with a lost message may have, besides some for each state of the plan's check.
@@ -34,8 +34,7 @@ pub struct Loss {
 pub fn limits(original: &Program, trial: &Trial, budget: &Budget, options: instance::Options) -> Limits {
     let Some((program, analysis)) = read_like(&trial.text, original).program else { return Limits::default() };
     let problem = Problem::new(&program, &analysis).with_single_outcome().for_any_inputs();
-    let proved = |turn| decide_by_rules(&problem, Plan::CHECK, turn, &budget.half()).is_some();
-    let is_proved = proved(Turn::First) || proved(Turn::Last(trial.figures.transitions));
+    let is_proved = decide_by_rules(&problem, Plan::RECHECK, Clock::default(), &budget.half()).is_some();
     if original.faults.allow_any() || original.nodes.len() < 2 {
         return Limits { is_proved, loss: None };
     }

@@ -17,7 +17,7 @@ use verify::instance;
 use verify::instance::figures::SearchStatistics;
 use verify::instance::run_with_model;
 use verify::plan::Until;
-use verify::{Basis, Knowledge, Plan, Problem, RuntimeFailure, decide};
+use verify::{Basis, Evidence, Plan, Problem, RuntimeFailure, decide};
 
 /// One of the two programs, with its analysis.
 #[derive(Debug, Clone)]
@@ -228,7 +228,7 @@ pub fn compare_by(
 
 /// Returns whether a program has no run with `model`, which is not among the models that were found. Either all models
 /// were found, or a single fact shows it: `model` lacks a fact of every run, or has a fact that no run has.
-fn excludes(program: &Program, findings: &Knowledge, model: &BTreeSet<NamedFact>) -> bool {
+fn excludes(program: &Program, findings: &Evidence, model: &BTreeSet<NamedFact>) -> bool {
     if findings.models_complete {
         return true;
     }
@@ -246,7 +246,7 @@ fn run_to(
     options: instance::Options,
     watch: &mut dyn FnMut(Progress),
 ) -> Option<Difference> {
-    let schedule = run_with_model(program, model, budget, options, watch).ok()?;
+    let schedule = run_with_model(program, model, budget, options, watch)?;
     let patient = Budget { max_facts: budget.max_facts, ..Budget::default() };
     let run = check_lasso(program, &schedule, &patient)
         .unwrap_or_else(|_| panic!("internal error: a run does not replay: {}", schedule.show(program)));
@@ -256,7 +256,7 @@ fn run_to(
     Some(Difference { side, model: model.clone(), schedule, run })
 }
 
-fn named_models(program: &Program, findings: &Knowledge) -> Vec<BTreeSet<NamedFact>> {
+fn named_models(program: &Program, findings: &Evidence) -> Vec<BTreeSet<NamedFact>> {
     findings.models.iter().map(|model| model.iter().map(|fact| named(program, fact)).collect()).collect()
 }
 

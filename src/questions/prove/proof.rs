@@ -50,7 +50,7 @@ impl<'a> Proof<'a> {
             }
             None => Case::new("prove", names, self.sources, (self.program, self.analysis), answer),
         };
-        Case { instances: self.found.small.as_ref().and_then(|small| small.searched), ..case }
+        Case { instances: self.found.others.small.as_ref().and_then(|small| small.searched), ..case }
     }
 
     /// Returns the answer to a question about all instances. What only a search has shown is open, except for `reachable`.

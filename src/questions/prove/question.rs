@@ -11,34 +11,21 @@ use logic::semantic::{self, Semantic};
 use search::explore::Progress;
 use semantics::assumptions::is_excluded;
 use semantics::budget::{Bound, Budget};
-use verify::decision::continue_after;
+use verify::elsewhere::OtherInstances;
 use verify::family;
-use verify::instances::random::{Counterexample, RandomSearch};
-use verify::instances::{Bounds, FamilyAnswer, search_briefly};
 use verify::knowledge::{Reason, Status};
 use verify::read::Read;
 use verify::read::bare::Bare;
 use verify::read::open::Open;
+use verify::scheduler::{Context, decide_in};
 use verify::valuations::{self, NoAnswer};
-use verify::{Answer, Goal, Plan, Problem, Ruling, RuntimeFailure, Verdict, decide, instance};
+use verify::{Answer, Plan, Problem, RuntimeFailure, Verdict, instance};
 
 /// The maximum number of states that are explored for a counterexample, unless the caller sets a lower one.
 pub const STATES: usize = 200_000;
 
-/// The maximum number of transitions for this, if a proof may still come.
+/// The maximum number of transitions for each case of unknown inputs.
 const BRIEF: usize = 1 << 17;
-
-/// The work for random instances before lemmas are guessed, and after that, in transitions.
-const RANDOM_WORK: [usize; 2] = [1 << 19, 1 << 22];
-
-/// The maximum size of a small instance.
-pub const SMALL: Bounds = Bounds { nodes: 2, values: 2, facts: 3, steps: 1 };
-
-/// The maximum number of states for each small instance.
-const SMALL_STATES: usize = 20_000;
-
-/// The maximum work for all small instances together, in transitions.
-const SMALL_WORK: usize = 1 << 22;
 
 /// The result of `prove`.
 #[derive(Debug)]
@@ -47,12 +34,8 @@ pub struct Found {
     pub own: Answer,
     /// The proofs that were tried. `None` if a theorem applies, or if none can.
     pub semantic: Option<Box<Semantic>>,
-    /// The small instances that were searched for a counterexample.
-    pub small: Option<Box<FamilyAnswer>>,
-    /// The number of random instances that were searched.
-    pub random: usize,
-    /// The random instance that refutes a goal.
-    pub counterexample: Option<Box<Counterexample>>,
+    /// What was found in other instances.
+    pub others: OtherInstances,
     /// The limit on time or memory, or the interrupt, that ended the work early.
     pub cut: Option<Bound>,
 }
@@ -65,8 +48,7 @@ impl Found {
 
     /// Returns the other instance that refutes a goal, with its answer.
     pub fn refuting(&self) -> Option<(&family::Found, &Answer)> {
-        let small = self.small.as_ref().and_then(|small| Some((small.found.as_ref()?, &small.answer)));
-        small.or(self.counterexample.as_ref().map(|random| (&random.found, &random.answer)))
+        self.others.refuting()
     }
 
     /// Returns the answer with the counterexample if another instance has one, and otherwise [`Self::own`].
@@ -91,47 +73,13 @@ pub fn prove(
     options: instance::Options,
     watch: &mut dyn FnMut(Progress),
 ) -> Result<Found, Box<RuntimeFailure>> {
-    let within = |states: usize| Budget { max_states: budget.max_states.min(states), ..budget.clone() };
-    let (problem, plan) = (Problem::new(program, analysis).for_any_inputs(), Plan::PROVE.searching(options));
-    let is_open = |answer: &Answer| answer.verdict == Verdict::Inconclusive && budget.check().is_ok();
-    let brief = Budget { max_transitions: budget.max_transitions.min(BRIEF), ..within(STATES) };
-    let own = decide(&problem, plan, &brief, watch)?;
-    let mut found = Found { own, semantic: None, small: None, random: 0, counterexample: None, cut: None };
-    found.semantic = found.own.known.attempt.take();
-    let mut random = bare
-        .filter(|_| is_open(&found.own))
-        .map(|bare| RandomSearch::new(&unproved(&problem, &found.own), bare, plan, budget));
-    found.counterexample = random.as_mut().and_then(|random| random.advance(RANDOM_WORK[0])).map(Box::new);
-    if is_open(found.answer()) {
-        found.own = continue_after(&problem, Plan::GUESS, found.own, budget, watch)?;
-    }
-    if is_open(found.answer()) && found.own.known.bound() == Some(Bound::Transitions) && BRIEF < budget.max_transitions
-    {
-        found.own = continue_after(&problem, plan.without_theorems(), found.own, &within(STATES), watch)?;
-    }
-    if is_open(found.answer()) {
-        found.counterexample = random.as_mut().and_then(|random| random.advance(RANDOM_WORK[1])).map(Box::new);
-    }
-    // Small instances have only integers and symbols, and no roles.
-    let is_plain = program.first_compound().is_none() && random.as_ref().is_some_and(|random| !random.has_roles());
-    if let Some(bare) = bare.filter(|_| is_plain && is_open(found.answer())) {
-        let (problem, plan) = (unproved(&problem, &found.own), plan.without_theorems());
-        let small = search_briefly(&problem, bare, (SMALL, SMALL_WORK), plan, &within(SMALL_STATES), &mut &mut *watch);
-        found.small = small.ok().map(Box::new);
-    }
-    found.random = random.as_ref().map_or(0, RandomSearch::count);
+    let problem = Problem { bare, ..Problem::new(program, analysis).for_any_inputs() };
+    let limited = Budget { max_states: budget.max_states.min(STATES), ..budget.clone() };
+    let (own, others) = decide_in(&problem, Plan::PROVE.searching(options), Context::new(&limited, watch))?;
+    let mut found = Found { semantic: own.known.attempt.clone(), own, others, cut: None };
     found.cut = budget.check().err().filter(|_| found.answer().verdict == Verdict::Inconclusive);
     explain(&mut found, &problem, budget);
     Ok(found)
-}
-
-/// Returns the problem with those goals that another instance could refute.
-fn unproved<'p>(problem: &Problem<'p>, answer: &Answer) -> Problem<'p> {
-    let is_proved = |goal| matches!(answer.ruling(goal), Ruling::Holds(Reason::Theorem(_)));
-    let mut rest = problem.clone().with_properties(|property| property.kind != PropertyKind::Reachable);
-    rest.goals.properties.retain(|&index| !is_proved(Goal::Property(index)));
-    rest.goals.outcome &= !is_proved(Goal::Outcome);
-    rest
 }
 
 /// Finds out why confluence has no proof from the meaning of the rules.
@@ -142,7 +90,7 @@ fn explain(found: &mut Found, problem: &Problem<'_>, budget: &Budget) {
         // The attempt fails, and the condition for which it does explains the refutation.
         let attempt =
             found.semantic.insert(Box::new(semantic::prove(program, analysis, ProofLimits::EXPLAIN, &budget.half())));
-        found.own.known.figures.solver_calls += attempt.questions as u64;
+        found.own.known.count_solver_calls(attempt.questions as u64);
     }
     if found.theorem() == Some(logic::runs::THEOREM) {
         found.semantic = None;

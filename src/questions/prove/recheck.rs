@@ -11,7 +11,6 @@ use logic::runs::{Task, audit};
 use logic::solver::{cvc5, smt};
 use semantics::budget::{Bound, Budget};
 use verify::knowledge::Reason;
-use verify::methods::{proof, theorem};
 use verify::problem::Goals;
 use verify::{Goal, Plan, Problem, Ruling, decide};
 
@@ -88,9 +87,8 @@ fn decide_again(problem: &Problem<'_>, goal: Goal, text: &str, budget: &Budget) 
     }
     let properties = if let Goal::Property(index) = goal { vec![index] } else { Vec::new() };
     let alone = Problem { goals: Goals { outcome: goal == Goal::Outcome, properties }, ..problem.clone() };
-    let plan = Plan { methods: &[theorem::METHOD, proof::METHOD, verify::methods::sampling::METHOD], ..Plan::PROVE };
     let budget = Budget { max_states: budget.max_states.min(super::question::STATES), ..budget.clone() };
-    let answer = decide(&alone, plan, &budget, &mut |_| ()).map_err(|_| flaw("leads to a runtime error"))?;
+    let answer = decide(&alone, Plan::RECHECK, &budget, &mut |_| ()).map_err(|_| flaw("leads to a runtime error"))?;
     match answer.ruling(goal) {
         Ruling::Holds(Reason::Theorem(theorem)) => Ok(format!("{name}: {}", theorem.basis())),
         Ruling::Holds(Reason::Explored) if !answer.examples.is_empty() => Ok(format!("{name}: a run shows it")),

@@ -34,7 +34,7 @@ pub fn headline(proof: &Proof<'_>) -> Headline {
             Headline::new("refuted", Tone::Bad, format!("{on}, {}", violated_properties(&proof.case())))
         }
         Verdict::Inconclusive => {
-            let has_others = proof.found.small.is_some() || proof.found.random > 0;
+            let has_others = proof.found.others.small.is_some() || proof.found.others.random > 0;
             let searched = if has_others { "this network or on small ones" } else { "this network" };
             let open = proof.found.own.goals.iter().filter(|&goal| proof.ruling(goal) == Ruling::Open);
             let open: Vec<String> = open.map(|goal| quoted(proof, goal)).collect();
@@ -108,12 +108,13 @@ pub fn document<'a>(proof: &Proof<'a>, statistics: &Statistics, in_full: bool) -
         let heading = format!("How {} could fail, as far as the solver can tell", quoted(proof, goal));
         parts.push(Part::new("story", vec![Block::Code(story.texts().collect())]).heading(heading));
     }
-    if let Some(semantic) = found.semantic.as_ref().filter(|_| found.counterexample.is_none()) {
+    if let Some(semantic) = found.semantic.as_ref().filter(|_| found.others.counterexample.is_none()) {
         parts.push(view::rows("attempts", tried(program, semantic)).heading("What was tried to prove it"));
     }
-    if found.own.goals.outcome && found.theorem() != Some(THEOREM) && found.counterexample.is_none() {
+    if found.own.goals.outcome && found.theorem() != Some(THEOREM) && found.others.counterexample.is_none() {
         parts.push(classification::polarities(program, sources, &proof.known()));
     }
+    parts.extend(view::jobs(program, &found.own.jobs));
     parts.push(Part::new("program", vec![Block::Program(sources, Vec::new())]).shown(Shown::OnPage));
     parts.push(view::next(view::replays(case.shell_words, None, &schedules), &next_steps(proof)));
     Document { headline: headline(proof), summary, parts, statistics: view::statistics(statistics, None) }
@@ -165,15 +166,15 @@ fn rows(proof: &Proof<'_>) -> Vec<Row> {
     if program.breaks_key() {
         rows.push(Row::new("this input", "left out, because its facts break a `key`"));
     }
-    if found.random > 0 && !matches!(proof.verdict(), Verdict::Confluent | Verdict::Holds) {
-        let count = counted(found.random as u64, "random instance");
+    if found.others.random > 0 && !matches!(proof.verdict(), Verdict::Confluent | Verdict::Holds) {
+        let count = counted(found.others.random as u64, "random instance");
         rows.push(Row::new("searched", format!("{count} with at most 5 nodes or near the program's own")));
     }
-    if let Some(random) = &found.counterexample {
+    if let Some(random) = &found.others.counterexample {
         rows.push(Row::new("instance", random.found.text.as_str()));
         rows.extend(random.assumption.as_ref().map(|text| Row::new("exclude it", text.as_str())));
     }
-    if let Some((small, searched)) = found.small.as_ref().zip(case.instances) {
+    if let Some((small, searched)) = found.others.small.as_ref().zip(case.instances) {
         rows.extend(view::instances(searched, case.instance));
         let cut = small.bound.filter(|_| case.instance.is_none());
         rows.extend(cut.map(|cut| Row::new("", format!("not all of them completely: bound:{cut}"))));
@@ -225,7 +226,7 @@ fn next_steps(proof: &Proof<'_>) -> Vec<String> {
             "no node restarts in this proof: `--restarts 1` asks for one with any number of restarts".to_string(),
         );
     }
-    if proof.found.counterexample.as_ref().is_some_and(|random| random.assumption.is_some()) {
+    if proof.found.others.counterexample.as_ref().is_some_and(|random| random.assumption.is_some()) {
         steps.push("if such inputs cannot occur, add the line after `exclude it` to the program".to_string());
     }
     if proof.verdict() != Verdict::Inconclusive {

@@ -9,24 +9,22 @@
 //! The search on tables compares the outcomes itself if it can. Otherwise, the answer follows from the list of all ultimate models
 //! of outputs and choices, so it is open unless this list is complete. Results about properties carry over as they are.
 
-use super::{Simplification, Solver};
-use crate::instance::figures::SearchStatistics;
-use crate::instance::target::Target;
-use crate::instance::{Detail, Options, fair, run_ending_with};
-use crate::knowledge::{Divergence, Ending, Knowledge, Model, Status, StopReason};
+use crate::knowledge::{Divergence, Ending, Evidence, Model, Status, StopReason};
+use crate::task::{Detail, Options, Programs, Task};
 use dedalus::program::{FaultLimits, Feature, LocatedFact, Program};
+use dedalus::schedule::Schedule;
 use semantics::budget::Bound;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow::{self, Break, Continue};
 
-/// The simplification.
-pub const SIMPLIFICATION: Simplification = Simplification { name: "choice", supports, solve };
+pub(crate) const NAME: &str = "choice";
 
 /// The maximum number of ultimate models to compare.
 const MAX_MODELS: usize = 1 << 16;
 
 /// This is the definition of `choice`. Without it, a race for a choice would count as a divergence, so it must support
 /// every feature.
-fn supports(feature: Feature) -> bool {
+pub(super) fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
         Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => true,
@@ -63,120 +61,181 @@ fn differences<'m>(program: &Program, models: impl Iterator<Item = &'m Model>) -
     (contested.into_iter().collect(), pair)
 }
 
-fn solve(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
-    if program.choices.is_empty() && !program.compares_inputs() {
-        return None;
-    }
-    let searched = compared(program);
-    let mut earlier = SearchStatistics::default();
-    if let Some(mut known) = compare_on_tables(program, &searched, solver) {
-        if known.bound() != Some(Bound::Copies) {
-            retain_outputs(program, &mut known);
-            return Some(known);
+/// A comparison of outcomes, which asks for one search after another.
+pub struct Comparison<'d> {
+    program: &'d Program,
+    programs: &'d Programs,
+    /// The search for all models of outputs and choices.
+    listing: Task<'d>,
+    awaited: Awaited<'d>,
+    /// The result so far.
+    known: Evidence,
+}
+
+/// The result that a comparison is waiting for.
+enum Awaited<'d> {
+    /// The search on tables compares the outcomes itself, which does not need all of them to be real.
+    Verdict,
+    Models,
+    ModelsWithoutFaults,
+    /// A run with a contested fact. The task is for a run without it.
+    FirstRun(LocatedFact, Box<Task<'d>>),
+    SecondRun(LocatedFact, Schedule),
+}
+
+/// A contested fact, and the endings of a run with it and of one without it, each with the faults that it may have.
+type Wanted = (LocatedFact, [(FaultLimits, Ending); 2]);
+
+impl<'d> Comparison<'d> {
+    /// Turns a task into the first one of a comparison, if its program needs one.
+    pub fn start(task: &mut Task<'d>, programs: &'d Programs) -> Option<Self> {
+        let program = task.program;
+        if program.choices.is_empty() && !program.compares_inputs() || task.is_about_safety() {
+            return None;
         }
-        earlier.searches = known.figures.searches;
+        task.program = programs.alloc(compared(program));
+        task.simplifications.push(NAME);
+        let max_models = task.options.max_models.max(MAX_MODELS);
+        let listing = Task { options: Options { max_models, detail: Detail::Models, ..task.options }, ..task.clone() };
+        // An outcome with faults can be excused only by a real one without.
+        let awaited = if program.faults.allow_any() && !program.choices.is_empty() {
+            task.options = listing.options;
+            Awaited::Models
+        } else {
+            task.choices = Some(&program.choices);
+            Awaited::Verdict
+        };
+        Some(Comparison { program, programs, listing, awaited, known: Evidence::default() })
     }
-    let max_models = solver.options.max_models.max(MAX_MODELS);
-    let options = Options { max_models, detail: Detail::Models, ..solver.options };
-    let solver = &mut Solver { options, ..solver.reborrow() };
-    let mut known = solver.solve(&searched);
-    known.figures.add(&earlier);
-    if matches!(known.cut, Some(StopReason::Dismissed | StopReason::RuntimeError { .. })) {
-        return Some(known.without_outcome());
+
+    /// Takes the result of the latest task. Returns the next task, or the evidence about the program.
+    pub fn add(&mut self, found: Evidence, is_dismissed: bool) -> ControlFlow<Evidence, Task<'d>> {
+        match std::mem::replace(&mut self.awaited, Awaited::Models) {
+            Awaited::Verdict if found.bound() == Some(Bound::Copies) && !is_dismissed => {
+                self.known.figures.searches = found.figures.searches;
+                return Continue(self.listing.clone());
+            }
+            Awaited::Verdict => self.known = found,
+            Awaited::Models => return self.add_models(found, is_dismissed),
+            _ if is_dismissed => {
+                self.known = std::mem::take(&mut self.known).without_outcome();
+                self.leave_open(Some(StopReason::Dismissed));
+            }
+            Awaited::ModelsWithoutFaults => return self.compare(has_all_models(&found).map(|()| endings(&found))),
+            Awaited::FirstRun(fact, next) => match found.run {
+                Some(holds) => {
+                    self.awaited = Awaited::SecondRun(fact, holds);
+                    return Continue(*next);
+                }
+                None => self.leave_open(found.cut),
+            },
+            Awaited::SecondRun(fact, holds) => match found.run {
+                Some(lacks) => self.known.outcome = Status::Fails(Divergence { fact, holds, lacks }),
+                None => self.leave_open(found.cut),
+            },
+        }
+        Break(self.finish())
     }
-    let searched = Program { properties: Vec::new(), ..searched };
-    let calm = Program { faults: FaultLimits::default(), ..searched.clone() };
-    let faultless = if program.faults.allow_any() {
-        let without = solver.solve(&calm);
-        has_all_models(&without).map(|()| endings(&without))
-    } else {
-        Ok(Endings::new())
-    };
-    let (contested, outcome) = judge(program, [&searched, &calm], &known, &faultless, solver);
-    known.outcome = outcome.unwrap_or_else(|cut| {
-        known.cut = StopReason::worse(known.cut.take(), cut);
-        Status::Open
-    });
-    let mut others = std::mem::replace(&mut known.contested, contested);
-    others.retain(|fact| known.contested.binary_search(fact).is_err());
-    // Only a comparison of all runs shows that choices and inputs explain the other differences.
-    if known.models_complete && faultless.is_ok() {
-        known.chosen = others;
-    } else {
-        known.undecided.extend(others);
-        known.undecided.sort();
+
+    fn add_models(&mut self, mut found: Evidence, is_dismissed: bool) -> ControlFlow<Evidence, Task<'d>> {
+        found.figures.add(&self.known.figures);
+        if is_dismissed || matches!(found.cut, Some(StopReason::RuntimeError { .. })) {
+            return Break(found.without_outcome());
+        }
+        self.known = found;
+        if !self.program.faults.allow_any() {
+            return self.compare(Ok(Endings::new()));
+        }
+        self.awaited = Awaited::ModelsWithoutFaults;
+        Continue(self.task(FaultLimits::default(), None))
     }
-    retain_outputs(program, &mut known);
-    Some(known)
+
+    /// Returns a search without properties, for all models or for a run with exactly this ending.
+    fn task(&self, faults: FaultLimits, ending: Option<Ending>) -> Task<'d> {
+        let program = self.programs.alloc(Program { properties: Vec::new(), faults, ..self.listing.program.clone() });
+        Task { program, goals: None, wanted: ending.map(|ending| (ending, true)), ..self.listing.clone() }
+    }
+
+    /// Compares the known models. If faults are allowed, `faultless` has the endings without them, or why some may be missing.
+    fn compare(&mut self, faultless: Result<Endings, Option<StopReason>>) -> ControlFlow<Evidence, Task<'d>> {
+        let known = &mut self.known;
+        let (contested, wanted) = contested(self.program, endings(known), faultless.as_ref().ok());
+        let mut others = std::mem::replace(&mut known.contested, contested);
+        others.retain(|fact| known.contested.binary_search(fact).is_err());
+        // Only a comparison of all runs shows that choices and inputs explain the other differences.
+        let has_all = faultless.and(has_all_models(known));
+        if has_all.is_ok() {
+            known.chosen = others;
+        } else {
+            known.undecided.extend(others);
+            known.undecided.sort();
+        }
+        match (wanted, has_all) {
+            (Some((fact, runs)), _) => {
+                let [holds, lacks] = runs.map(|(faults, ending)| self.task(faults, Some(ending)));
+                self.awaited = Awaited::FirstRun(fact, Box::new(lacks));
+                return Continue(holds);
+            }
+            (None, Ok(())) => known.outcome = Status::EXPLORED,
+            (None, Err(cut)) => self.leave_open(cut),
+        }
+        Break(self.finish())
+    }
+
+    fn leave_open(&mut self, cut: Option<StopReason>) {
+        self.known.outcome = Status::Open;
+        self.known.cut = StopReason::worse(self.known.cut.take(), cut);
+    }
+
+    fn finish(&mut self) -> Evidence {
+        let mut known = std::mem::take(&mut self.known);
+        for facts in known.certain.iter_mut().chain([&mut known.undecided]) {
+            facts.retain(|fact| self.program.outputs.contains(&fact.fact.relation));
+        }
+        known
+    }
 }
 
-/// Lets the search on tables compare the outcomes, which does not need all of them to be real. An outcome with faults can be excused
-/// only by a real one without, so with both faults and choices this returns `None`.
-fn compare_on_tables(program: &Program, searched: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
-    if program.faults.allow_any() && !program.choices.is_empty() {
-        return None;
-    }
-    fair::search(&Target::new(searched), Some(&program.choices), solver)
-}
-
-fn retain_outputs(program: &Program, known: &mut Knowledge) {
-    for facts in known.certain.iter_mut().chain([&mut known.undecided]) {
-        facts.retain(|fact| program.outputs.contains(&fact.fact.relation));
-    }
-}
-
-/// The status of the outcome, or why it is open.
-type Judged = Result<Status<Divergence>, Option<StopReason>>;
-
-/// Returns the contested facts and the status of the outcome. `known` has the models of `searched`. If faults are allowed,
-/// `faultless` has the endings of `calm`, which is the same program without them, or why some may be missing.
-fn judge(
+/// Returns the contested facts among some endings, and which runs would show one. `faultless` has the endings without faults if all
+/// of them are known, and is empty if no faults are allowed.
+fn contested(
     program: &Program,
-    [searched, calm]: [&Program; 2],
-    known: &Knowledge,
-    faultless: &Result<Endings, Option<StopReason>>,
-    solver: &mut Solver<'_>,
-) -> (Vec<LocatedFact>, Judged) {
-    let mut groups = endings(known);
+    mut groups: Endings,
+    faultless: Option<&Endings>,
+) -> (Vec<LocatedFact>, Option<Wanted>) {
     if program.faults.allow_any() && program.compares_inputs() {
-        match faultless {
-            Ok(without) => groups.retain(|inputs, _| without.contains_key(inputs)),
-            Err(cut) => return (Vec::new(), Err(cut.clone())),
-        }
+        groups.retain(|inputs, _| faultless.is_some_and(|without| without.contains_key(inputs)));
     }
-    let uncrashed = Program { faults: FaultLimits { crashes: 0, ..searched.faults.clone() }, ..searched.clone() };
-    let (mut contested, mut runs) = (BTreeSet::new(), None::<(LocatedFact, _)>);
+    let uncrashed = |ending: &Ending| (FaultLimits { crashes: 0, ..program.faults.clone() }, ending.clone());
+    let mut contested = BTreeSet::new();
+    let mut wanted: Option<Wanted> = None;
     for group in groups.values() {
         let running = || group.iter().filter(|ending| ending.crashed.is_empty());
         let (facts, pair) = differences(program, running().map(|ending| &ending.model));
         contested.extend(facts);
-        let ending = |model: &Model| running().find(|ending| ending.model == *model).map(|ending| (&uncrashed, ending));
-        runs = runs.or(pair.and_then(|(fact, holds, lacks)| Some((fact, [ending(holds)?, ending(lacks)?]))));
+        let ending = |model: &Model| running().find(|ending| ending.model == *model).map(uncrashed);
+        wanted =
+            wanted.or_else(|| pair.and_then(|(fact, holds, lacks)| Some((fact, [ending(holds)?, ending(lacks)?]))));
     }
     for ending in groups.values().flatten() {
-        let others = faultless.as_ref().ok().and_then(|without| without.get(&ending.inputs));
+        let others = faultless.and_then(|without| without.get(&ending.inputs));
         let Some((facts, nearest)) = others.and_then(|others| nearest(program, ending, others)) else { continue };
-        if let Some(fact) = facts.first().filter(|_| runs.is_none()) {
-            let mut pair = [(searched, ending), (calm, nearest)];
+        if let Some(fact) = facts.first().filter(|_| wanted.is_none()) {
+            let mut pair = [(program.faults.clone(), ending.clone()), (FaultLimits::default(), nearest.clone())];
             if nearest.model.contains(fact) {
                 pair.reverse();
             }
-            runs = Some((fact.clone(), pair));
+            wanted = Some((fact.clone(), pair));
         }
         contested.extend(facts);
     }
-    let outcome = match (runs, faultless) {
-        (Some((fact, runs)), _) => divergence(fact, runs, solver),
-        (None, Err(cut)) => Err(cut.clone()),
-        (None, Ok(_)) => has_all_models(known).map(|()| Status::EXPLORED),
-    };
-    (contested.into_iter().collect(), outcome)
+    (contested.into_iter().collect(), wanted)
 }
 
 /// The endings of runs, by their inputs. Each list is sorted.
 type Endings = BTreeMap<Vec<LocatedFact>, Vec<Ending>>;
 
-fn endings(known: &Knowledge) -> Endings {
+fn endings(known: &Evidence) -> Endings {
     let plain = |model: &Model| Ending { crashed: BTreeSet::new(), inputs: Vec::new(), model: model.clone() };
     let plain = known.models.iter().filter(|_| known.endings.is_empty()).map(plain);
     let mut groups = Endings::new();
@@ -190,7 +249,7 @@ fn endings(known: &Knowledge) -> Endings {
 }
 
 /// Returns why some models may be missing. Without a cut, this is because message counts were approximated.
-fn has_all_models(known: &Knowledge) -> Result<(), Option<StopReason>> {
+fn has_all_models(known: &Evidence) -> Result<(), Option<StopReason>> {
     let too_many = || known.undecided.is_empty().then_some(StopReason::Bound(Bound::Models));
     if known.models_complete { Ok(()) } else { Err(known.cut.clone().or_else(too_many)) }
 }
@@ -212,10 +271,4 @@ fn nearest<'e>(program: &Program, ending: &Ending, others: &'e [Ending]) -> Opti
     let choices =
         |facts: &[LocatedFact]| facts.iter().filter(|one| program.choices.contains(&one.fact.relation)).count();
     others.iter().map(|other| (differing(other), other)).min_by_key(|(facts, _)| (choices(facts), facts.len()))
-}
-
-/// Finds two runs, each of a program, with a given ending.
-fn divergence(fact: LocatedFact, runs: [(&Program, &Ending); 2], solver: &mut Solver<'_>) -> Judged {
-    let [holds, lacks] = runs.map(|(program, ending)| run_ending_with(program, &ending.model, Some(ending), solver));
-    Ok(Status::Fails(Divergence { fact, holds: holds?, lacks: lacks? }))
 }

@@ -4,15 +4,12 @@
 //! each lost message stay in flight, and let each crashed node wait after its last step. This is a run without these
 //! faults, all nodes have taken the same steps, and so the last step violates the property too. All results carry over.
 
-use super::{Simplification, Solver};
-use crate::knowledge::Knowledge;
 use dedalus::program::{FaultLimits, Feature, Program};
 
-/// The simplification.
-pub const SIMPLIFICATION: Simplification = Simplification { name: "needed faults", supports, solve };
+pub(crate) const NAME: &str = "needed faults";
 
 /// Returns whether the argument above covers programs with a feature.
-fn supports(feature: Feature) -> bool {
+pub(super) fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
         Serial | Omissions | Crashes | Restarts | Duplications => true,
@@ -28,9 +25,9 @@ fn supports(feature: Feature) -> bool {
     }
 }
 
-fn solve(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
-    (program.faults.omissions + program.faults.crashes > 0).then(|| {
-        let faults = FaultLimits { omissions: 0, crashes: 0, ..program.faults.clone() };
-        solver.solve(&Program { faults, ..program.clone() })
-    })
+/// Returns the program without omissions and crashes, if it has some and they make no difference.
+pub fn without_needless_faults(program: &Program) -> Option<Program> {
+    let faults = FaultLimits { omissions: 0, crashes: 0, ..program.faults.clone() };
+    let has_needless = program.faults.omissions + program.faults.crashes > 0 && program.is_within(supports);
+    has_needless.then(|| Program { faults, ..program.clone() })
 }

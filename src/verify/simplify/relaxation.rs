@@ -15,23 +15,12 @@
 //! the other messages.
 
 use super::relevant::needed_for;
-use super::{OF_RUNS, Simplification, Solver};
-use crate::attempts::{Attempt, Pace, with_attempts};
-use crate::instance::figures::SearchStatistics;
-use crate::knowledge::{Knowledge, Status, StopReason};
 use dedalus::program::{Delivery, Feature, Order, Program, Rule, RuleKind};
 use engine::fair::monotonicity::treatments;
 use engine::reduce::Reductions;
-use semantics::budget::Bound;
-
-/// The simplification.
-pub const SIMPLIFICATION: Simplification = Simplification { name: "relaxation", supports, solve };
-
-/// Many programs need their restrictions, and a transition with a batch costs more than others. So the share is small.
-const PACE: Pace = Pace { first: 1 << 14, growth: 4, allowance: |work| work / 2 };
 
 /// Returns whether the argument above covers programs with a feature.
-fn supports(feature: Feature) -> bool {
+pub(super) fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
         Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => true,
@@ -49,7 +38,7 @@ fn supports(feature: Feature) -> bool {
 }
 
 /// Returns the program without the order of its channels, and without `drift`.
-pub(super) fn unordered(program: &Program) -> Program {
+pub fn unordered(program: &Program) -> Program {
     let delivery = Delivery { serial: program.delivery.serial.clone(), ..Delivery::default() };
     Program { order: Order::Any, delivery, ..program.clone() }
 }
@@ -63,7 +52,10 @@ fn pruned(program: &Program) -> Option<Program> {
 }
 
 /// Returns the programs to attempt: with fewer and fewer restrictions, and then with all restrictions but fewer rules.
-fn relaxed(program: &Program) -> Vec<Program> {
+pub fn relaxed(program: &Program) -> Vec<Program> {
+    if !program.is_within(supports) {
+        return Vec::new();
+    }
     let pruned = pruned(program);
     let part = pruned.as_ref().unwrap_or(program);
     let unordered = (part.has(Feature::Fifo) && part.has(Feature::Serial)).then(|| unordered(part));
@@ -71,48 +63,15 @@ fn relaxed(program: &Program) -> Vec<Program> {
     [unordered, unrestricted, pruned].into_iter().flatten().collect()
 }
 
-/// Searches with the restrictions, and makes attempts without them.
-fn solve(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
-    let reductions = solver.options.reductions;
+/// Returns those relaxed programs that are worth attempting beside a search for fair runs.
+pub fn promising(program: &Program, reductions: Reductions) -> Vec<Program> {
     let is_about_fair_runs = program.has(Feature::Outcome) || program.has(Feature::Finally);
     if !is_about_fair_runs || reductions == Reductions::NONE {
-        return None;
+        return Vec::new();
     }
     let mut relaxed = relaxed(program);
     // Giving up `serial` adds batches and revives dead messages, which only early facts can make up for.
     let has_early = |other: &Program| treatments(other, reductions, false).iter().any(|one| one.is_early);
     relaxed.retain(|other| other.has(Feature::Serial) == program.has(Feature::Serial) || has_early(other));
-    if relaxed.is_empty() {
-        return None;
-    }
-    Some(solve_beside(program, &relaxed, solver))
-}
-
-fn solve_beside(program: &Program, relaxed: &[Program], solver: &mut Solver<'_>) -> Knowledge {
-    let Some((first, others)) = relaxed.split_first() else {
-        return solver.solve(program);
-    };
-    let attempt = |solver: &mut Solver<'_>| {
-        let found = solver.solve(first);
-        let has_models = found.models_complete || !solver.options.every_model();
-        if found.outcome.holds() && has_models && found.properties.iter().all(Status::holds) {
-            return Attempt::Answers(Box::new(found));
-        }
-        let is_refuted = found.has_violation() || !found.contested.is_empty();
-        let is_cut = matches!(found.cut, Some(StopReason::Dismissed | StopReason::Bound(Bound::Transitions)));
-        if is_cut && !is_refuted { Attempt::Unfinished } else { Attempt::Useless }
-    };
-    with_attempts(solver, PACE, attempt, |solver| solve_beside(program, others, solver))
-}
-
-/// Returns what holds with fewer restrictions or rules, if there are any to leave out. No counterexample carries over.
-pub(crate) fn solve_afterwards(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
-    let next = relaxed(program).into_iter().next().filter(|_| program.is_within(supports))?;
-    let mut found = Solver { simplifications: OF_RUNS, ..solver.reborrow() }.solve(&next);
-    found.properties.iter_mut().filter(|status| status.fails()).for_each(|status| *status = Status::Open);
-    if found.outcome.holds() && !matches!(found.cut, Some(StopReason::RuntimeError { .. })) {
-        return Some(found);
-    }
-    let figures = SearchStatistics { searches: found.figures.searches, ..SearchStatistics::default() };
-    Some(Knowledge { figures, ..Knowledge::open(program) })
+    relaxed
 }

@@ -14,16 +14,13 @@
 //!
 //! Rules that can fail remain, because a program with an error has no answer.
 
-use super::{Simplification, Solver};
-use crate::knowledge::Knowledge;
 use analysis::faultless::is_faultless;
 use dedalus::program::{Feature, Program, RelationId, Rule};
 
-/// The simplification.
-pub const SIMPLIFICATION: Simplification = Simplification { name: "relevant rules", supports, solve };
+pub(crate) const NAME: &str = "relevant rules";
 
 /// Returns whether the argument above covers programs with a feature.
-fn supports(feature: Feature) -> bool {
+pub(super) fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
         Serial | Drift | Omissions | Crashes | Restarts | Duplications => true,
@@ -35,10 +32,6 @@ fn supports(feature: Feature) -> bool {
         // History rules are observer rules, and the `delete` rules of a timer remain with it.
         Timers | Timely | Inputs | Must | History | SeenCrashes | Reachable => true,
     }
-}
-
-fn solve(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
-    Some(solver.solve(&relevant(program)?))
 }
 
 /// Returns the part of `program` on which its `never` properties depend. Returns `None` if it has no such property, or

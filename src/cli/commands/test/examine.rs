@@ -304,7 +304,7 @@ impl<'b> Checked<'b> {
     fn count(&mut self) -> Option<SearchStatistics> {
         if self.counted.is_none() {
             let search = instance::Options { reductions: Reductions::NONE, ..self.plan.search };
-            let plan = Plan { methods: &[], until: Until::AllContested, search, ..self.plan };
+            let plan = Plan { until: Until::AllContested, search, ..self.plan.searches_only() };
             self.counted = self.ask(None, plan).ok().map(|(answer, _)| answer.known.figures);
         }
         self.counted

@@ -1,10 +1,8 @@
 //! Evaluates a finished search: which facts are certain or contested, which properties hold, and which runs show it.
 
-use crate::instance::Options;
-use crate::instance::figures::SearchStatistics;
-use crate::instance::target::Target;
-use crate::knowledge::{Divergence, Ending, Knowledge, Model, Status, StopReason};
-use crate::methods::LARGE;
+use crate::knowledge::{Divergence, Ending, Evidence, Model, Status, StopReason};
+use crate::statistics::SearchStatistics;
+use crate::task::{LARGE, Task};
 use bitvec::vec::BitVec;
 use dedalus::program::{LocatedFact, NodeId, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
@@ -19,13 +17,11 @@ use search::ultimate::timely::waiting_loops;
 use search::ultimate::{Analysis, Models, analyse, common, keeping, with_model};
 use semantics::budget::{Bound, Budget};
 use semantics::violation::failing_step;
-use std::collections::BTreeSet;
 
 /// A finished search, and what is needed to evaluate it.
 pub(super) struct Judge<'p> {
-    pub target: &'p Target<'p>,
+    pub task: &'p Task<'p>,
     pub budget: &'p Budget,
-    pub options: Options,
     pub system: Asynchronous<'p>,
     pub found: Exploration,
     pub figures: SearchStatistics,
@@ -33,14 +29,14 @@ pub(super) struct Judge<'p> {
 
 impl Judge<'_> {
     /// Returns what the search has found.
-    pub fn knowledge(&mut self) -> Knowledge {
+    pub fn evidence(&mut self) -> Evidence {
         let cut = self.cut();
-        let mut known = Knowledge { cut, figures: self.figures, ..Knowledge::open(self.target.program) };
+        let mut known = Evidence { cut, figures: self.figures, ..Evidence::open(self.task.program) };
         let (exact, complete) = (self.exact_part(), known.cut.is_none());
         known.properties = self.nevers(exact.as_ref(), complete);
         known.variety = (known.is_too_large() && !known.has_violation()).then(|| self.variety());
         // The fair parts of a large graph take time, and a violation must not wait for them. If a search with properties is
-        // dismissed before its end without one, a method has decided a goal.
+        // dismissed before its end without one, another job has decided a goal.
         let is_overtaken =
             known.cut == Some(StopReason::Dismissed) && !known.properties.is_empty() && self.figures.frontier > 0;
         let is_urgent =
@@ -58,20 +54,20 @@ impl Judge<'_> {
                         StopReason::RuntimeError { error, schedule: Schedule::default() }
                     }
                 };
-                return Knowledge { cut: known.cut.take().or(Some(cut)), ..known };
+                return Evidence { cut: known.cut.take().or(Some(cut)), ..known };
             }
         };
-        if self.target.program.is_timely() && over.is_some() && under.components == 0 {
+        if self.task.program.is_timely() && over.is_some() && under.components == 0 {
             known.busy = self.system.pumped_relations();
         }
         let whole = over.as_ref().unwrap_or(&under);
         known.figures.components = whole.components;
         self.eventual(&mut known.properties, exact.as_ref(), [&under, whole], known.cut.is_none());
         self.add_outcomes(&mut known, &under, over.as_ref());
-        if let Some(model) = self.target.wants_run {
-            known.run = self.run_of(&under, exact.as_ref(), model).ok().flatten();
+        if let Some(wanted) = &self.task.wanted {
+            known.run = self.run_of(&under, exact.as_ref(), wanted).ok().flatten();
         }
-        let wanted = self.target.wants_run.is_none();
+        let wanted = self.task.wanted.is_none();
         known.with_divergence(if wanted { self.divergence(&under, exact.as_ref()).ok().flatten() } else { None })
     }
 
@@ -83,7 +79,7 @@ impl Judge<'_> {
 
     /// Adds the certain and contested facts and the models. `under` describes runs with exact counts, and `over` all runs
     /// and perhaps others.
-    fn add_outcomes(&mut self, known: &mut Knowledge, under: &Analysis, over: Option<&Analysis>) {
+    fn add_outcomes(&mut self, known: &mut Evidence, under: &Analysis, over: Option<&Analysis>) {
         let (complete, (certain, contested)) = (known.cut.is_none(), self.certain_and_contested(under));
         let (certain, mut undecided) = over.map_or((certain, Vec::new()), |over| self.certain_and_contested(over));
         undecided.retain(|fact| contested.binary_search(fact).is_err());
@@ -96,11 +92,11 @@ impl Judge<'_> {
         known.models_complete = complete
             && is_decided
             && listed.complete
-            && listed.len() <= self.options.max_models
+            && listed.len() <= self.task.options.max_models
             && over.is_none_or(|over| over.models.complete && over.models.len() == listed.len());
-        let has_endings = self.target.program.faults.crashes > 0 || self.target.program.compares_inputs();
+        let has_endings = self.task.program.faults.crashes > 0 || self.task.program.compares_inputs();
         let mut models: Vec<Model> = Vec::new();
-        for model in 0..listed.len().min(self.options.max_models) {
+        for model in 0..listed.len().min(self.task.options.max_models) {
             let facts = listed.facts(&mut self.system, model);
             models.push(facts.into_iter().map(|output| self.system.output(output)).collect());
             if has_endings {
@@ -122,7 +118,7 @@ impl Judge<'_> {
     /// Returns how the runs with a model end.
     fn ending(&mut self, models: &Models, model: usize) -> Ending {
         Ending {
-            crashed: self.target.program.node_ids().filter(|node| models.has_stopped(model, node.0)).collect(),
+            crashed: self.task.program.node_ids().filter(|node| models.has_stopped(model, node.0)).collect(),
             inputs: models.inputs(model).map(|number| self.system.inputs_of(number)).unwrap_or_default(),
             model: models.facts(&mut self.system, model).into_iter().map(|output| self.system.output(output)).collect(),
         }
@@ -164,7 +160,7 @@ impl Judge<'_> {
                 path.extend(choices.into_iter().find(fails).map(|choice| (state, choice)));
                 let schedule = self.schedule(&path, &[]).unwrap_or_default();
                 // If the path has approximated message counts, the error may not occur in any real run.
-                let real = failing_step(self.target.program, &schedule).is_some();
+                let real = failing_step(self.task.program, &schedule).is_some();
                 Some(if real {
                     StopReason::RuntimeError { error: stop, schedule }
                 } else {
@@ -192,7 +188,7 @@ impl Judge<'_> {
     /// Finds the ultimate models of the part with exact message counts. If there are other states and the search is
     /// complete, also finds the ultimate models of the whole graph.
     fn readings(&mut self, exact: Option<&BitVec>, complete: bool) -> Result<(Analysis, Option<Analysis>), Stop> {
-        let most = self.options.max_models;
+        let most = self.task.options.max_models;
         let graph = &self.found.graph;
         let under = analyse(&mut Region::new(graph, &mut self.system, exact, self.budget), most)?;
         let over = match exact {
@@ -204,7 +200,7 @@ impl Judge<'_> {
 
     /// Decides the `never` properties. The others stay open.
     pub fn nevers(&mut self, exact: Option<&BitVec>, complete: bool) -> Vec<Status<Schedule>> {
-        let properties = self.target.program.properties.clone();
+        let properties = self.task.program.properties.clone();
         let is_decided = |property: &Property| complete && property.kind == PropertyKind::Never;
         if !self.found.statistics.violates_invariant {
             let kept = |property| if is_decided(property) { Status::EXPLORED } else { Status::Open };
@@ -238,7 +234,7 @@ impl Judge<'_> {
         complete: bool,
     ) {
         for (index, invariant) in (0u32..).zip(invariants) {
-            if !self.target.program.properties[index as usize].kind.is_eventual() {
+            if !self.task.program.properties[index as usize].kind.is_eventual() {
                 continue;
             }
             let found = under.contradicted.get(&index);
@@ -268,8 +264,8 @@ impl Judge<'_> {
     /// Returns a shortest path to a violation for each `never` property, if one is found. Also returns whether the
     /// search for violations was complete.
     fn violations(&mut self, exact: Option<&BitVec>) -> (Vec<Option<Path>>, bool) {
-        let mut found: Vec<Option<Path>> = vec![None; self.target.program.properties.len()];
-        let nevers = self.target.program.nevers().count();
+        let mut found: Vec<Option<Path>> = vec![None; self.task.program.properties.len()];
+        let nevers = self.task.program.nevers().count();
         let graph = &self.found.graph;
         // Without `exact`, the search has already found the shortest paths, and numbered the states in this order.
         let reached = exact.map(|exact| lasso::reach(graph, |state| exact[state as usize]));
@@ -323,7 +319,7 @@ impl Judge<'_> {
         };
         // If a column merges, the loop of a lasso may have a greater value for a cell than either model. So these runs
         // must have exactly the two models.
-        let merges = self.target.program.relation(fact.fact.relation).lattice.is_some();
+        let merges = self.task.program.relation(fact.fact.relation).lattice.is_some();
         let (holds, lacks) = if merges {
             (self.run_to(under, exact, holds)?, self.run_to(under, exact, lacks)?)
         } else {
@@ -359,11 +355,11 @@ impl Judge<'_> {
         &mut self,
         under: &Analysis,
         exact: Option<&BitVec>,
-        model: &BTreeSet<LocatedFact>,
+        (wanted, is_exact): &(Ending, bool),
     ) -> Result<Option<Schedule>, Stop> {
         for found in 0..under.models.len() {
             let ending = self.ending(&under.models, found);
-            if ending.model == *model && self.target.wants_ending.is_none_or(|wanted| *wanted == ending) {
+            if ending.model == wanted.model && (!is_exact || ending == *wanted) {
                 return self.run_to(under, exact, found);
             }
         }

@@ -1,8 +1,8 @@
 //! Decides the outcome by a theorem about the form of the rules ([`analysis::theorem`]).
 
-use super::{Method, Request, Technique, Turn};
 use crate::datalog_model;
-use crate::knowledge::{Knowledge, Reason, Status};
+use crate::knowledge::{Evidence, Reason, Status};
+use crate::plan::{Clock, Job, Kind, Method, Report, Request, Resources};
 use crate::problem::Inputs;
 use analysis::Theorem;
 use analysis::faultless::is_faultless;
@@ -11,11 +11,10 @@ use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use witness::run::{End, Policy, run};
 
-/// The method.
-pub const METHOD: Technique = Technique {
+pub const THEOREM: Kind = Kind {
     name: "theorem",
+    method: Method::Theorem,
     supports: analysis::theorem::supports,
-    covers_all_instances: true,
     create: |_| Box::new(ByForm { is_tried: false }),
 };
 
@@ -23,26 +22,27 @@ struct ByForm {
     is_tried: bool,
 }
 
-impl Method for ByForm {
-    fn is_due(&self, request: &Request<'_>) -> bool {
+impl Job<'_> for ByForm {
+    fn is_ready(&mut self, request: &Request<'_, '_>) -> bool {
         let (problem, open) = (request.problem, request.open_goals());
         // Properties need a search anyway. A small one also finds the outcome, so the theorem waits until it is needed.
-        let waits = request.turn == Turn::First && !open.properties.is_empty() && problem.inputs == Inputs::Given;
+        let waits = request.clock == Clock::default() && !open.properties.is_empty() && problem.inputs == Inputs::Given;
         // If a rule may fail, the theorem applies only after a search has shown that none does.
         problem.analysis.theorem.is_some() && (open.outcome && !waits && !self.is_tried || request.generalizes())
     }
 
-    fn advance(&mut self, request: &Request<'_>) -> Knowledge {
+    fn advance(&mut self, request: &Request<'_, '_>, _: &mut Resources<'_>) -> Report {
         self.is_tried = true;
-        request.problem.analysis.theorem.and_then(|theorem| consequences(theorem, request)).unwrap_or_default()
+        let found = request.problem.analysis.theorem.and_then(|theorem| consequences(theorem, request));
+        Report::new(found.unwrap_or_default(), 0)
     }
 }
 
 /// Returns what follows from a theorem that makes all instances confluent. Returns `None` if a rule may fail. Then a
 /// search finds the run in which it does.
-pub(super) fn consequences(theorem: Theorem, request: &Request<'_>) -> Option<Knowledge> {
+pub(super) fn consequences(theorem: Theorem, request: &Request<'_, '_>) -> Option<Evidence> {
     let (program, budget) = (&*request.problem.program, request.budget);
-    let holds = Knowledge { outcome: Status::Holds(Reason::Theorem(theorem)), ..Knowledge::default() };
+    let holds = Evidence { outcome: Status::Holds(Reason::Theorem(theorem)), ..Evidence::default() };
     match request.problem.inputs {
         Inputs::Any => return Some(holds),
         Inputs::Unknown => return is_faultless(program).then_some(holds),
@@ -66,7 +66,7 @@ pub(super) fn consequences(theorem: Theorem, request: &Request<'_>) -> Option<Kn
     };
     let Some(model) = model else { return Some(holds) };
     let certain = Some(model.iter().cloned().collect());
-    Some(Knowledge { certain, models: vec![model], models_found: 1, models_complete: true, ..holds })
+    Some(Evidence { certain, models: vec![model], models_found: 1, models_complete: true, ..holds })
 }
 
 /// Simulates one fair run, and returns how it ends. If the program is confluent, all runs have the ultimate model of

@@ -6,79 +6,59 @@
 //! if a limit has cut it. They prove `diffluent` and `violated` like any other runs. If they show nothing, the answer does
 //! not use them.
 
-use super::{LARGE, Method, Request, Technique, Turn};
-use crate::knowledge::{Divergence, Knowledge, Status};
-use crate::plan::Until;
-use crate::problem::Goals;
+use crate::knowledge::{Divergence, Evidence, Status};
+use crate::plan::{Job, Kind, Method, Report, Request, Resources, Until};
+use crate::problem::{Goals, Inputs};
 use crate::simplify::choice::compared;
 use crate::simplify::relevant::relevant;
+use crate::task::{LARGE, Programs};
 use dedalus::program::{LocatedFact, Program, PropertyKind};
 use engine::sample::{Outcome, Sampler, supports};
-use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The method.
-pub const METHOD: Technique = Technique {
-    name: "sampling",
+pub const RANDOM_RUNS: Kind = Kind {
+    name: "random runs",
+    method: Method::Testing,
     supports,
-    covers_all_instances: false,
-    create: |program| Box::new(Sampling { program, sampler: None }),
+    create: |programs| Box::new(RandomRuns { programs, sampler: None, allowance: 0 }),
 };
 
-/// The runs get one unit of work for this much effort of the search. Up to [`LARGE`], they get twice as much, because
-/// most violations that runs find at all are found at once.
-const SHARE: usize = 8;
-
-/// The work after a search that has left goals open, in addition to the share.
-pub const LAST_WORK: usize = 1 << 18;
-
-struct Sampling<'d> {
-    /// The part of the program that the runs take.
-    program: &'d OnceCell<Program>,
-    /// The goals that were open at the first turn, and the runs for them.
+struct RandomRuns<'d> {
+    programs: &'d Programs,
+    /// The goals that were open when the runs began, and the runs for them.
     sampler: Option<(Goals, Sampler<'d>)>,
-}
-
-/// Returns the work that the runs should have done by the end of a turn.
-fn allowance(request: &Request<'_>) -> usize {
-    let share = (request.effort + request.effort.min(LARGE)) / SHARE;
-    match request.turn {
-        Turn::First => 0,
-        // Runs cannot end a search for all models, so they matter only after a limit. A few beside it serve an interrupt.
-        Turn::Beside(transitions) if request.plan.search.every_model() => {
-            usize::from(transitions >= LARGE) * LARGE / 16
-        }
-        Turn::Beside(_) => share,
-        Turn::Last(_) => share + LAST_WORK,
-    }
+    /// All the work that the runs have been given.
+    allowance: usize,
 }
 
 /// Returns the goals that the runs should refute now. A search that is not large lists all contested facts by itself.
-fn wanted(request: &Request<'_>) -> Goals {
-    let is_small = matches!(request.turn, Turn::Beside(transitions) if transitions < LARGE / 4);
+fn wanted(request: &Request<'_, '_>) -> Goals {
+    let Request { problem, clock, .. } = request;
+    let is_small = !clock.has_ended && clock.work < LARGE / 4 && problem.inputs != Inputs::Any;
     let open = request.open_goals();
     Goals { outcome: open.outcome && !is_small, ..open }
 }
 
-impl Method for Sampling<'_> {
-    fn is_due(&self, request: &Request<'_>) -> bool {
-        let done = self.sampler.as_ref().map_or(0, |(_, sampler)| sampler.work());
-        done < allowance(request) && wanted(request).count() > 0
+impl Job<'_> for RandomRuns<'_> {
+    fn is_ready(&mut self, request: &Request<'_, '_>) -> bool {
+        wanted(request).count() > 0 && request.problem.has_instance()
     }
 
-    fn advance(&mut self, request: &Request<'_>) -> Knowledge {
+    fn advance(&mut self, request: &Request<'_, '_>, _: &mut Resources<'_>) -> Report {
         let (program, wanted) = (&*request.problem.program, wanted(request));
         let (goals, sampler) = self.sampler.get_or_insert_with(|| {
             let goals = request.open_goals();
             let narrowed = goals.program(program);
-            let sampled = self.program.get_or_init(|| relevant(&narrowed).unwrap_or_else(|| compared(&narrowed)));
+            let sampled = self.programs.alloc(relevant(&narrowed).unwrap_or_else(|| compared(&narrowed)));
             (goals, Sampler::new(sampled, request.budget))
         });
+        let start = sampler.work();
+        self.allowance += request.work;
         sampler.seeks = goals.properties.iter().map(|index| wanted.properties.contains(index)).collect();
         sampler.compares = wanted.outcome;
         let mut properties = vec![Status::Open; goals.properties.len()];
         while sampler.compares || sampler.seeks.contains(&true) {
-            let found = sampler.sample(allowance(request));
+            let found = sampler.sample(self.allowance);
             let is_violation =
                 |(index, _): &(usize, _)| program.properties[goals.properties[*index]].kind != PropertyKind::Reachable;
             let ends = found.is_empty() || request.plan.until <= Until::Violated && found.iter().any(is_violation);
@@ -87,8 +67,8 @@ impl Method for Sampling<'_> {
                 break;
             }
         }
-        let outcomes = if wanted.outcome { compare(program, sampler) } else { Knowledge::default() };
-        goals.widen(program, Knowledge { properties, ..outcomes })
+        let outcomes = if wanted.outcome { compare(program, sampler) } else { Evidence::default() };
+        Report::new(Evidence { properties, ..outcomes }.widen(goals, program), sampler.work() - start)
     }
 }
 
@@ -97,7 +77,7 @@ impl Method for Sampling<'_> {
 /// Runs are compared if they have the same inputs and choices, and if one of them has no faults. Whatever differs from
 /// that run differs from another run without faults, or is the outcome of none. With `choice`, a run with faults may have
 /// the outcome of any run without, which only a search can rule out. So it is not compared.
-fn compare(program: &Program, sampler: &mut Sampler<'_>) -> Knowledge {
+fn compare(program: &Program, sampler: &mut Sampler<'_>) -> Evidence {
     let outcomes = sampler.outcomes();
     let mut groups: BTreeMap<_, Vec<(usize, &Outcome)>> = BTreeMap::new();
     for (index, outcome) in outcomes.iter().enumerate().filter(|(_, one)| !one.has_faults || program.choices.is_empty())
@@ -125,17 +105,17 @@ fn compare(program: &Program, sampler: &mut Sampler<'_>) -> Knowledge {
         }
     }
     let best = pairs.iter().min_by_key(|(_, [holds, lacks])| holds.1.complexity().max(lacks.1.complexity()));
-    let Some(&(fact, runs)) = best else { return Knowledge::default() };
+    let Some(&(fact, runs)) = best else { return Evidence::default() };
     let contested: BTreeSet<&LocatedFact> = pairs.iter().map(|&(fact, _)| fact).collect();
     let is_listed = |one: &&Outcome| one.crashed.is_empty() && program.choices.is_empty() && !program.compares_inputs();
     let models: BTreeSet<_> = outcomes.iter().filter(is_listed).map(|outcome| outcome.model.clone()).collect();
-    let found = Knowledge {
+    let found = Evidence {
         contested: contested.into_iter().cloned().collect(),
         models_found: models.len(),
         models: models.into_iter().collect(),
-        ..Knowledge::default()
+        ..Evidence::default()
     };
     let (fact, runs) = (fact.clone(), runs.map(|(index, _)| index));
     let [holds, lacks] = runs.map(|index| sampler.short_schedule(index));
-    Knowledge { outcome: Status::Fails(Divergence { fact, holds, lacks }), ..found }
+    Evidence { outcome: Status::Fails(Divergence { fact, holds, lacks }), ..found }
 }

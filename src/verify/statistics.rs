@@ -51,7 +51,7 @@ impl SearchStatistics {
     }
 
     /// Returns the statistics of all searches, of which `found` is the last one. It has this cap.
-    pub(super) fn with_search(self, found: &Exploration, cap: u32) -> SearchStatistics {
+    pub(crate) fn with_search(self, found: &Exploration, cap: u32) -> SearchStatistics {
         let statistics = found.statistics;
         SearchStatistics {
             states: statistics.states,

@@ -3,22 +3,21 @@
 //! The searches test a snapshot after each step, so they need not know about counterexamples without steps. If there is one,
 //! the other goals stay open, and the caller asks again if it still wants them decided.
 
-use super::{Simplification, Solver};
-use crate::knowledge::{Knowledge, Status, StopReason};
-use dedalus::program::{Program, PropertyKind};
+use crate::knowledge::{Evidence, Status, StopReason};
+use crate::task::Task;
+use dedalus::program::PropertyKind;
 use dedalus::schedule::Schedule;
 use semantics::simulate::Simulation;
 use semantics::snapshot::contradicts;
 
-/// The simplification. It asks the reference evaluator, which knows every feature.
-pub const SIMPLIFICATION: Simplification = Simplification { name: "initial state", supports: |_| true, solve };
-
-fn solve(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
+/// Returns the evidence that makes a search of the task unnecessary, if there is any. This asks the reference evaluator.
+pub fn evidence(task: &Task<'_>) -> Option<Evidence> {
+    let program = task.goals.map(|_| task.program)?;
     program.properties.iter().find(|property| program.relation(property.relation).observer)?;
-    let mut known = Knowledge::open(program);
+    let mut known = Evidence::open(program);
     known.figures.states = 1;
     known.figures.searches = 1;
-    let facts = match Simulation::new(program, solver.budget).whole_snapshot(false) {
+    let facts = match Simulation::new(program, &task.budget).whole_snapshot(false) {
         Ok(facts) => facts?,
         Err(error) => {
             let failure = StopReason::RuntimeError { error: error.into(), schedule: Schedule::default() };

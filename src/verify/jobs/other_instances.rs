@@ -1,13 +1,16 @@
-//! Looks for a counterexample among random instances that satisfy the assumptions ([`Generator`]), and shrinks it.
+//! Looks for a counterexample in other instances: in random ones that satisfy the assumptions ([`Generator`]), and in all small ones.
 //!
 //! The instance is read again from its text, and decided like any other. So the generator cannot cause a wrong verdict.
 
-use crate::answer::{Answer, Verdict};
-use crate::decision::decide;
-use crate::family::{Family, Found};
-use crate::plan::Plan;
+use super::run_axioms::provable;
+use crate::answer::Verdict;
+use crate::elsewhere::{Bounds, Counterexample, OtherInstances};
+use crate::family::{Family, OPEN};
+use crate::instances::search_briefly;
+use crate::plan::{Found, Job, Kind, Method, Plan, Report, Request, Resources};
 use crate::problem::{Inputs, Problem};
 use crate::read::bare::Bare;
+use crate::scheduler::decide;
 use analysis::analyse;
 use logic::runs::instances::{Generator, Instance};
 use semantics::assumptions::is_excluded;
@@ -19,24 +22,73 @@ const MAX_TRANSITIONS: usize = 1 << 12;
 
 /// An instance takes about as long as this many transitions, and as `OPEN` more if it needs random runs.
 const SETUP: usize = 1 << 10;
-const OPEN: usize = 1 << 16;
 
 /// The maximum work for shrinking an instance, in transitions.
 const SHRINKING: usize = 1 << 21;
 
-/// An instance that refutes a goal.
-#[derive(Debug)]
-pub struct Counterexample {
-    /// The answer for it.
-    pub answer: Answer,
-    /// The instance.
-    pub found: Found,
-    /// An assumption that excludes it, and that the program's own instance satisfies.
-    pub assumption: Option<String>,
+/// The maximum size of a small instance.
+pub const SMALL: Bounds = Bounds { nodes: 2, values: 2, facts: 3, steps: 1 };
+
+/// The maximum number of states for each small instance.
+const SMALL_STATES: usize = 20_000;
+
+/// Each instance is a problem of its own, so these jobs need no argument about features.
+pub const RANDOM_INSTANCES: Kind = Kind {
+    name: "random instances",
+    method: Method::Testing,
+    supports: |_| true,
+    create: |_| Box::new(RandomInstances(None)),
+};
+
+pub const SMALL_INSTANCES: Kind =
+    Kind { name: "small instances", create: |_| Box::new(SmallInstances), ..RANDOM_INSTANCES };
+
+/// Returns the problem with the goals that another instance could refute, if there are any, and the program without its instance.
+fn unproved<'d>(request: &Request<'_, 'd>) -> Option<(Problem<'d>, &'d Bare)> {
+    let bare = request.problem.bare.filter(|_| request.budget.check().is_ok())?;
+    let goals = provable(request);
+    (goals.count() > 0).then(|| (Problem { goals, ..request.problem.clone() }, bare))
+}
+
+struct RandomInstances<'d>(Option<RandomSearch<'d>>);
+
+impl<'d> Job<'d> for RandomInstances<'d> {
+    fn is_ready(&mut self, request: &Request<'_, 'd>) -> bool {
+        unproved(request).is_some()
+    }
+
+    fn advance(&mut self, request: &Request<'_, 'd>, _: &mut Resources<'_>) -> Report {
+        let Some((problem, bare)) = unproved(request) else { return Report::default() };
+        let search = self.0.get_or_insert_with(|| RandomSearch::new(&problem, bare, request.plan, request.budget));
+        let start = search.work;
+        let counterexample = search.advance(request.work).map(Box::new);
+        let found = OtherInstances { counterexample, random: search.seen.len(), small: None };
+        Report { found: Found::Elsewhere(found), work: search.work - start, ..Report::default() }
+    }
+}
+
+struct SmallInstances;
+
+impl Job<'_> for SmallInstances {
+    fn is_ready(&mut self, request: &Request<'_, '_>) -> bool {
+        // Small instances have only integers and symbols, and no roles.
+        let program = &request.problem.program;
+        unproved(request).is_some() && program.first_compound().is_none() && !Generator::new(program).has_roles()
+    }
+
+    fn advance(&mut self, request: &Request<'_, '_>, resources: &mut Resources<'_>) -> Report {
+        let Some((problem, bare)) = unproved(request) else { return Report::default() };
+        let plan = request.plan.without_theorems();
+        let budget = Budget { max_states: request.budget.max_states.min(SMALL_STATES), ..request.budget.clone() };
+        let small = search_briefly(&problem, bare, (SMALL, request.work), plan, &budget, &mut resources.watch).ok();
+        let work = small.as_ref().map_or(0, |small| small.answer.known.figures.transitions);
+        let found = OtherInstances { small: small.map(Box::new), ..OtherInstances::default() };
+        Report { found: Found::Elsewhere(found), work, ..Report::default() }
+    }
 }
 
 /// A search of random instances that can be continued.
-pub struct RandomSearch<'s> {
+struct RandomSearch<'s> {
     problem: Problem<'s>,
     bare: &'s Bare,
     plan: Plan,
@@ -50,10 +102,10 @@ pub struct RandomSearch<'s> {
 
 impl<'s> RandomSearch<'s> {
     /// Prepares a search for the goals of a problem.
-    pub fn new(problem: &Problem<'s>, bare: &'s Bare, plan: Plan, budget: &Budget) -> Self {
+    fn new(problem: &Problem<'s>, bare: &'s Bare, plan: Plan, budget: &Budget) -> Self {
         let budget = Budget { max_transitions: budget.max_transitions.min(MAX_TRANSITIONS), ..budget.clone() };
         let (generator, problem) =
-            (Generator::new(&problem.program), Problem { inputs: Inputs::Given, ..problem.clone() });
+            (Generator::new(&problem.program), Problem { inputs: Inputs::Given, bare: None, ..problem.clone() });
         RandomSearch {
             problem,
             bare,
@@ -66,18 +118,8 @@ impl<'s> RandomSearch<'s> {
         }
     }
 
-    /// Returns the number of instances that were searched.
-    pub fn count(&self) -> usize {
-        self.seen.len()
-    }
-
-    /// Returns whether all instances keep the roles of the program.
-    pub fn has_roles(&self) -> bool {
-        self.generator.has_roles()
-    }
-
     /// Goes on for about as long as a search with this many transitions.
-    pub fn advance(&mut self, work: usize) -> Option<Counterexample> {
+    fn advance(&mut self, work: usize) -> Option<Counterexample> {
         let end = self.work + work;
         while self.work < end && self.budget.check().is_ok() {
             (self.seed, self.work) = (self.seed + 1, self.work + SETUP);

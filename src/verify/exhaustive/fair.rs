@@ -1,46 +1,40 @@
-//! Runs the search for fair runs ([`engine::fair`]), and turns its findings into knowledge.
+//! Starts the search for fair runs ([`engine::fair`]), and turns its findings into evidence.
 
-use super::figures::SearchStatistics;
-use super::target::Target;
-use crate::knowledge::{Divergence, Ending, Knowledge, Status, StopReason};
-use crate::simplify::Solver;
+use crate::knowledge::{Divergence, Evidence, Status, StopReason};
+use crate::statistics::SearchStatistics;
+use crate::task::Task;
 use analysis::faultless::is_faultless;
 use dedalus::program::{Program, RelationId};
+use engine::driver::{Driver, Storage};
 use engine::fair::{Comparison, FAILURE, FairSearch, Findings, Options};
 use engine::tables::{End, Search as _};
 
-/// Searches the runs of a target. With `choices`, outcomes are compared given these outputs and the inputs. Returns `None` if the
-/// search does not support the program. The limit `copies` means that the reference search has to decide the rest.
-pub(crate) fn search(
-    target: &Target<'_>,
-    choices: Option<&[RelationId]>,
-    solver: &mut Solver<'_>,
-) -> Option<Knowledge> {
-    let program = target.program;
-    let with_model = target.wants_run.map(|model| (Ending { model: model.clone(), ..Ending::default() }, false));
+/// Starts the search for a task, or returns `None` if it is switched off or does not support the program.
+pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Option<Driver<FairSearch<'d>>> {
+    let program = task.program;
     let options = Options {
-        reductions: Some(solver.options.reductions).filter(|reductions| reductions.tables)?,
+        reductions: Some(task.options.reductions).filter(|reductions| reductions.tables)?,
         can_fail: !is_faultless(program),
-        detail: solver.options.detail,
-        max_models: solver.options.max_models,
-        choices: choices.map(<[RelationId]>::to_vec),
-        wanted: target.wants_ending.map(|ending| (ending.clone(), true)).or(with_model),
-        is_large: solver.options.is_large,
+        detail: task.options.detail,
+        max_models: task.options.max_models,
+        choices: task.choices.map(<[RelationId]>::to_vec),
+        wanted: task.wanted.clone(),
+        is_large: task.options.is_large,
     };
-    let mut search = FairSearch::new(program, &solver.budget.search_share(), options.clone())?;
-    let end = solver.searcher.search(&mut search, &(program, options), solver.supervisor);
+    let search = FairSearch::new(program, &task.budget.search_share(), options.clone())?;
+    Some(Driver::new(search, &(program, options), storage))
+}
+
+/// Returns what a search has found. The limit `copies` means that the reference search has to decide the rest.
+pub fn evidence(program: &Program, search: FairSearch<'_>, end: End) -> Evidence {
     let mut figures =
         SearchStatistics::of_tables(search.progress(), search.moves(), search.searches(), search.savings());
     let Findings { violations, proved, comparison, is_final, loop_states, components } = search.findings;
     figures.components = components;
     figures.loop_states = loop_states;
     let mut known =
-        Knowledge { figures, variety: search.variety.map(Box::new), ..outcomes(program, comparison, is_final) };
-    known.cut = match end {
-        End::Complete | End::Failure => None,
-        End::Dismissed => Some(StopReason::Dismissed),
-        End::Bound(bound) => Some(StopReason::Bound(bound)),
-    };
+        Evidence { figures, variety: search.variety.map(Box::new), ..outcomes(program, comparison, is_final) };
+    known.cut = StopReason::of_end(end);
     for goal in proved {
         assert!(!violations.contains_key(&goal), "internal error: a run contradicts a search");
         known.properties[goal as usize] = Status::EXPLORED;
@@ -51,10 +45,10 @@ pub(crate) fn search(
             _ => known.properties[goal as usize] = Status::Fails(run),
         }
     }
-    Some(known)
+    known
 }
 
-fn outcomes(program: &Program, comparison: Comparison, is_final: bool) -> Knowledge {
+fn outcomes(program: &Program, comparison: Comparison, is_final: bool) -> Evidence {
     let Comparison { certain, contested, undecided, chosen, endings, real, has_all, .. } = comparison;
     let outcome = match comparison.divergence {
         Some((fact, [holds, lacks])) => Status::Fails(Divergence { fact, holds, lacks }),
@@ -66,7 +60,7 @@ fn outcomes(program: &Program, comparison: Comparison, is_final: bool) -> Knowle
     models.sort();
     models.dedup();
     let has_endings = program.faults.crashes > 0 || program.compares_inputs();
-    Knowledge {
+    Evidence {
         outcome,
         certain: is_final.then_some(certain),
         contested,
@@ -77,6 +71,6 @@ fn outcomes(program: &Program, comparison: Comparison, is_final: bool) -> Knowle
         models,
         endings: endings.into_iter().filter(|_| has_endings).collect(),
         run: comparison.run,
-        ..Knowledge::open(program)
+        ..Evidence::open(program)
     }
 }

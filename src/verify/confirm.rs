@@ -1,0 +1,70 @@
+//! Checks the evidence of a job before it becomes knowledge: runs are replayed, and proofs are cross-examined.
+
+use crate::answer::{ReplayedViolation, replay_violation};
+use crate::knowledge::{Evidence, Reason, Status};
+use crate::problem::Problem;
+use dedalus::program::{Program, PropertyKind};
+use logic::runs::Task;
+use logic::runs::audit::cross_examine;
+use logic::theory::RUNS;
+use semantics::budget::Budget;
+
+/// The replayed runs for properties.
+#[derive(Debug, Default)]
+pub(crate) struct Replays {
+    pub violations: Vec<ReplayedViolation>,
+    /// The runs that show `reachable` properties.
+    pub examples: Vec<ReplayedViolation>,
+}
+
+impl Replays {
+    /// Replays the new runs of `found`, and takes those out of it that a limit keeps from being replayed. Returns whether a further
+    /// property is violated.
+    pub fn confirm(&mut self, found: &mut Evidence, program: &Program, budget: &Budget) -> bool {
+        let known_violations = self.violations.len();
+        for (index, property) in program.properties.iter().enumerate().take(found.properties.len()) {
+            let is_example = property.kind == PropertyKind::Reachable;
+            let run = if is_example { found.examples.get(&index) } else { found.properties[index].counterexample() };
+            let Some(run) = run else { continue };
+            let replayed = if is_example { &mut self.examples } else { &mut self.violations };
+            let known = replayed.iter().position(|known| known.property == *property);
+            // A random run can show `reachable` first although the search has already passed a shorter one.
+            let is_wanted = known.is_none_or(|at| is_example && run.stem.len() < replayed[at].schedule.stem.len());
+            match is_wanted.then(|| replay_violation(program, index, run, budget)) {
+                Some(Ok(replay)) => {
+                    if !is_example {
+                        found.properties[index] = Status::Fails(replay.schedule.clone());
+                    }
+                    replayed.retain(|known| known.property != *property);
+                    replayed.push(replay);
+                    continue;
+                }
+                Some(Err(bound)) => found.stop_at(bound),
+                None => {}
+            }
+            found.properties[index] = Status::Open;
+            found.examples.remove(&index);
+        }
+        self.violations.len() > known_violations
+    }
+}
+
+/// Returns what a job has found, without its proofs if runs of small instances contradict them, or if there was no time to try.
+pub(crate) fn cross_examined(found: Evidence, problem: &Problem<'_>, budget: &Budget) -> Evidence {
+    let theorem = |status| if let Status::Holds(Reason::Theorem(theorem)) = status { Some(theorem) } else { None };
+    let of_outcome = theorem(found.outcome.summary());
+    let is_proved = |&index: &usize| theorem(found.properties[index].summary()).is_some();
+    let properties: Vec<usize> = (0..found.properties.len()).filter(is_proved).collect();
+    if of_outcome.is_none() && properties.is_empty() {
+        return found;
+    }
+    let Problem { program, analysis, .. } = problem;
+    let task = Task { program, analysis, properties: &properties, outcome: of_outcome.is_some(), theory: RUNS };
+    let polarity = found.attempt.as_ref().map_or(&analysis.polarity, |attempt| &attempt.polarity);
+    let uses_axioms = !properties.is_empty() || of_outcome == Some(logic::runs::THEOREM);
+    let budget = budget.with_grace_period();
+    match (cross_examine(task, polarity, uses_axioms, &budget), budget.check()) {
+        (Ok(_), Ok(())) => found,
+        (examined, _) => Evidence { withdrawn: examined.err(), figures: found.figures, ..Evidence::default() },
+    }
+}

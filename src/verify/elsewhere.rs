@@ -1,0 +1,98 @@
+//! The results for instances other than the program's own.
+
+use crate::answer::Answer;
+use crate::read::Read;
+use semantics::budget::Bound;
+use std::fmt;
+
+/// The case whose runs an answer shows.
+#[derive(Debug)]
+pub struct Found {
+    /// The text of its instance or of its valuation.
+    pub text: String,
+    /// The program of the case.
+    pub read: Read,
+}
+
+/// The maximum size of instances.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Bounds {
+    /// The maximum number of nodes.
+    pub nodes: usize,
+    /// The maximum number of values in a column, in addition to the constants that rules name there.
+    pub values: usize,
+    /// The maximum number of facts of EDB relations, at all nodes together.
+    pub facts: usize,
+    /// The last local step at which facts of event relations are given.
+    pub steps: usize,
+}
+
+impl fmt::Display for Bounds {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Bounds { nodes, values, facts, steps } = self;
+        write!(f, "nodes<={nodes}, values<={values}, facts<={facts}, steps<={steps}")
+    }
+}
+
+/// The instances that were searched.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Searched {
+    /// The bounds on their size.
+    pub bounds: Bounds,
+    /// The number of checked instances. Instances that differ only in names count once.
+    pub instances: usize,
+    /// The number of these instances in which a rule fails with a runtime error before a violation is found. They
+    /// have no verdict.
+    pub erring: usize,
+    /// The number of instances that were not checked, because they break an assumption, or the `key` of an input.
+    pub excluded: usize,
+}
+
+/// The result of a search of small instances.
+#[derive(Debug)]
+pub struct FamilyAnswer {
+    /// The answer for the instance that was found, or for all instances if there is none.
+    pub answer: Answer,
+    /// The instance that is not confluent, if there is one. The answer is about this instance.
+    pub found: Option<Found>,
+    /// The instances that were searched. `None` if a theorem answered for all instances.
+    pub searched: Option<Searched>,
+    /// The first limit that left a goal open in some instance, or that ended the enumeration.
+    pub bound: Option<Bound>,
+}
+
+/// An instance that refutes a goal.
+#[derive(Debug)]
+pub struct Counterexample {
+    /// The answer for it.
+    pub answer: Answer,
+    /// The instance.
+    pub found: Found,
+    /// An assumption that excludes it, and that the program's own instance satisfies.
+    pub assumption: Option<String>,
+}
+
+/// What jobs have found in other instances.
+#[derive(Debug, Default)]
+pub struct OtherInstances {
+    /// The small instances that were searched for a counterexample.
+    pub small: Option<Box<FamilyAnswer>>,
+    /// The number of random instances that were searched.
+    pub random: usize,
+    /// The random instance that refutes a goal.
+    pub counterexample: Option<Box<Counterexample>>,
+}
+
+impl OtherInstances {
+    /// Returns the instance that refutes a goal, with its answer.
+    pub fn refuting(&self) -> Option<(&Found, &Answer)> {
+        let small = self.small.as_ref().and_then(|small| Some((small.found.as_ref()?, &small.answer)));
+        small.or(self.counterexample.as_ref().map(|random| (&random.found, &random.answer)))
+    }
+
+    pub(crate) fn merge(&mut self, later: OtherInstances) {
+        self.small = later.small.or(self.small.take());
+        self.random = later.random.max(self.random);
+        self.counterexample = later.counterexample.or(self.counterexample.take());
+    }
+}

@@ -1,0 +1,87 @@
+//! Proves properties and confluence from axioms about whole runs ([`logic::runs`]).
+//!
+//! A proof covers the instances that satisfy its assumptions. Some of these come from the program's own instance, such as its
+//! roles, so it is always among them. For one instance, there is a single attempt, after a large search has given up.
+
+use super::theorem::consequences;
+use crate::knowledge::{Evidence, Reason, Status};
+use crate::plan::{Job, Kind, Method, Report, Request, Resources};
+use crate::problem::{Goal, Goals, Inputs};
+use crate::statistics::SearchStatistics;
+use crate::task::LARGE;
+use analysis::faultless::is_faultless;
+use dedalus::program::PropertyKind;
+use logic::runs::{self, Limits, THEOREM, Task};
+use semantics::assumptions::is_excluded;
+
+/// A short attempt with the lemmas that the user wrote.
+pub const RUN_AXIOMS: Kind = Kind {
+    name: "run axioms",
+    method: Method::Proof,
+    supports: runs::supports,
+    create: |_| Box::new(Attempt(Limits::FIRST)),
+};
+
+/// A longer attempt that also guesses lemmas.
+pub const GUESSED_LEMMAS: Kind =
+    Kind { name: "guessed lemmas", create: |_| Box::new(Attempt(Limits::LAST)), ..RUN_AXIOMS };
+
+/// An attempt, with its limits if it is for all instances.
+struct Attempt(Limits);
+
+impl Job<'_> for Attempt {
+    fn is_ready(&mut self, request: &Request<'_, '_>) -> bool {
+        let Request { problem, known, budget, .. } = request;
+        if problem.inputs == Inputs::Any {
+            return provable(request).count() > 0 && budget.check().is_ok();
+        }
+        let has_given_up = known.figures.transitions >= LARGE / 4 && known.bound().is_some();
+        // A proof does not cover runs in which a rule fails.
+        let is_covered =
+            || problem.inputs == Inputs::Given && is_faultless(&problem.program) && !is_excluded(&problem.program);
+        has_given_up && provable(request).count() > 0 && is_covered()
+    }
+
+    fn advance(&mut self, request: &Request<'_, '_>, _: &mut Resources<'_>) -> Report {
+        let mut limits = self.0;
+        if request.problem.inputs != Inputs::Any {
+            let work = limits.work.min(request.work as u64);
+            let query = limits.query.min(16 * work);
+            limits = Limits { work, query, guesses: limits.guesses, certifies: false, ..Limits::FIRST };
+        }
+        Report::new(attempt(request, &provable(request), limits), 0)
+    }
+}
+
+/// Returns the goals that need a proof, and can have one. Among all inputs, a search of one instance is not enough.
+pub(super) fn provable(Request { problem, known, .. }: &Request<'_, '_>) -> Goals {
+    let is_wanted =
+        |status: &Status<()>| status.is_open() || problem.inputs == Inputs::Any && *status == Status::EXPLORED;
+    let is_about_all_runs = |index: usize| problem.program.properties[index].kind != PropertyKind::Reachable;
+    let properties = problem.goals.properties.iter().copied().filter(|&index| is_about_all_runs(index));
+    Goals {
+        outcome: problem.goals.outcome && known.contested.is_empty() && is_wanted(&known.status(Goal::Outcome)),
+        properties: properties.filter(|&index| is_wanted(&known.status(Goal::Property(index)))).collect(),
+    }
+}
+
+fn attempt(request: &Request<'_, '_>, goals: &Goals, limits: Limits) -> Evidence {
+    let (program, analysis) = (&*request.problem.program, request.problem.analysis);
+    let task =
+        Task { program, analysis, properties: &goals.properties, outcome: goals.outcome, theory: logic::theory::RUNS };
+    let findings = runs::prove(task, limits, request.budget);
+    let is_proved = |goal| findings.of(goal).is_some_and(|finding| finding.proof().is_some());
+    let status = |index| if is_proved(Some(index)) { Status::Holds(Reason::Theorem(THEOREM)) } else { Status::Open };
+    // With `choice` or inputs, there is no single ultimate model to compute.
+    let outcome = match is_proved(None) {
+        true if program.choices.is_empty() && program.environment.words.is_empty() => consequences(THEOREM, request),
+        true => Some(Evidence { outcome: Status::Holds(Reason::Theorem(THEOREM)), ..Evidence::default() }),
+        false => None,
+    };
+    Evidence {
+        properties: (0..program.properties.len()).map(status).collect(),
+        figures: SearchStatistics { solver_calls: findings.queries, ..SearchStatistics::default() },
+        findings: vec![findings],
+        ..outcome.unwrap_or_default()
+    }
+}
