@@ -212,7 +212,10 @@ impl Answer {
         let mut witness = None;
         match divergence.map(|divergence| replay_divergence(program, divergence, budget)) {
             Some(Ok(replayed)) => witness = Some(replayed),
-            Some(Err(bound)) => (known.outcome, known.cut) = (Status::Open, Some(StopReason::Bound(bound))),
+            Some(Err(bound)) => {
+                known.outcome = Status::Open;
+                known.cut = Some(StopReason::Bound(bound));
+            }
             None => {}
         }
         if program.broken_law().is_some() {
@@ -222,7 +225,8 @@ impl Answer {
                 figures: known.figures,
                 ..Evidence::open(program)
             };
-            (witness, violations) = (None, Vec::new());
+            witness = None;
+            violations = Vec::new();
         }
         violations.sort_by_key(|found| program.properties.iter().position(|property| *property == found.property));
         let (verdict, scope, basis) = judge(problem, &known, budget);
@@ -305,7 +309,8 @@ pub(crate) fn judge(problem: &Problem<'_>, known: &Evidence, budget: &Budget) ->
     let verdict = if goals.outcome { Verdict::Confluent } else { Verdict::Holds };
     let inconclusive = |bound| (Verdict::Inconclusive, Scope::Bounded, Basis::Bound(bound));
     let is_open = statuses().any(|status| status.is_open());
-    let (theorem, is_any) = (theorem(problem, known), problem.inputs == Inputs::Any);
+    let theorem = theorem(problem, known);
+    let is_any = problem.inputs == Inputs::Any;
     let has_assumptions = statuses().any(|status| status == Status::Holds(Reason::Theorem(logic::runs::THEOREM)));
     match (known.bound(), theorem) {
         (Some(Bound::Law), _) => inconclusive(Bound::Law),
@@ -367,7 +372,8 @@ pub(crate) fn replay_violation(
 
 fn replay_divergence(program: &Program, divergence: &Divergence, budget: &Budget) -> Result<Witness, Bound> {
     let Divergence { fact, holds, lacks } = divergence;
-    let (holds, lacks) = (&settle_history(program, holds, budget)?, &settle_history(program, lacks, budget)?);
+    let holds = &settle_history(program, holds, budget)?;
+    let lacks = &settle_history(program, lacks, budget)?;
     let replay = |schedule: &Schedule, holds| {
         check_faults(program, schedule)?;
         check_claim(program, schedule, fact, holds, &budget.with_grace_period())
@@ -384,7 +390,8 @@ fn replay_divergence(program: &Program, divergence: &Divergence, budget: &Budget
         replay(&schedule, holds).map(|run| (schedule, run))
     };
     let checked = || {
-        let ((holds, holding), (lacks, lacking)) = (shorten(holds, true)?, shorten(lacks, false)?);
+        let (holds, holding) = shorten(holds, true)?;
+        let (lacks, lacking) = shorten(lacks, false)?;
         check_divergence(program, fact, [&holding, &lacking])?;
         Ok(Witness { fact: fact.clone(), schedules: [holds, lacks], runs: [holding, lacking] })
     };

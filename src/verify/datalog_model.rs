@@ -106,8 +106,12 @@ fn add_rule(global: &mut Program, rule: &Rule, network: RelationId) {
         Some(Term::Variable(variable)) => (Term::Variable(variable), Expr::Variable(variable)),
         Some(Term::Anonymous) | None => (Term::Variable(sender), Expr::Variable(sender)),
     };
-    rule.positive.iter_mut().for_each(|atom| atom.terms.insert(0, place));
-    rule.negative.iter_mut().for_each(|atom| atom.terms.insert(0, NegatedTerm::Expr(here.clone())));
+    for atom in &mut rule.positive {
+        atom.terms.insert(0, place);
+    }
+    for atom in &mut rule.negative {
+        atom.terms.insert(0, NegatedTerm::Expr(here.clone()));
+    }
     rule.positive.push(atom(network, vec![place]));
     let destination = std::mem::replace(&mut rule.head.destination, Destination::Here);
     let is_sent = !matches!(destination, Destination::Here);
@@ -126,7 +130,8 @@ fn add_rule(global: &mut Program, rule: &Rule, network: RelationId) {
         return global.rules.push(rule);
     }
     // Each sender has groups of its own, so the message first has its sender as a last column.
-    let (relation, sent) = (rule.head.relation, RelationId(global.relations.len() as u32));
+    let relation = rule.head.relation;
+    let sent = RelationId(global.relations.len() as u32);
     let columns = (0..rule.head.terms.len() as u32).map(VariableId);
     global.relations.push(Relation { arity: columns.len() + 1, lattice: None, ..global.relation(relation).clone() });
     global.strata.push(global.strata[relation.0 as usize]);

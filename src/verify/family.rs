@@ -86,7 +86,8 @@ impl<'f> Family<'f> {
         watcher: &mut dyn Watcher,
     ) -> Result<Answer, (Box<RuntimeFailure>, Option<Box<Answer>>)> {
         let (program, analysis) = readable(read, text);
-        let (watcher, mut violated) = (RefCell::new(watcher), None);
+        let watcher = RefCell::new(watcher);
+        let mut violated = None;
         let context = Context {
             budget,
             storage: Storage::Memory,
@@ -117,7 +118,8 @@ impl<'f> Family<'f> {
                 self.failing.push((goal, text.to_string()));
             }
         }
-        let (verdict, shown) = (answer.verdict, self.found.as_ref().map(|(answer, _)| answer.verdict));
+        let verdict = answer.verdict;
+        let shown = self.found.as_ref().map(|(answer, _)| answer.verdict);
         self.is_over = !self.plan.search.every_model()
             && match self.plan.until {
                 Until::Refuted => !self.failing.is_empty(),
@@ -154,7 +156,8 @@ impl<'f> Family<'f> {
         let holds = |goal| cut.is_none() && !self.is_over && self.holding.contains(&goal);
         let Some((answer, found)) = self.found else {
             let mut known = Evidence::open(&self.problem.program);
-            (known.figures, known.cut) = (self.figures, self.bound.or(cut).map(StopReason::Bound));
+            known.figures = self.figures;
+            known.cut = self.bound.or(cut).map(StopReason::Bound);
             for goal in self.problem.goals.iter().filter(|&goal| holds(goal)) {
                 match goal {
                     Goal::Outcome => known.outcome = Status::EXPLORED,

@@ -62,13 +62,7 @@ pub fn search(
 }
 
 /// Like [`search()`], but ends after about as much work as a search with `max_work` transitions.
-///
-/// # Errors
-/// Returns the same errors as [`search()`].
-///
-/// # Panics
-/// Panics like [`search()`].
-pub fn search_briefly(
+pub(crate) fn search_briefly(
     problem: &Problem<'_>,
     bare: &Bare,
     (bounds, max_work): (Bounds, usize),

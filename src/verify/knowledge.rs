@@ -356,15 +356,21 @@ impl Evidence {
     pub fn merge(&mut self, mut other: Evidence) {
         // Only a result about all runs has certain and undecided facts. One that is decided has more certain facts.
         if other.certain.is_some() && (self.certain.is_none() || other.outcome.holds() && !self.outcome.holds()) {
-            (self.certain, self.undecided) = (other.certain.take(), std::mem::take(&mut other.undecided));
+            self.certain = other.certain.take();
+            self.undecided = std::mem::take(&mut other.undecided);
         }
         if !self.models_complete && other.models_complete {
-            (self.models, self.models_found, self.models_complete) = (Vec::new(), 0, true);
+            self.models = Vec::new();
+            self.models_found = 0;
+            self.models_complete = true;
         } else if self.models_complete {
-            (other.models, other.models_found) = (Vec::new(), 0);
+            other.models = Vec::new();
+            other.models_found = 0;
         }
         self.outcome.merge(std::mem::take(&mut other.outcome));
-        self.properties.iter_mut().zip(other.properties.drain(..)).for_each(|(mine, other)| mine.merge(other));
+        for (mine, other) in self.properties.iter_mut().zip(other.properties.drain(..)) {
+            mine.merge(other);
+        }
         self.figures = self.figures.followed_by(other.figures);
         self.add_runs(other);
         if self.outcome.holds() {
@@ -428,7 +434,8 @@ mod tests {
     }
 
     fn merged([one, other]: [Status<Schedule>; 2]) -> Status<Schedule> {
-        let (mut forward, mut backward) = (one.clone(), other.clone());
+        let mut forward = one.clone();
+        let mut backward = other.clone();
         forward.merge(other);
         backward.merge(one);
         assert_eq!(forward, backward);

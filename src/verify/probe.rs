@@ -220,7 +220,9 @@ fn with_probes(program: &Program, rules: &[Rule], shown: &[VariableId]) -> Progr
     let mut probed = Program { properties: Vec::new(), outputs: Vec::new(), choices: Vec::new(), ..program.clone() };
     let is_observer = |rule: &Rule| program.relation(rule.head.relation).observer;
     if !rules.iter().any(is_observer) {
-        (probed.observers, probed.environment.history, probed.environment.crashed) = (Vec::new(), Vec::new(), None);
+        probed.observers = Vec::new();
+        probed.environment.history = Vec::new();
+        probed.environment.crashed = None;
     }
     for (index, rule) in rules.iter().enumerate() {
         let terms: Vec<_> =

@@ -44,7 +44,8 @@ impl Goals {
         let properties = self.properties.iter().map(|&index| program.properties[index].as_searched()).collect();
         let mut narrowed = Program { properties, ..program.clone() };
         if !self.outcome {
-            (narrowed.outputs, narrowed.choices) = (Vec::new(), Vec::new());
+            narrowed.outputs = Vec::new();
+            narrowed.choices = Vec::new();
         }
         Cow::Owned(narrowed)
     }
@@ -101,7 +102,8 @@ impl<'p> Problem<'p> {
     #[must_use]
     pub fn with_single_outcome(mut self) -> Self {
         let program = self.program.to_mut();
-        (program.outputs_declared, program.choices) = (true, Vec::new());
+        program.outputs_declared = true;
+        program.choices = Vec::new();
         self.goals.outcome = true;
         self
     }

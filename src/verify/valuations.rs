@@ -5,8 +5,7 @@ mod cases;
 
 use crate::answer::{Answer, RuntimeFailure, Verdict};
 use crate::family::{Family, Watcher};
-use crate::plan::Clock;
-use crate::plan::{Plan, Until};
+use crate::plan::{Clock, Plan, Until};
 use crate::problem::{Goals, Inputs, Problem};
 use crate::read::Read;
 use crate::read::open::Open;
@@ -109,25 +108,15 @@ pub fn search(
     let mut family = Family::new(&problem, plan, budget);
     let brief = Budget { max_transitions: BRIEF.min(budget.max_transitions), ..budget.clone() };
     let mut large: Vec<Case> = Vec::new();
-    // Returns whether the case is decided. It is not if only the limit of `brief` has left it open.
+    // Returns whether the case is decided.
     let mut decide = |family: &mut Family<'_>, cases: &Cases<'_>, case: &Case, within: &Budget| {
         let valuation = cases.unknowns.show(&case.valuation);
         let read = cases.with(&case.valuation);
-        let answer = match family.decide(&valuation, &read, within, watcher) {
-            Ok(answer) => answer,
-            Err((error, _)) => return Err(NoAnswer::RuntimeError(error, Box::new(read), valuation)),
+        let answer = match decide_case(family, &valuation, &read, [within, budget], plan.until, watcher) {
+            Ok(Some(answer)) => answer,
+            Ok(None) => return Ok(false),
+            Err(error) => return Err(NoAnswer::RuntimeError(error, Box::new(read), valuation)),
         };
-        let is_cut =
-            answer.known.bound() == Some(Bound::Transitions) && within.max_transitions < budget.max_transitions;
-        if is_cut && !answer.known.has_violation() {
-            return Ok(false);
-        }
-        let answer =
-            match (is_cut && plan.until > Until::Violated).then(|| family.decide(&valuation, &read, budget, watcher)) {
-                Some(Err((error, _))) => return Err(NoAnswer::RuntimeError(error, Box::new(read), valuation)),
-                Some(Ok(again)) if again.violations.len() >= answer.violations.len() => again,
-                _ => answer,
-            };
         let verdict = family.add(&valuation, read, answer, case.unsettled);
         searched.cases.push(Decided { conditions: case.conditions.clone(), valuation, verdict });
         Ok(true)
@@ -146,10 +135,30 @@ pub fn search(
     if !any && cases.bound.is_none() {
         return Err(NoAnswer::Contradictory);
     }
-    (searched.counts, searched.bound) = (cases.counts, family.bound().or(cases.bound));
+    searched.counts = cases.counts;
+    searched.bound = family.bound().or(cases.bound);
     let (mut answer, found) = family.finish(cases.bound);
     answer.known.count_solver_calls(searched.counts.solved);
     searched.answered =
         found.as_ref().and_then(|found| searched.cases.iter().position(|case| case.valuation == found.text));
     Ok(FamilyAnswer { answer, found: found.map(|found| found.read), searched })
+}
+
+/// Decides one case within the first budget. Returns `None` if it has to wait, because only the second one may be enough.
+fn decide_case(
+    family: &Family<'_>,
+    valuation: &str,
+    read: &Read,
+    [within, budget]: [&Budget; 2],
+    until: Until,
+    watcher: &mut dyn Watcher,
+) -> Result<Option<Answer>, Box<RuntimeFailure>> {
+    let mut decide = |budget| family.decide(valuation, read, budget, watcher).map_err(|(error, _)| error);
+    let answer = decide(within)?;
+    let is_cut = answer.known.bound() == Some(Bound::Transitions) && within.max_transitions < budget.max_transitions;
+    if is_cut && !answer.known.has_violation() {
+        return Ok(None);
+    }
+    let again = (is_cut && until > Until::Violated).then(|| decide(budget)).transpose()?;
+    Ok(again.filter(|again| again.violations.len() >= answer.violations.len()).or(Some(answer)))
 }

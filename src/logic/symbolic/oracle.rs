@@ -24,6 +24,16 @@ pub struct Counts {
     pub split: u64,
 }
 
+impl Counts {
+    /// Adds the counts of another oracle.
+    pub fn add(&mut self, more: Counts) {
+        self.solved += more.solved;
+        self.cut += more.cut;
+        self.cached += more.cached;
+        self.split += more.split;
+    }
+}
+
 /// The reason why an evaluation ended early.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Halt {

@@ -32,7 +32,8 @@ impl Judge<'_> {
     pub fn evidence(&mut self) -> Evidence {
         let cut = self.cut();
         let mut known = Evidence { cut, figures: self.figures, ..Evidence::open(self.task.program) };
-        let (exact, complete) = (self.exact_part(), known.cut.is_none());
+        let exact = self.exact_part();
+        let complete = known.cut.is_none();
         known.properties = self.nevers(exact.as_ref(), complete);
         known.variety = (known.is_too_large() && !known.has_violation()).then(|| self.variety());
         // The fair parts of a large graph take time, and a violation must not wait for them. If a search with properties is
@@ -80,11 +81,14 @@ impl Judge<'_> {
     /// Adds the certain and contested facts and the models. `under` describes runs with exact counts, and `over` all runs
     /// and perhaps others.
     fn add_outcomes(&mut self, known: &mut Evidence, under: &Analysis, over: Option<&Analysis>) {
-        let (complete, (certain, contested)) = (known.cut.is_none(), self.certain_and_contested(under));
+        let complete = known.cut.is_none();
+        let (certain, contested) = self.certain_and_contested(under);
         let (certain, mut undecided) = over.map_or((certain, Vec::new()), |over| self.certain_and_contested(over));
         undecided.retain(|fact| contested.binary_search(fact).is_err());
         let is_decided = undecided.is_empty();
-        (known.certain, known.contested, known.undecided) = (complete.then_some(certain), contested, undecided);
+        known.certain = complete.then_some(certain);
+        known.contested = contested;
+        known.undecided = undecided;
         // If the whole graph has a single model, all runs have this model. The part with exact counts may have none,
         // because all its loops may lead above the cap.
         let only = over.map(|over| &over.models).filter(|models| is_decided && models.complete && models.len() == 1);
@@ -153,7 +157,8 @@ impl Judge<'_> {
             Stopped::At { stop, state } => {
                 let graph = &self.found.graph;
                 let mut path = lasso::path_to(graph, &mut self.system, |state| graph.parent(state), state);
-                let (words, mut choices) = (graph.states.get(state), Vec::new());
+                let words = graph.states.get(state);
+                let mut choices = Vec::new();
                 // If the choices cannot be listed, the run below shows no error.
                 let _ = self.system.enabled(words, &mut choices);
                 let fails = |&choice: &Choice| self.system.step(words, choice, &mut Vec::new()) == Err(stop);
@@ -270,7 +275,8 @@ impl Judge<'_> {
         // Without `exact`, the search has already found the shortest paths, and numbered the states in this order.
         let reached = exact.map(|exact| lasso::reach(graph, |state| exact[state as usize]));
         let count = reached.as_ref().map_or(graph.states.len(), |reached| reached.order.len());
-        let (mut choices, mut next) = (Vec::new(), Vec::new());
+        let mut choices = Vec::new();
+        let mut next = Vec::new();
         for at in 0..count {
             let state = reached.as_ref().map_or(at as u32, |reached| reached.order[at]);
             if !graph.is_expanded(state) || !graph.label(state).violates_invariant {

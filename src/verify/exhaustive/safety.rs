@@ -44,7 +44,8 @@ pub fn evidence(task: &Task<'_>, mut search: TableSearch<'_>, end: End) -> Optio
 
 /// Adds a step for each message that holds up one which the run delivers.
 fn with_dead_messages(program: &Program, run: Schedule, budget: &Budget) -> Result<Schedule, Bound> {
-    let (mut simulation, mut stem) = (Simulation::new(program, budget), Vec::new());
+    let mut simulation = Simulation::new(program, budget);
+    let mut stem = Vec::new();
     let mut open: Vec<ScheduledStep> = run.stem.into_iter().rev().collect();
     while let Some(step) = open.pop() {
         budget.check()?;

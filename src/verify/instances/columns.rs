@@ -51,7 +51,9 @@ impl Columns {
         let mut columns = Columns { first: Vec::new(), places: UnionFind::new(1), classes: vec![Class::default()] };
         for relation in &program.relations {
             columns.first.push(columns.classes.len());
-            (0..relation.arity).for_each(|_| _ = columns.new_place());
+            for _ in 0..relation.arity {
+                columns.new_place();
+            }
         }
         Reader { columns: &mut columns, program }.read_program();
         for rule in &program.environment.cancellations {
@@ -104,7 +106,8 @@ impl Columns {
     fn join(&mut self, a: usize, b: usize) {
         let mut open = vec![(a, b)];
         while let Some((a, b)) = open.pop() {
-            let (a, b) = (self.places.find(a), self.places.find(b));
+            let a = self.places.find(a);
+            let b = self.places.find(b);
             if !self.places.union(a, b) {
                 continue;
             }
@@ -243,22 +246,22 @@ impl Reader<'_> {
                 Condition::Bind { variable, value, .. } => self.meet(of(*variable), value, &variables),
             }
         }
+        self.read_head(rule, &variables);
+    }
+
+    fn read_head(&mut self, rule: &Rule, variables: &[usize]) {
         if let Destination::At(expr) = &rule.head.destination {
-            self.meet(LOCATION, expr, &variables);
+            self.meet(LOCATION, expr, variables);
         }
         for (column, term) in rule.head.terms.iter().enumerate() {
             let place = self.place(rule.head.relation, column);
             match term {
-                HeadTerm::Expr(expr) => self.meet(place, expr, &variables),
+                HeadTerm::Expr(expr) => self.meet(place, expr, variables),
                 HeadTerm::Aggregate(aggregate) => match aggregate.function.behavior() {
                     Behavior::Count => self.columns.mark(place, true),
-                    Behavior::Arithmetic => {
-                        self.columns.join(place, of(aggregate.variable));
-                        self.columns.mark(place, true);
-                    }
-                    Behavior::Best(_) => {
-                        self.columns.join(place, of(aggregate.variable));
-                        self.columns.mark(place, false);
+                    behavior @ (Behavior::Arithmetic | Behavior::Best(_)) => {
+                        self.columns.join(place, variables[aggregate.variable.0 as usize]);
+                        self.columns.mark(place, matches!(behavior, Behavior::Arithmetic));
                     }
                 },
             }
@@ -289,7 +292,9 @@ impl Reader<'_> {
     /// needs no more than the rules below.
     fn apply(&mut self, place: usize, function: &Function, arguments: &[Expr], variables: &[usize]) {
         let given = self.columns.new_place();
-        arguments.iter().for_each(|argument| self.meet(given, argument, variables));
+        for argument in arguments {
+            self.meet(given, argument, variables);
+        }
         match function {
             Function::Tuple | Function::Set | Function::Map => {
                 let parts = self.columns.parts(place);
@@ -307,7 +312,8 @@ impl Reader<'_> {
             }
             Function::Entries => {
                 let pairs = self.columns.parts(place);
-                let (parts, whole) = (self.columns.parts(pairs), self.columns.parts(given));
+                let parts = self.columns.parts(pairs);
+                let whole = self.columns.parts(given);
                 self.columns.join(parts, whole);
             }
             Function::Above(lattice) => {
@@ -321,7 +327,8 @@ impl Reader<'_> {
             Function::Versions(_) | Function::Values => {
                 // A version is a part, and its values may be parts or parts of parts.
                 let parts = self.columns.parts(given);
-                let (elements, inner) = (self.columns.parts(place), self.columns.parts(parts));
+                let elements = self.columns.parts(place);
+                let inner = self.columns.parts(parts);
                 self.columns.join(place, parts);
                 self.columns.join(elements, parts);
                 self.columns.join(elements, inner);
@@ -352,7 +359,9 @@ impl Reader<'_> {
             }
             Lattice::Record(fields) => {
                 let parts = self.columns.parts(place);
-                fields.iter().for_each(|field| self.merge(parts, field));
+                for field in fields {
+                    self.merge(parts, field);
+                }
             }
         }
     }
@@ -364,7 +373,9 @@ impl Reader<'_> {
             Pattern::Equal(expr) => self.meet(place, expr, variables),
             Pattern::Tuple(fields) => {
                 let parts = self.columns.parts(place);
-                fields.iter().for_each(|field| self.matches(parts, field, variables));
+                for field in fields {
+                    self.matches(parts, field, variables);
+                }
             }
         }
     }

@@ -96,9 +96,7 @@ pub fn universes(program: &Program, named: &BTreeSet<String>, bounds: Bounds) ->
 /// Whether a rule or a property of a program reads a relation.
 fn reads(program: &Program, id: RelationId) -> bool {
     program.properties.iter().any(|property| property.relation == id)
-        || program.rules.iter().any(|rule| {
-            rule.positive.iter().any(|atom| atom.relation == id) || rule.negative.iter().any(|atom| atom.relation == id)
-        })
+        || program.rules.iter().any(|rule| rule.reads().any(|read| read == id))
 }
 
 fn universe(
@@ -139,12 +137,34 @@ fn universe(
             });
         }
     }
+    let size = |relation, column| values[&class_of(relation, column).0].names.len();
+    let facts = possible_facts(given, nodes, bounds, size)?;
+    let images = images(&facts, &values, location, |relation, column| class_of(relation, column).0);
+    let network = format!("nodes {};", values[&location].names.join(", "));
+    let shown = facts.iter().map(|(node, relation, tuple, step)| {
+        let mut text = format!("{}({mark}{}", given[*relation].name, values[&location].names[*node]);
+        for (column, &value) in tuple.iter().enumerate() {
+            text.push_str(", ");
+            text.push_str(&values[&class_of(*relation, column).0].names[value]);
+        }
+        text + &if *step == 0 { ");".to_string() } else { format!(")@{step};") }
+    });
+    Ok(Universe { network, facts: shown.collect(), images, level: Vec::new() })
+}
+
+/// Returns all facts of the given relations, sorted. `size` gives the number of values for a relation and a column.
+fn possible_facts(
+    given: &[Given<'_>],
+    nodes: usize,
+    bounds: Bounds,
+    size: impl Fn(usize, usize) -> usize,
+) -> Result<Vec<Numbers>, NotSearched> {
     let mut facts: Vec<Numbers> = Vec::new();
     for node in 0..nodes {
         for (index, relation) in given.iter().enumerate() {
             let mut tuples = vec![Vec::new()];
             for column in 0..relation.arity {
-                let count = values[&class_of(index, column).0].names.len();
+                let count = size(index, column);
                 if tuples.len() * count > MAX_FACTS {
                     return Err(NotSearched::Facts(tuples.len() * count));
                 }
@@ -160,17 +180,7 @@ fn universe(
         }
     }
     facts.sort();
-    let images = images(&facts, &values, location, |relation, column| class_of(relation, column).0);
-    let network = format!("nodes {};", values[&location].names.join(", "));
-    let shown = facts.iter().map(|(node, relation, tuple, step)| {
-        let mut text = format!("{}({mark}{}", given[*relation].name, values[&location].names[*node]);
-        for (column, &value) in tuple.iter().enumerate() {
-            text.push_str(", ");
-            text.push_str(&values[&class_of(*relation, column).0].names[value]);
-        }
-        text + &if *step == 0 { ");".to_string() } else { format!(")@{step};") }
-    });
-    Ok(Universe { network, facts: shown.collect(), images, level: Vec::new() })
+    Ok(facts)
 }
 
 /// Returns the permutations of the facts that result from exchanging values. They are a group, because each class

@@ -104,8 +104,8 @@ impl<'s> RandomSearch<'s> {
     /// Prepares a search for the goals of a problem.
     fn new(problem: &Problem<'s>, bare: &'s Bare, plan: Plan, budget: &Budget) -> Self {
         let budget = Budget { max_transitions: budget.max_transitions.min(MAX_TRANSITIONS), ..budget.clone() };
-        let (generator, problem) =
-            (Generator::new(&problem.program), Problem { inputs: Inputs::Given, bare: None, ..problem.clone() });
+        let generator = Generator::new(&problem.program);
+        let problem = Problem { inputs: Inputs::Given, bare: None, ..problem.clone() };
         RandomSearch {
             problem,
             bare,
@@ -122,7 +122,8 @@ impl<'s> RandomSearch<'s> {
     fn advance(&mut self, work: usize) -> Option<Counterexample> {
         let end = self.work + work;
         while self.work < end && self.budget.check().is_ok() {
-            (self.seed, self.work) = (self.seed + 1, self.work + SETUP);
+            self.seed = self.seed + 1;
+            self.work = self.work + SETUP;
             let Some(instance) = self.generator.instance(self.seed) else { continue };
             if self.seen.insert(self.generator.text(&instance)) && self.refutes(&instance) {
                 let smallest = self.shrink(instance);
@@ -145,20 +146,23 @@ impl<'s> RandomSearch<'s> {
 
     /// Removes nodes and facts as long as a goal fails.
     fn shrink(&mut self, mut instance: Instance) -> Instance {
-        let (end, mut tried) = (self.work + SHRINKING, 0);
+        let end = self.work + SHRINKING;
+        let mut tried = 0;
         loop {
             let smaller: Vec<Instance> = self.generator.smaller(&instance).collect();
             let is_over = |search: &Self| search.work >= end || search.budget.check().is_err();
             // Those that were needed before are probably still needed, so they come last.
             let mut order = (0..smaller.len()).map(|at| (at + tried) % smaller.len());
             let Some(at) = order.find(|&at| !is_over(self) && self.refutes(&smaller[at])) else { return instance };
-            (instance, tried) = (smaller[at].clone(), at);
+            instance = smaller[at].clone();
+            tried = at;
         }
     }
 
     fn confirm(&self, instance: &Instance) -> Option<Counterexample> {
         let text = self.generator.text(instance);
-        let (read, mut family) = (self.bare.with(&text), Family::new(&self.problem, self.plan, &self.budget));
+        let read = self.bare.with(&text);
+        let mut family = Family::new(&self.problem, self.plan, &self.budget);
         read.program.as_ref().filter(|(program, _)| !is_excluded(program))?;
         let budget = Budget { max_transitions: 16 * self.budget.max_transitions, ..self.budget.clone() };
         let answer = family.decide(&text, &read, &budget, &mut |_| ()).ok()?;

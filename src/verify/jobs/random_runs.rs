@@ -45,7 +45,8 @@ impl Job<'_> for RandomRuns<'_> {
     }
 
     fn advance(&mut self, request: &Request<'_, '_>, _: &mut Resources<'_>) -> Report {
-        let (program, wanted) = (&*request.problem.program, wanted(request));
+        let program = &*request.problem.program;
+        let wanted = wanted(request);
         let (goals, sampler) = self.sampler.get_or_insert_with(|| {
             let goals = request.open_goals();
             let narrowed = goals.program(program);
@@ -62,7 +63,9 @@ impl Job<'_> for RandomRuns<'_> {
             let is_violation =
                 |(index, _): &(usize, _)| program.properties[goals.properties[*index]].kind != PropertyKind::Reachable;
             let ends = found.is_empty() || request.plan.until <= Until::Violated && found.iter().any(is_violation);
-            found.into_iter().for_each(|(index, schedule)| properties[index] = Status::Fails(schedule));
+            for (index, schedule) in found {
+                properties[index] = Status::Fails(schedule);
+            }
             if ends {
                 break;
             }
@@ -115,7 +118,8 @@ fn compare(program: &Program, sampler: &mut Sampler<'_>) -> Evidence {
         models: models.into_iter().collect(),
         ..Evidence::default()
     };
-    let (fact, runs) = (fact.clone(), runs.map(|(index, _)| index));
+    let fact = fact.clone();
+    let runs = runs.map(|(index, _)| index);
     let [holds, lacks] = runs.map(|index| sampler.short_schedule(index));
     Evidence { outcome: Status::Fails(Divergence { fact, holds, lacks }), ..found }
 }

@@ -66,7 +66,8 @@ pub(super) fn provable(Request { problem, known, .. }: &Request<'_, '_>) -> Goal
 }
 
 fn attempt(request: &Request<'_, '_>, goals: &Goals, limits: Limits) -> Evidence {
-    let (program, analysis) = (&*request.problem.program, request.problem.analysis);
+    let program = &*request.problem.program;
+    let analysis = request.problem.analysis;
     let task =
         Task { program, analysis, properties: &goals.properties, outcome: goals.outcome, theory: logic::theory::RUNS };
     let findings = runs::prove(task, limits, request.budget);

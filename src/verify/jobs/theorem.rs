@@ -24,7 +24,8 @@ struct ByForm {
 
 impl Job<'_> for ByForm {
     fn is_ready(&mut self, request: &Request<'_, '_>) -> bool {
-        let (problem, open) = (request.problem, request.open_goals());
+        let problem = request.problem;
+        let open = request.open_goals();
         // Properties need a search anyway. A small one also finds the outcome, so the theorem waits until it is needed.
         let waits = request.clock == Clock::default() && !open.properties.is_empty() && problem.inputs == Inputs::Given;
         // If a rule may fail, the theorem applies only after a search has shown that none does.
@@ -41,7 +42,8 @@ impl Job<'_> for ByForm {
 /// Returns what follows from a theorem that makes all instances confluent. Returns `None` if a rule may fail. Then a
 /// search finds the run in which it does.
 pub(super) fn consequences(theorem: Theorem, request: &Request<'_, '_>) -> Option<Evidence> {
-    let (program, budget) = (&*request.problem.program, request.budget);
+    let program = &*request.problem.program;
+    let budget = request.budget;
     let holds = Evidence { outcome: Status::Holds(Reason::Theorem(theorem)), ..Evidence::default() };
     match request.problem.inputs {
         Inputs::Any => return Some(holds),

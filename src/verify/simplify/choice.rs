@@ -47,7 +47,8 @@ type Pair<'m> = (LocatedFact, &'m Model, &'m Model);
 /// belong to runs without crashes.
 fn differences<'m>(program: &Program, models: impl Iterator<Item = &'m Model>) -> (Vec<LocatedFact>, Option<Pair<'m>>) {
     let mut first_with: BTreeMap<Vec<&LocatedFact>, &Model> = BTreeMap::new();
-    let (mut contested, mut pair) = (BTreeSet::new(), None);
+    let mut contested = BTreeSet::new();
+    let mut pair = None;
     for model in models {
         let choices = model.iter().filter(|fact| program.choices.contains(&fact.fact.relation)).collect();
         let first = *first_with.entry(choices).or_insert(model);
@@ -239,12 +240,9 @@ fn endings(known: &Evidence) -> Endings {
     let plain = |model: &Model| Ending { crashed: BTreeSet::new(), inputs: Vec::new(), model: model.clone() };
     let plain = known.models.iter().filter(|_| known.endings.is_empty()).map(plain);
     let mut groups = Endings::new();
-    known
-        .endings
-        .iter()
-        .cloned()
-        .chain(plain)
-        .for_each(|ending| groups.entry(ending.inputs.clone()).or_default().push(ending));
+    for ending in known.endings.iter().cloned().chain(plain) {
+        groups.entry(ending.inputs.clone()).or_default().push(ending);
+    }
     groups
 }
 

@@ -60,7 +60,9 @@ pub fn for_snapshots(nevers: &Goals, program: &Program) -> Program {
 
 /// Returns a program without the observer rules that its goals do not need. `can_fail` is false if none of them fails in any run.
 pub fn for_fair_runs(mut program: Program, can_fail: bool) -> Program {
-    program.observers.iter_mut().for_each(|rule| rule.can_err &= can_fail);
+    for rule in &mut program.observers {
+        rule.can_err &= can_fail;
+    }
     // A loop must not add to the history, so its rules stay even if no goal reads it.
     let read = program.properties.iter().map(|property| property.relation);
     program.observers = needed_for(&program, read.chain(program.environment.history.iter().copied())).observers;

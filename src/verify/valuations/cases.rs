@@ -159,11 +159,7 @@ impl<'a> Cases<'a> {
                 break;
             }
         }
-        let (sum, more) = (&mut self.counts, oracle.counts);
-        sum.solved += more.solved;
-        sum.cut += more.cut;
-        sum.cached += more.cached;
-        sum.split += more.split;
+        self.counts.add(oracle.counts);
         Ok((true, next))
     }
 
