@@ -48,6 +48,8 @@ fn row(shortcut: &str, kind: &str, supports: Supports) -> String {
 fn the_book_says_which_features_each_shortcut_supports() {
     let mut seen = std::collections::BTreeSet::new();
     let jobs = Plan::PROVE.shares.iter().chain(Plan::CHECK.shares).chain(Plan::EXPLORE.shares).map(|row| row.0);
+    // A job that is never off needs no row, so adding one does not change the book.
+    let jobs = jobs.filter(|job| !Feature::ALL.iter().all(|&feature| (job.supports)(feature)));
     let table: String = (jobs.filter(|job| seen.insert(job.name)).map(|job| row(job.name, "job", job.supports)))
         .chain(simplify::SUPPORT.iter().map(|&(name, supports)| row(name, "simplification", supports)))
         .chain(engine::reduce::SUPPORT.iter().map(|&(name, supports)| row(name, "reduction", supports)))
