@@ -202,7 +202,7 @@ pub fn search(statistics: &Statistics, figures: &SearchStatistics) -> Vec<Row> {
 
 /// Returns what each job did and decided, for `-v`.
 pub fn jobs(program: &Program, jobs: &[JobSummary]) -> Option<Part<'static>> {
-    let row = |job: &JobSummary| {
+    let item = |job: &JobSummary| {
         let goals: Vec<String> = job.decided.iter().map(|&goal| format!("`{}`", goal_name(program, goal))).collect();
         let mut text = if goals.is_empty() { "no result".to_string() } else { format!("decided {}", goals.join(", ")) };
         if job.work > 0 {
@@ -211,9 +211,10 @@ pub fn jobs(program: &Program, jobs: &[JobSummary]) -> Option<Part<'static>> {
         if !job.stages.is_empty() {
             text += &format!(" ({})", job.stages.join(", "));
         }
-        Row::new(job.name, text)
+        format!("{}: {text}", job.name).into()
     };
-    (!jobs.is_empty()).then(|| rows("jobs", jobs.iter().map(row).collect()).heading("Jobs").shown(Shown::Verbose))
+    let list = Block::List(jobs.iter().map(item).collect());
+    (!jobs.is_empty()).then(|| Part::new("jobs", vec![list]).heading("Jobs").shown(Shown::Verbose))
 }
 
 /// Returns the rows about a search of small instances. `instance` is the one that was found.

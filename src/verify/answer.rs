@@ -144,7 +144,7 @@ pub struct Answer {
     pub examples: Vec<ReplayedViolation>,
     /// The goals that fail only in another case of a family than the one with these runs, each with the text of the case.
     pub elsewhere: Vec<(Goal, String)>,
-    /// What each job did, in the order of the table of shares. It is empty for an answer that sums up many instances.
+    /// What each job did, in the order in which they began. It is empty for an answer that sums up many instances.
     pub jobs: Vec<JobSummary>,
 }
 
@@ -159,18 +159,6 @@ pub struct JobSummary {
     pub stages: Vec<&'static str>,
     /// The goals that it decided, or proved for all instances.
     pub decided: Vec<Goal>,
-    pub(crate) has_worked: bool,
-}
-
-impl JobSummary {
-    pub(crate) fn add(&mut self, work: usize, mut stages: Vec<&'static str>, decided: impl Iterator<Item = Goal>) {
-        self.has_worked = true;
-        self.work += work;
-        stages.dedup();
-        stages.retain(|stage| !self.stages.contains(stage));
-        self.stages.extend(stages);
-        self.decided.extend(decided);
-    }
 }
 
 /// The answer to one question.

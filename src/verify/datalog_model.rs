@@ -97,7 +97,8 @@ fn model(program: &Program, strata: Vec<usize>, budget: &Budget) -> Result<BTree
 
 /// Adds a rule with locations as first columns. It applies at the nodes of `network`, so facts at other names stay unread.
 fn add_rule(global: &mut Program, rule: &Rule, network: RelationId) {
-    let (mut rule, span) = (Rule { kind: RuleKind::Deductive, ..rule.clone() }, rule.span);
+    let mut rule = Rule { kind: RuleKind::Deductive, ..rule.clone() };
+    let span = rule.span;
     let [sender, addressee] = [0, 1].map(|offset| VariableId(rule.variables.len() as u32 + offset));
     rule.variables.extend(["_Here", "_There"].map(String::from));
     let atom = |relation, terms| Atom { relation, terms, time: None, exact: false, span };

@@ -14,6 +14,7 @@ use crate::task::{Programs, Task};
 pub use engine::driver::Storage;
 use search::explore::Progress;
 use semantics::budget::Budget;
+use std::collections::BTreeMap;
 
 /// Where the states of a search are kept, and who sees its progress.
 pub struct Context<'c> {
@@ -98,8 +99,6 @@ pub(crate) fn gather(problem: &Problem<'_>, plan: Plan, task: Option<Task<'_>>, 
 struct Row {
     kind: Kind,
     share: Share,
-    /// The index of its job.
-    job: usize,
     /// The time at which the share was last used.
     served: Option<usize>,
 }
@@ -112,7 +111,9 @@ struct Scheduler<'d, 'c> {
     resources: Resources<'c>,
     on_violation: Option<&'c mut dyn FnMut(&Answer)>,
     rows: Vec<Row>,
-    jobs: Vec<(Box<dyn Job<'d> + 'd>, JobSummary)>,
+    /// The jobs that have been due so far, by name.
+    jobs: BTreeMap<&'static str, Box<dyn Job<'d> + 'd>>,
+    summaries: Vec<JobSummary>,
     agenda: Agenda<'d>,
     clock: Clock,
     /// The work of the exhaustive search, which can be ahead of the clock, and how much of it came before the current task.
@@ -128,17 +129,9 @@ struct Scheduler<'d, 'c> {
 impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     fn new(problem: &'d Problem<'d>, plan: Plan, programs: &'d Programs, context: Context<'c>) -> Self {
         let Context { budget, storage, watch, on_violation } = context;
-        let mut rows = Vec::new();
-        let mut jobs: Vec<(_, JobSummary)> = Vec::new();
-        for &(kind, share) in plan.shares {
-            if kind.method <= plan.max_method && problem.program.is_within(kind.supports) {
-                let job = jobs.iter().position(|(_, summary)| summary.name == kind.name).unwrap_or(jobs.len());
-                if job == jobs.len() {
-                    jobs.push(((kind.create)(programs), JobSummary { name: kind.name, ..JobSummary::default() }));
-                }
-                rows.push(Row { kind, share, job, served: None });
-            }
-        }
+        let is_on =
+            |(kind, _): &&(Kind, Share)| kind.method <= plan.max_method && problem.program.is_within(kind.supports);
+        let rows = plan.shares.iter().filter(is_on).map(|&(kind, share)| Row { kind, share, served: None }).collect();
         Scheduler {
             problem,
             plan,
@@ -147,7 +140,8 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             resources: Resources { storage, watch },
             on_violation,
             rows,
-            jobs,
+            jobs: BTreeMap::new(),
+            summaries: Vec::new(),
             agenda: Agenda::new(problem, plan, programs, budget),
             clock: Clock::default(),
             searched: 0,
@@ -174,12 +168,12 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     fn round(&mut self) -> bool {
         let mut has_task = false;
         for index in 0..self.rows.len() {
-            let Row { kind, job, .. } = self.rows[index];
+            let kind = self.rows[index].kind;
             if kind.method == Method::Search {
                 has_task = !self.clock.has_ended && self.update_task();
             }
             if let Some(report) = self.serve(index) {
-                self.learn(job, report);
+                self.learn(kind.name, report);
             }
         }
         has_task
@@ -187,7 +181,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
 
     /// Lets the job of a row work, if its share is due and it has something to do.
     fn serve(&mut self, index: usize) -> Option<Report> {
-        let Row { kind, share, job, served } = self.rows[index];
+        let Row { kind, share, served } = self.rows[index];
         let Scheduler { problem, plan, budget, mut clock, lead, .. } = *self;
         let is_lead = matches!(share, Share::Lead);
         if kind.method == Method::Search && !is_lead {
@@ -197,10 +191,12 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         let work = share.due(clock, served)?.saturating_sub(if is_lead { self.searched } else { 0 });
         let request =
             Request { problem, plan, known: &self.known, task: self.agenda.task(), lead, clock, work, budget };
-        if self.must_stop() || !self.jobs[job].0.is_ready(&request) {
+        let must_stop = self.must_stop();
+        let job = self.jobs.entry(kind.name).or_insert_with(|| (kind.create)(self.programs));
+        if must_stop || !job.is_ready(&request) {
             return None;
         }
-        let report = self.jobs[job].0.advance(&request, &mut self.resources);
+        let report = job.advance(&request, &mut self.resources);
         self.rows[index].served = Some(clock.work);
         if is_lead {
             self.searched += report.work;
@@ -215,12 +211,13 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     /// Makes sure that the searches work on the goals that are open now, since a search for fewer goals is often much smaller.
     /// Returns whether there is a task.
     fn update_task(&mut self) -> bool {
-        let Some(&Row { job, .. }) = self.rows.iter().find(|row| matches!(row.share, Share::Lead)) else {
+        let Some(&Row { kind, .. }) = self.rows.iter().find(|row| matches!(row.share, Share::Lead)) else {
             return false;
         };
         while self.agenda.task().is_some() && (self.must_stop() || self.agenda.is_outdated(&self.known, self.clock)) {
-            let report = self.jobs[job].0.dismiss(&mut self.resources);
-            self.learn(job, report);
+            let search = self.jobs.entry(kind.name).or_insert_with(|| (kind.create)(self.programs));
+            let report = search.dismiss(&mut self.resources);
+            self.learn(kind.name, report);
         }
         if self.agenda.task().is_none() && !self.must_stop() && self.agenda.start(&self.known, self.clock) {
             self.known.resume();
@@ -229,7 +226,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     }
 
     /// Adds what a job has found.
-    fn learn(&mut self, job: usize, report: Report) {
+    fn learn(&mut self, name: &'static str, report: Report) {
         let mut statuses: Vec<_> = self.problem.goals.iter().map(|goal| (goal, self.status(goal))).collect();
         match report.found {
             Found::Nothing => {}
@@ -243,7 +240,18 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             Found::Elsewhere(found) => self.elsewhere.merge(found),
         }
         statuses.retain(|(goal, before)| self.status(*goal) != *before);
-        self.jobs[job].1.add(report.work, report.stages, statuses.into_iter().map(|(goal, _)| goal));
+        let index = self.summaries.iter().position(|job| job.name == name).unwrap_or(self.summaries.len());
+        if index == self.summaries.len() {
+            self.summaries.push(JobSummary { name, ..JobSummary::default() });
+        }
+        let summary = &mut self.summaries[index];
+        summary.work += report.work;
+        summary.decided.extend(statuses.into_iter().map(|(goal, _)| goal));
+        for stage in report.stages {
+            if !summary.stages.contains(&stage) {
+                summary.stages.push(stage);
+            }
+        }
     }
 
     /// Returns the status of a goal, which also fails if it does in another instance.
@@ -252,10 +260,10 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         elsewhere.filter(Status::fails).unwrap_or_else(|| self.known.status(goal))
     }
 
-    /// Hands the result of the current task to the agenda, and replaces the jobs that were working on it.
+    /// Hands the result of the current task to the agenda, and drops the jobs that were working on it.
     fn end_task(&mut self, found: Evidence, is_dismissed: bool) {
         for row in self.rows.iter_mut().filter(|row| row.kind.method == Method::Search) {
-            self.jobs[row.job].0 = (row.kind.create)(self.programs);
+            self.jobs.remove(row.kind.name);
             row.served = None;
         }
         self.searched_before = self.searched;
@@ -289,7 +297,9 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         known.limit_models(self.plan.search.max_models);
         let Replays { violations, mut examples } = self.replays.unwrap_or_default();
         examples.sort_by_key(|example| example.property.span);
-        let jobs = self.jobs.into_iter().map(|(_, summary)| summary).filter(|summary| summary.has_worked).collect();
-        Ok((Answer { examples, jobs, ..Answer::new(self.problem, known, violations, self.budget) }, self.elsewhere))
+        Ok((
+            Answer { examples, jobs: self.summaries, ..Answer::new(self.problem, known, violations, self.budget) },
+            self.elsewhere,
+        ))
     }
 }

@@ -27,7 +27,9 @@ impl Job<'_> for ByForm {
         let problem = request.problem;
         let open = request.open_goals();
         // Properties need a search anyway. A small one also finds the outcome, so the theorem waits until it is needed.
-        let waits = request.clock == Clock::default() && !open.properties.is_empty() && problem.inputs == Inputs::Given;
+        let waits = request.clock == Clock::default()
+            && !problem.goals.properties.is_empty()
+            && problem.inputs == Inputs::Given;
         // If a rule may fail, the theorem applies only after a search has shown that none does.
         problem.analysis.theorem.is_some() && (open.outcome && !waits && !self.is_tried || request.generalizes())
     }
