@@ -5,6 +5,7 @@ pub mod diagnostic;
 pub mod escape;
 pub mod files;
 pub mod function;
+mod id;
 pub mod lattice;
 pub mod mutation;
 pub mod program;

@@ -32,6 +32,7 @@ mod cycles;
 mod dead;
 mod execution;
 mod fairness;
+mod ids;
 mod judge;
 mod loops;
 pub mod monotonicity;
@@ -53,11 +54,12 @@ pub use outcomes::Ending;
 pub use steps::FAILURE;
 
 use crate::reduce::Reductions;
-use crate::system::asynchronous::variety::{self, Sample, Variety};
+use crate::system::asynchronous::variety::{self, Occurrence, Sample, Variety};
 use crate::tables::renaming::Renaming;
 use crate::tables::{End, Savings, Search};
 use cycles::{Cycles, may_talk_forever};
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
+use ids::List;
 use plan::Paths;
 use search::checkpoint::{Reader, Writer};
 use search::cover::{Cover, Store};
@@ -66,8 +68,7 @@ use search::system::{OMEGA, Stop, Stored as _};
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
 use std::io;
-use stems::{COPIES, EAGER, Stems, unpack};
-use steps::List;
+use stems::{COPIES, EAGER, Move, Stems, unpack};
 use tables::{Access, Tables};
 
 /// Returns whether the search covers programs with a feature.
@@ -261,7 +262,7 @@ impl<'p> FairSearch<'p> {
         let mut initial = tables.initial_state()?;
         let mut words = Vec::new();
         Access::Write(tables).saturate(&mut initial, &mut Vec::new(), None)?;
-        Access::Write(tables).pack(&initial, [0; 2], &mut words)?;
+        Access::Write(tables).pack(&initial, Move::default(), &mut words)?;
         self.cover = Cover::new(&self.stems, words);
         self.control.reduced.clear();
         self.control.crowded = 0;
@@ -466,9 +467,13 @@ impl<'p> FairSearch<'p> {
         for configuration in unpack(words).0.nodes {
             let local = tables[configuration].local;
             sample.locals.push((!tables.steps.has_crashed(local)).then(|| tables.steps.local(local).id));
-            let lasting = tables.steps.list(tables[configuration].lasting).iter().map(|&message| [message, OMEGA]);
-            let all = tables.due(configuration).iter().copied().chain(lasting);
-            sample.in_flight.extend(all.map(|[id, amount]| [id, tables.steps.message(id).fact, amount]));
+            let lasting = tables.steps.list(tables[configuration].lasting).iter().map(|&message| (message, OMEGA));
+            let all = tables.due(configuration).iter().map(|copy| (copy.message, copy.rank)).chain(lasting);
+            sample.in_flight.extend(all.map(|(id, amount)| Occurrence {
+                route: id.0,
+                fact: tables.steps.message(id).fact,
+                amount,
+            }));
         }
         sample
     }

@@ -19,9 +19,12 @@
 pub(crate) mod fifo;
 pub(crate) mod traffic;
 
+use crate::eval::store::FactId;
+use bytemuck::{Pod, Zeroable, cast};
+use dedalus::program::NodeId;
 use search::checkpoint::{Reader, Writer};
-use search::system::{Copies, OMEGA, Stop};
-use search::words::{Slices, growth_of, number};
+use search::system::{BufferId, Copies, OMEGA, Stop};
+use search::words::{Lists, growth_of, number};
 use semantics::budget::{Bound, Budget};
 use std::io;
 
@@ -32,9 +35,9 @@ pub const MAX_DELIVERIES: u64 = 1 << 20;
 /// All buffers that the search has met. Facts are numbers here; the caller knows their meaning.
 #[derive(Debug, Clone)]
 pub struct Buffers {
-    /// For each buffer, alternating facts and numbers of copies, sorted by fact.
-    slices: Slices,
-    inboxes: Slices,
+    /// For each buffer, its entries, sorted by fact.
+    slices: Lists<Entry, BufferId>,
+    inboxes: Lists<FactId>,
     /// All deliveries listed so far, and the range of each buffer in this list, by node. A range is `None`
     /// until it is needed.
     deliveries: Vec<Delivery>,
@@ -56,18 +59,36 @@ pub struct Delivery {
     /// The number of the set of delivered facts.
     pub inbox: u32,
     /// The number of the buffer after the delivery.
-    pub rest: u32,
+    pub rest: BufferId,
 }
 
 /// The number of the empty buffer.
-pub const EMPTY: u32 = 0;
+pub const EMPTY: BufferId = BufferId(0);
+
+/// A fact with the node that gets it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Pod, Zeroable)]
+#[repr(C)]
+pub struct Addressed {
+    /// The addressee.
+    pub to: NodeId,
+    /// The fact.
+    pub fact: FactId,
+}
+
+/// An entry of a buffer.
+#[derive(Debug, Clone, Copy, Pod, Zeroable)]
+#[repr(C)]
+struct Entry {
+    fact: FactId,
+    copies: Copies,
+}
 
 impl Buffers {
     /// Creates a collection that contains only the empty buffer. Pumped messages are counted up to `cap`.
     pub fn new(cap: Copies, budget: &Budget) -> Self {
-        let mut buffers = Buffers {
-            slices: Slices::starting_with(&[]),
-            inboxes: Slices::default(),
+        Buffers {
+            slices: Lists::default(),
+            inboxes: Lists::default(),
             deliveries: Vec::new(),
             listed: Vec::new(),
             serial: Vec::new(),
@@ -75,9 +96,7 @@ impl Buffers {
             budget: budget.clone(),
             max_deliveries: MAX_DELIVERIES,
             is_sparing: false,
-        };
-        buffers.inboxes.intern(&[]);
-        buffers
+        }
     }
 
     /// Delivers at most one copy at a time to these nodes.
@@ -86,33 +105,33 @@ impl Buffers {
     }
 
     /// Returns the facts in a buffer and their numbers of copies, sorted by fact.
-    pub fn contents(&self, buffer: u32) -> impl Iterator<Item = (u32, Copies)> + '_ {
-        self.slices.get(buffer).chunks_exact(2).map(|pair| (pair[0], pair[1]))
+    pub fn contents(&self, buffer: BufferId) -> impl Iterator<Item = (FactId, Copies)> + '_ {
+        self.slices.get(buffer).iter().map(|entry| (entry.fact, entry.copies))
     }
 
-    /// Returns the number of the buffer with these contents: alternating facts and numbers of copies,
-    /// sorted by fact.
-    pub fn number_of(&mut self, contents: &[u32]) -> u32 {
-        self.slices.intern(contents)
+    /// Returns the number of the buffer with these facts and numbers of copies, which must be sorted by fact.
+    pub fn number_of(&mut self, contents: Vec<(FactId, Copies)>) -> BufferId {
+        let entries: Vec<Entry> = contents.into_iter().map(|(fact, copies)| Entry { fact, copies }).collect();
+        self.slices.intern(&entries)
     }
 
     /// The greatest count in a buffer, apart from ω.
-    pub fn most(&self, buffer: u32) -> Copies {
+    pub fn most(&self, buffer: BufferId) -> Copies {
         self.contents(buffer).map(|(_, copies)| copies).filter(|&copies| copies != OMEGA).max().unwrap_or(0)
     }
 
     /// Whether a count in the buffer is ω.
-    pub fn saturated(&self, buffer: u32) -> bool {
+    pub fn saturated(&self, buffer: BufferId) -> bool {
         self.contents(buffer).any(|(_, copies)| copies == OMEGA)
     }
 
     /// The facts in a set of delivered facts, sorted.
-    pub fn inbox(&self, inbox: u32) -> &[u32] {
+    pub fn inbox(&self, inbox: u32) -> &[FactId] {
         self.inboxes.get(inbox)
     }
 
     /// Returns the number of the set of delivered facts with these members. `facts` must be sorted.
-    pub fn inbox_of(&mut self, facts: &[u32]) -> u32 {
+    pub fn inbox_of(&mut self, facts: &[FactId]) -> u32 {
         self.inboxes.intern(facts)
     }
 
@@ -140,22 +159,21 @@ impl Buffers {
 
     /// Returns the buffer with one more copy of each of `facts`, which must be sorted. Pumped facts are counted up to
     /// the cap.
-    pub fn add(&mut self, buffer: u32, facts: &[u32], is_pumped: impl Fn(u32) -> bool) -> u32 {
-        let mut pairs = self.slices.get(buffer).to_vec();
+    pub fn add(&mut self, buffer: BufferId, facts: &[FactId], is_pumped: impl Fn(FactId) -> bool) -> BufferId {
+        let mut entries = self.slices.get(buffer).to_vec();
         for &fact in facts {
-            let at = pairs.chunks_exact(2).position(|pair| pair[0] >= fact).unwrap_or(pairs.len() / 2) * 2;
-            if pairs.get(at) == Some(&fact) {
-                let copies = &mut pairs[at + 1];
+            let at = entries.partition_point(|entry| entry.fact < fact);
+            if let Some(Entry { copies, .. }) = entries.get_mut(at).filter(|entry| entry.fact == fact) {
                 *copies = match (*copies, is_pumped(fact)) {
                     (OMEGA, _) => OMEGA,
                     (n, true) if n >= self.cap => OMEGA,
                     (n, _) => n + 1,
                 };
             } else {
-                pairs.splice(at..at, [fact, 1]);
+                entries.insert(at, Entry { fact, copies: 1 });
             }
         }
-        self.slices.intern(&pairs)
+        self.slices.intern(&entries)
     }
 
     /// Returns all deliveries from a buffer of a node. The order is always the same, and starts with the smallest delivery.
@@ -164,8 +182,8 @@ impl Buffers {
     /// Returns [`Bound::Transitions`] if there are more than [`MAX_DELIVERIES`] deliveries, or another limit that is
     /// reached.
     #[inline]
-    pub fn deliveries(&mut self, buffer: u32, node: usize) -> Result<&[Delivery], Stop> {
-        let known = self.listed.get(node).and_then(|listed| listed.get(buffer as usize).copied().flatten());
+    pub fn deliveries(&mut self, buffer: BufferId, node: NodeId) -> Result<&[Delivery], Stop> {
+        let known = self.listed.get(node.index()).and_then(|listed| listed.get(buffer.index()).copied().flatten());
         let (start, end) = match known {
             Some(range) => range,
             None => self.list(buffer, node)?,
@@ -174,11 +192,11 @@ impl Buffers {
     }
 
     #[cold]
-    fn list(&mut self, buffer: u32, node: usize) -> Result<(usize, usize), Stop> {
-        if self.serial.get(node) == Some(&true) {
+    fn list(&mut self, buffer: BufferId, node: NodeId) -> Result<(usize, usize), Stop> {
+        if self.serial.get(node.index()) == Some(&true) {
             return Ok(self.list_single(buffer, node));
         }
-        let facts: Vec<u32> = self.contents(buffer).map(|(fact, _)| fact).collect();
+        let facts: Vec<FactId> = self.contents(buffer).map(|(fact, _)| fact).collect();
         let options: Vec<Vec<(bool, Copies)>> = self.contents(buffer).map(|(_, copies)| self.options(copies)).collect();
         let total = options.iter().try_fold(1u64, |product, o| product.checked_mul(o.len() as u64));
         if total.is_none_or(|total| total > self.max_deliveries) {
@@ -196,7 +214,7 @@ impl Buffers {
                     inbox.push(fact);
                 }
                 if left > 0 {
-                    rest.extend([fact, left]);
+                    rest.push(Entry { fact, copies: left });
                 }
             }
             let delivery = Delivery { inbox: self.inboxes.intern(&inbox), rest: self.slices.intern(&rest) };
@@ -213,10 +231,10 @@ impl Buffers {
     }
 
     /// Lists the deliveries of no message and of a single copy.
-    fn list_single(&mut self, buffer: u32, node: usize) -> (usize, usize) {
+    fn list_single(&mut self, buffer: BufferId, node: NodeId) -> (usize, usize) {
         let start = self.deliveries.len();
         self.deliveries.push(Delivery { inbox: self.inboxes.intern(&[]), rest: buffer });
-        let contents: Vec<(u32, Copies)> = self.contents(buffer).collect();
+        let contents: Vec<(FactId, Copies)> = self.contents(buffer).collect();
         for (at, &(fact, copies)) in contents.iter().enumerate() {
             // ω stands for more than the cap, so one copy less is ω or the cap.
             let mut lefts = if copies == OMEGA { vec![OMEGA, self.cap] } else { vec![copies - 1] };
@@ -224,9 +242,8 @@ impl Buffers {
             for left in lefts {
                 let mut rest = contents.clone();
                 rest[at].1 = left;
-                let rest: Vec<u32> =
-                    rest.into_iter().filter(|pair| pair.1 > 0).flat_map(|pair| [pair.0, pair.1]).collect();
-                let delivery = Delivery { inbox: self.inboxes.intern(&[fact]), rest: self.slices.intern(&rest) };
+                rest.retain(|&(_, copies)| copies > 0);
+                let delivery = Delivery { inbox: self.inboxes.intern(&[fact]), rest: self.number_of(rest) };
                 self.deliveries.push(delivery);
             }
         }
@@ -234,16 +251,16 @@ impl Buffers {
     }
 
     /// Remembers the deliveries from `start` on as those of a buffer.
-    fn keep(&mut self, buffer: u32, node: usize, start: usize) -> (usize, usize) {
+    fn keep(&mut self, buffer: BufferId, node: NodeId, start: usize) -> (usize, usize) {
         let range = (start, self.deliveries.len());
-        if self.listed.len() <= node {
-            self.listed.resize(node + 1, Vec::new());
+        if self.listed.len() <= node.index() {
+            self.listed.resize(node.index() + 1, Vec::new());
         }
         let listed = &mut self.listed[node];
-        if listed.len() <= buffer as usize {
-            listed.resize(buffer as usize + 1, None);
+        if listed.len() <= buffer.index() {
+            listed.resize(buffer.index() + 1, None);
         }
-        listed[buffer as usize] = Some(range);
+        listed[buffer] = Some(range);
         range
     }
 
@@ -263,7 +280,7 @@ impl Buffers {
 
     /// If `later` covers `earlier`, returns the facts of which `later` has more copies. `later` covers `earlier` if
     /// it has at least as many copies of each fact.
-    pub fn covered(&self, earlier: u32, later: u32) -> Option<Vec<u32>> {
+    pub fn covered(&self, earlier: BufferId, later: BufferId) -> Option<Vec<FactId>> {
         let mut more = Vec::new();
         let mut old = self.contents(earlier).peekable();
         for (fact, count) in self.contents(later) {
@@ -285,19 +302,19 @@ impl Buffers {
     }
 }
 
-/// Numbers for pairs of a node and a fact, in order of first appearance. Messages and output facts are numbered in
+/// Numbers for pairs of a node or a link and a fact, in order of first appearance. Messages and output facts are numbered in
 /// this way.
 #[derive(Debug, Clone, Default)]
-pub struct Pairs {
-    list: Vec<(u32, u32)>,
+pub struct Pairs<K> {
+    list: Vec<(K, FactId)>,
     /// For each node and fact, the number of the pair plus 1, or 0 if it has no number.
     index: Vec<Vec<u32>>,
 }
 
-impl Pairs {
+impl<K: Pod> Pairs<K> {
     /// Returns the number of a pair. A new pair gets the next number.
-    pub fn intern(&mut self, pair: (u32, u32)) -> u32 {
-        let (node, fact) = (pair.0 as usize, pair.1 as usize);
+    pub fn intern(&mut self, pair: (K, FactId)) -> u32 {
+        let (node, fact) = (cast::<K, u32>(pair.0) as usize, pair.1.index());
         if self.index.len() <= node {
             self.index.resize(node + 1, Vec::new());
         }
@@ -313,7 +330,7 @@ impl Pairs {
     }
 
     /// The pair with this number.
-    pub fn get(&self, id: u32) -> (u32, u32) {
+    pub fn get(&self, id: u32) -> (K, FactId) {
         self.list[id as usize]
     }
 }
@@ -322,8 +339,8 @@ impl Pairs {
 mod tests {
     use super::*;
 
-    fn contents(buffers: &Buffers, id: u32) -> Vec<(u32, Copies)> {
-        buffers.contents(id).collect()
+    fn contents(buffers: &Buffers, id: BufferId) -> Vec<(u32, Copies)> {
+        buffers.contents(id).map(|(fact, copies)| (fact.0, copies)).collect()
     }
 
     #[test]
@@ -331,10 +348,10 @@ mod tests {
         let mut buffers = Buffers::new(1, &Budget::default());
         let mut id = EMPTY;
         for _ in 0..3 {
-            id = buffers.add(id, &[7], |_| false);
+            id = buffers.add(id, &[FactId(7)], |_| false);
         }
         assert_eq!(contents(&buffers, id), [(7, 3)]);
-        let listed = buffers.deliveries(id, 0).expect("few").to_vec();
+        let listed = buffers.deliveries(id, NodeId(0)).expect("few").to_vec();
         let rests: Vec<_> = listed.iter().map(|d| contents(&buffers, d.rest)).collect();
         assert_eq!(rests, [vec![(7, 3)], vec![(7, 2)], vec![(7, 1)], vec![]]);
         assert_eq!(listed.iter().filter(|d| buffers.inbox(d.inbox).is_empty()).count(), 1);
@@ -343,29 +360,29 @@ mod tests {
     #[test]
     fn omega_can_be_kept_or_left_at_any_count() {
         let mut buffers = Buffers::new(1, &Budget::default());
-        let one = buffers.add(EMPTY, &[7], |_| true);
-        let two = buffers.add(one, &[7], |_| true);
+        let one = buffers.add(EMPTY, &[FactId(7)], |_| true);
+        let two = buffers.add(one, &[FactId(7)], |_| true);
         assert!(buffers.saturated(two) && !buffers.saturated(one));
-        let listed = buffers.deliveries(two, 0).expect("few").to_vec();
+        let listed = buffers.deliveries(two, NodeId(0)).expect("few").to_vec();
         let rests: Vec<_> = listed.iter().map(|d| contents(&buffers, d.rest)).collect();
         assert_eq!(rests, [vec![(7, OMEGA)], vec![(7, OMEGA)], vec![(7, 1)], vec![]]);
-        assert!(buffers.inbox(listed[0].inbox).is_empty() && buffers.inbox(listed[1].inbox) == [7]);
+        assert!(buffers.inbox(listed[0].inbox).is_empty() && buffers.inbox(listed[1].inbox) == [FactId(7)]);
     }
 
     #[test]
     fn deliveries_are_the_sub_multisets() {
         let mut buffers = Buffers::new(1, &Budget::default());
-        let id = buffers.add(EMPTY, &[1, 2, 3], |_| false);
-        let id = buffers.add(id, &[2], |_| false);
-        assert_eq!(buffers.deliveries(id, 0).expect("few").len(), 2 * 3 * 2);
+        let id = buffers.add(EMPTY, &[1, 2, 3].map(FactId), |_| false);
+        let id = buffers.add(id, &[FactId(2)], |_| false);
+        assert_eq!(buffers.deliveries(id, NodeId(0)).expect("few").len(), 2 * 3 * 2);
     }
 
     #[test]
     fn covering_is_strict_and_names_what_grew() {
         let mut buffers = Buffers::new(9, &Budget::default());
-        let a = buffers.add(EMPTY, &[1], |_| false);
-        let b = buffers.add(a, &[1, 2], |_| false);
-        assert_eq!(buffers.covered(a, b), Some(vec![1, 2]));
+        let a = buffers.add(EMPTY, &[FactId(1)], |_| false);
+        let b = buffers.add(a, &[1, 2].map(FactId), |_| false);
+        assert_eq!(buffers.covered(a, b), Some(vec![FactId(1), FactId(2)]));
         assert_eq!(buffers.covered(b, a), None);
         assert_eq!(buffers.covered(a, a), Some(vec![]));
     }

@@ -15,6 +15,7 @@ mod shorten;
 mod starts;
 
 use crate::eval::store::FactId;
+use crate::system::local::StepKey;
 use dedalus::program::{Feature, LocatedFact, NodeId, Order, Program};
 use dedalus::schedule::Schedule;
 use draw::{Climate, Focus, Random, Walk};
@@ -76,7 +77,7 @@ impl Outcome {
 }
 
 /// An [`Outcome`] in numbers: the set of output facts of each running node, and the inputs with their nodes.
-type Ending = (Vec<Option<u32>>, Vec<(u32, FactId)>);
+type Ending = (Vec<Option<u32>>, Vec<(NodeId, FactId)>);
 
 /// Takes random runs of a program, and collects what they show.
 #[derive(Debug)]
@@ -275,11 +276,11 @@ impl<'p> Sampler<'p> {
                 (known.has_faults, known.log, known.stem, known.apart) = (has_faults, run.log.clone(), stem, apart);
             }
         } else if self.outcomes.len() < MAX_OUTCOMES {
-            let located = |node, fact: FactId| LocatedFact { node: NodeId(node), fact: run.fact(fact.0).clone() };
+            let located = |node, fact: FactId| LocatedFact { node, fact: run.fact(fact).clone() };
             let (mut model, mut crashed, mut facts) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
-            for (node, &set) in (0..).zip(&ending.0) {
+            for (node, &set) in NodeId::enumerate(&ending.0) {
                 let Some(set) = set else {
-                    crashed.insert(NodeId(node));
+                    crashed.insert(node);
                     continue;
                 };
                 run.system.steps.members(node, set, &mut facts);
@@ -313,7 +314,7 @@ impl<'p> Sampler<'p> {
 fn ending(run: &mut Run<'_>, stem: usize) -> Result<Ending, Stop> {
     let mut inputs = Vec::new();
     for events in run.log.split_inclusive(Event::is_step) {
-        if let [Event::Input { offer }, .., Event::Step { key: [node, ..], .. }] = *events
+        if let [Event::Input { offer }, .., Event::Step { key: StepKey { node, .. }, .. }] = *events
             && !run.system.program.is_obligation(run.fact(offer).relation)
         {
             let input = run.system.program.input_of(run.fact(offer));
@@ -328,7 +329,7 @@ fn ending(run: &mut Run<'_>, stem: usize) -> Result<Ending, Stop> {
 fn focuses(log: &[Event]) -> Vec<Focus> {
     let mut messages = Vec::new();
     for events in log.split_inclusive(Event::is_step) {
-        let Some(&Event::Step { key: [to, ..], .. }) = events.last() else { continue };
+        let Some(&Event::Step { key: StepKey { node: to, .. }, .. }) = events.last() else { continue };
         for event in events {
             if let Event::Receive { fact, .. } = *event
                 && messages.len() < MAX_FOCUSED

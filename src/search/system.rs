@@ -8,10 +8,17 @@
 //! `engine`) knows nothing about searches.
 
 use crate::checkpoint::{Reader, Writer};
-use dedalus::program::RuleId;
+use dedalus::program::{NodeId, RuleId};
 use semantics::budget::Bound;
 use semantics::eval::{EvalError, RuntimeError};
 use std::io;
+
+dedalus::define_id! {
+    /// Identifies a fact in the fact table of a system. Facts are numbered in the order in which they are added.
+    pub struct FactId;
+    /// Identifies a buffer: the messages in flight to one node.
+    pub struct BufferId;
+}
 
 /// The number of copies of one message in flight. [`OMEGA`] means "more than the cap".
 pub type Copies = u32;
@@ -24,7 +31,7 @@ pub const OMEGA: Copies = u32::MAX;
 pub type Message = u32;
 
 /// A message as its link and its fact. Unlike its number, this is the same in all copies of a system.
-pub type MessageKey = (u32, u32);
+pub type MessageKey = (u32, FactId);
 
 /// The number of an output fact at a node. The system numbers output facts in order of first appearance.
 pub type Output = u32;
@@ -41,11 +48,11 @@ pub const NO_OUTPUTS: OutputSet = OutputSet::MAX;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Choice {
     /// The node that takes the step.
-    pub node: u32,
+    pub node: NodeId,
     /// The number of the set of delivered facts. 0 is the empty set.
     pub inbox: u32,
     /// The number of the node's buffer after the delivery, and before the step sends anything.
-    pub rest: u32,
+    pub rest: BufferId,
     /// The number of what happens in the step although a fair run need not have it: faults, and an input that may come.
     /// 0 stands for none of these.
     pub incidents: u32,
@@ -120,7 +127,7 @@ pub trait System: Send + Sync {
 /// What a search needs to judge fairness and ultimate facts.
 pub trait Outcomes: System {
     /// Whether a node has stopped forever. Then a fair run needs no step of it.
-    fn has_stopped(&self, state: &[u32], node: u32) -> bool {
+    fn has_stopped(&self, state: &[u32], node: NodeId) -> bool {
         let _ = (state, node);
         false
     }
@@ -190,11 +197,11 @@ pub trait Outcomes: System {
     fn outputs(&mut self, state: &[u32], choice: Choice) -> Result<OutputSet, Stop>;
 
     /// Appends the members of a set of output facts at `node` to `outputs`.
-    fn members(&mut self, node: u32, set: OutputSet, outputs: &mut Vec<Output>);
+    fn members(&mut self, node: NodeId, set: OutputSet, outputs: &mut Vec<Output>);
 
     /// Returns the intersection and the union of `sets`, which are sets of output facts at `node`. There must be at
     /// least one set.
-    fn output_bounds(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds;
+    fn output_bounds(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds;
 
     /// Returns what steps with these sets of output facts have in common, if a run takes all of them forever: the
     /// intersection. The union contains a fact that is not in the intersection for each way in which the facts can
@@ -202,7 +209,7 @@ pub trait Outcomes: System {
     ///
     /// If no column merges, these are the bounds of the sets. For a column that merges, the intersection has the
     /// greatest value that the cell never falls below (lattices §3), and the union has parts of its values.
-    fn common_outputs(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
+    fn common_outputs(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
         self.output_bounds(node, sets)
     }
 
@@ -213,7 +220,7 @@ pub trait Outcomes: System {
     }
 
     /// The node at which an output fact holds.
-    fn output_node(&self, output: Output) -> u32;
+    fn output_node(&self, output: Output) -> NodeId;
 }
 
 /// The counts of the messages in flight.

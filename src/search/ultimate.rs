@@ -26,8 +26,9 @@ pub mod lasso;
 mod rates;
 pub mod timely;
 
-use crate::system::{Explorable, NO_OUTPUTS, Output, OutputSet, Stop};
+use crate::system::{BufferId, Choice, Explorable, NO_OUTPUTS, Output, OutputSet, Stop};
 use crate::words::Slices;
+use dedalus::program::NodeId;
 use fairness::{Component, Region};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeMap;
@@ -95,7 +96,8 @@ impl Models {
     /// Returns the facts of a model, sorted. `system` must be the system that was analyzed.
     pub fn facts(&self, system: &mut dyn Explorable, model: usize) -> Vec<Output> {
         let mut facts = Vec::new();
-        for (node, &set) in (0..self.nodes as u32).zip(self.rows.get(model as u32)).filter(|pair| *pair.1 != NO_OUTPUTS)
+        for (node, &set) in
+            NodeId::range(self.nodes).zip(self.rows.get(model as u32)).filter(|pair| *pair.1 != NO_OUTPUTS)
         {
             system.members(node, set, &mut facts);
         }
@@ -109,15 +111,15 @@ impl Models {
     }
 
     /// Whether a node has stopped forever in the runs with this model, so that the model does not contain its facts.
-    pub fn has_stopped(&self, model: usize, node: u32) -> bool {
-        self.rows.get(model as u32)[node as usize] == NO_OUTPUTS
+    pub fn has_stopped(&self, model: usize, node: NodeId) -> bool {
+        self.rows.get(model as u32)[node] == NO_OUTPUTS
     }
 
     /// Returns the facts that are in all models, and those that are in some model. Both are sorted. Models of runs in
     /// which a node has stopped say nothing about its facts.
     fn output_bounds(&self, system: &mut dyn Explorable) -> (Vec<Output>, Vec<Output>) {
         let (mut certain, mut possible) = (Vec::new(), Vec::new());
-        for node in 0..if self.is_empty() { 0 } else { system.nodes() } {
+        for node in NodeId::range(if self.is_empty() { 0 } else { system.nodes() }) {
             let sets = (0..self.len()).map(|model| self.rows.get(model as u32)[node]);
             let mut previous = NO_OUTPUTS;
             let sets: Vec<OutputSet> =
@@ -125,9 +127,9 @@ impl Models {
             if sets.is_empty() {
                 continue;
             }
-            let bounds = system.output_bounds(node as u32, &sets);
-            system.members(node as u32, bounds.intersection, &mut certain);
-            system.members(node as u32, bounds.union, &mut possible);
+            let bounds = system.output_bounds(node, &sets);
+            system.members(node, bounds.intersection, &mut certain);
+            system.members(node, bounds.union, &mut possible);
         }
         certain.sort_unstable();
         possible.sort_unstable();
@@ -162,7 +164,7 @@ impl Common {
     /// Whether a fact holds in all steps of its node.
     pub fn keeps(&self, system: &mut dyn Explorable, fact: Output) -> bool {
         let node = system.output_node(fact);
-        let set = self.model[node as usize];
+        let set = self.model[node];
         set != NO_OUTPUTS && has(system, node, set, fact)
     }
 }
@@ -177,11 +179,11 @@ impl Common {
 /// Returns an error if a limit is reached or a local step fails.
 pub fn with_model(region: &mut Region<'_>, component: Component, model: &[Output]) -> Result<Option<Component>, Stop> {
     let mut open = vec![component];
-    let mut seen: FxHashSet<Vec<(u32, u32)>> = FxHashSet::default();
+    let mut seen: FxHashSet<Signature> = FxHashSet::default();
     while let Some(part) = open.pop() {
         let common = common(region, &part);
         let mut kept = Vec::new();
-        for (node, &set) in (0..).zip(&common.model).filter(|pair| *pair.1 != NO_OUTPUTS) {
+        for (node, &set) in NodeId::enumerate(&common.model).filter(|pair| *pair.1 != NO_OUTPUTS) {
             region.system.members(node, set, &mut kept);
         }
         // A part of this part has at least the same facts in common.
@@ -245,7 +247,7 @@ impl Tally {
         if common.sometimes.is_empty() {
             return Ok(());
         }
-        let mut seen: FxHashSet<Vec<(u32, u32)>> = FxHashSet::default();
+        let mut seen: FxHashSet<Signature> = FxHashSet::default();
         let mut open = vec![(component, common, true)];
         while let Some((component, common, top)) = open.pop() {
             for &fact in &common.sometimes {
@@ -289,20 +291,18 @@ pub fn keeping(region: &mut Region<'_>, component: &Component, fact: Output) -> 
     region.fair_parts(Component { states: component.states.clone(), edges })
 }
 
-/// Identifies the transitions of a part.
-fn signature(part: &Component) -> Vec<(u32, u32)> {
-    let mut list: Vec<(u32, u32)> = Vec::with_capacity(part.edges.len());
-    for edge in &part.edges {
-        list.push((part.states[edge.from as usize], edge.choice.node));
-        list.push((edge.choice.inbox, edge.choice.rest));
-    }
-    list
+/// Identifies the transitions of a part, each by its state, node, inbox and remaining buffer.
+type Signature = Vec<(u32, NodeId, u32, BufferId)>;
+
+fn signature(part: &Component) -> Signature {
+    let edges = part.edges.iter().map(|edge| (part.states[edge.from as usize], edge.choice));
+    edges.map(|(state, Choice { node, inbox, rest, .. })| (state, node, inbox, rest)).collect()
 }
 
 /// Finds the facts that hold in all steps of their node in `component`, and those that hold in some but not in all.
 /// Every node that has not stopped must take a step in `component`.
 pub fn common(region: &mut Region<'_>, component: &Component) -> Common {
-    let mut steps: Vec<(u32, OutputSet)> =
+    let mut steps: Vec<(NodeId, OutputSet)> =
         component.edges.iter().map(|edge| (edge.choice.node, edge.outputs)).collect();
     steps.sort_unstable();
     steps.dedup();
@@ -311,7 +311,7 @@ pub fn common(region: &mut Region<'_>, component: &Component) -> Common {
     for group in steps.chunk_by(|a, b| a.0 == b.0) {
         let node = group[0].0;
         // Only nodes that have stopped take no step.
-        common.model.resize(node as usize, NO_OUTPUTS);
+        common.model.resize(node.index(), NO_OUTPUTS);
         sets.clear();
         sets.extend(group.iter().map(|&(_, set)| set));
         let bounds = region.system.common_outputs(node, &sets);
@@ -327,14 +327,14 @@ pub fn common(region: &mut Region<'_>, component: &Component) -> Common {
 }
 
 /// Whether a fact holds in a step with these output facts.
-fn keeps(system: &mut dyn Explorable, node: u32, set: OutputSet, fact: Output) -> bool {
+fn keeps(system: &mut dyn Explorable, node: NodeId, set: OutputSet, fact: Output) -> bool {
     let mut facts = Vec::new();
     system.members(node, set, &mut facts);
     facts.into_iter().any(|held| system.is_below(fact, held))
 }
 
 /// Whether a set of output facts at `node` contains a fact.
-pub fn has(system: &mut dyn Explorable, node: u32, set: OutputSet, fact: Output) -> bool {
+pub fn has(system: &mut dyn Explorable, node: NodeId, set: OutputSet, fact: Output) -> bool {
     let mut facts = Vec::new();
     system.members(node, set, &mut facts);
     facts.contains(&fact)

@@ -4,9 +4,11 @@
 //! whichever is shorter. So a dense set needs one bit per member, and a sparse set one word.
 
 mod index;
+mod lists;
 mod maps;
 
 pub use index::{Index, equal, hash};
+pub use lists::Lists;
 pub use maps::{Map, Maps};
 use serde::{Deserialize, Serialize};
 

@@ -142,10 +142,10 @@ pub fn by_explorer(program: &Program, limits: (usize, usize)) -> (usize, BTreeSe
             derived.clear();
             system.members(choice.node, effect.outputs, &mut derived);
             let mut taken = taken.clone();
-            taken[choice.node as usize] += 1;
+            taken[choice.node] += 1;
             let shown = Shown {
-                node: NodeId(choice.node),
-                step: taken[choice.node as usize],
+                node: choice.node,
+                step: taken[choice.node],
                 delivered: effect.delivered.iter().map(|&message| system.message(message).fact).collect(),
                 derived: derived.iter().map(|&output| system.output(output).fact).collect(),
             };

@@ -4,9 +4,10 @@ use super::{RelationId, Value};
 use crate::source::Span;
 use serde::{Deserialize, Serialize};
 
-/// Identifies a node of the network: its index in [`super::Program::nodes`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
-pub struct NodeId(pub u32);
+crate::define_id! {
+    /// Identifies a node of the network: its index in [`super::Program::nodes`].
+    pub struct NodeId;
+}
 
 /// A fact without its location: a relation and columns. The context determines the node.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -8,10 +8,7 @@ pub(crate) mod step;
 
 use dedalus::program::{Fact, RelationId, Value};
 use hashbrown::HashTable;
-
-/// The number of a fact in a [`FactTable`]. Facts are numbered in the order in which they are added.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct FactId(pub u32);
+pub use search::system::FactId;
 
 /// A table of distinct facts. It grows as needed.
 #[derive(Debug, Clone, Default)]

@@ -1,9 +1,11 @@
 //! Compares the outcomes of a search. What all of them agree on is certain, but only real ones can differ or be listed.
 
+use super::ids::List;
 use super::outcomes::{CRASHED, Ending, Outcomes, Replayer};
-use super::steps::{EMPTY, List};
 use super::tables::Tables;
 use super::{Detail, Options};
+use crate::eval::store::FactId;
+use bytemuck::cast_slice;
 use dedalus::program::{LocatedFact, NodeId};
 use dedalus::schedule::Schedule;
 use search::sorting::SharedSort;
@@ -44,21 +46,21 @@ pub struct Comparison {
 }
 
 /// A node and one of its facts.
-type Output = [u32; 2];
+type Output = (NodeId, FactId);
 
 /// Returns the facts that all of some outcomes have, and those that only some have. Crashed nodes do not count.
 fn partition(tables: &Tables<'_>, outcomes: &Outcomes, among: &[usize]) -> [Vec<Output>; 2] {
     let [mut common, mut varying] = [const { Vec::new() }; 2];
-    for node in 0..tables.nodes {
-        let mut sets: Vec<List> =
+    for node in NodeId::range(tables.nodes) {
+        let mut sets: Vec<List<FactId>> =
             among.iter().map(|&one| outcomes.row(one).0[node]).filter(|&set| set != CRASHED).collect();
         sets.sort_unstable();
         sets.dedup();
-        let mut facts: Vec<u32> = sets.iter().flat_map(|&set| tables.steps.list(set)).copied().collect();
+        let mut facts: Vec<FactId> = sets.iter().flat_map(|&set| tables.steps.list(set)).copied().collect();
         facts.sort_unstable();
-        for same in facts.chunk_by(u32::eq) {
+        for same in facts.chunk_by(FactId::eq) {
             let side = if same.len() == sets.len() { &mut common } else { &mut varying };
-            side.push([node as u32, same[0]]);
+            side.push((node, same[0]));
         }
     }
     [common, varying]
@@ -86,11 +88,11 @@ fn groups(tables: &Tables<'_>, outcomes: &Outcomes, options: &Options) -> Vec<Ve
     let mut groups = Vec::new();
     for outcome in all {
         let (outputs, inputs) = outcomes.row(outcome);
-        let mut key = vec![inputs];
-        for (node, &facts) in (0..).zip(outputs).filter(|&(_, &facts)| facts != CRASHED) {
+        let mut key = vec![inputs.0];
+        for (node, &facts) in NodeId::enumerate(outputs).filter(|&(_, &facts)| facts != CRASHED) {
             let chosen =
                 tables.steps.list(facts).iter().filter(|&&fact| choices.contains(&tables.steps.fact(fact).relation));
-            key.extend(chosen.flat_map(|&fact| [node, fact]));
+            key.extend(chosen.flat_map(|&fact| [node.0, fact.0]));
         }
         let group = keys.intern(&key) as usize;
         groups.resize(keys.len(), Vec::new());
@@ -103,9 +105,8 @@ fn groups(tables: &Tables<'_>, outcomes: &Outcomes, options: &Options) -> Vec<Ve
 /// Returns the facts of `facts` that are not in the sorted list `except`.
 fn located(tables: &Tables<'_>, facts: &[Output], except: &[Output]) -> Vec<LocatedFact> {
     let remaining = facts.iter().filter(|fact| except.binary_search(fact).is_err());
-    let mut facts: Vec<_> = remaining
-        .map(|&[node, fact]| LocatedFact { node: NodeId(node), fact: tables.steps.fact(fact).clone() })
-        .collect();
+    let mut facts: Vec<_> =
+        remaining.map(|&(node, fact)| LocatedFact { node, fact: tables.steps.fact(fact).clone() }).collect();
     facts.shared_sort();
     facts
 }
@@ -114,8 +115,8 @@ fn located(tables: &Tables<'_>, facts: &[Output], except: &[Output]) -> Vec<Loca
 fn first_endings(tables: &Tables<'_>, outcomes: &Outcomes, among: &[usize], max_models: usize) -> Vec<Ending> {
     let mut models = Slices::default();
     let is_listed = |&&outcome: &&usize| {
-        let sets = outcomes.row(outcome).0.iter().map(|&set| if set == CRASHED { EMPTY } else { set });
-        (models.intern(&Vec::from_iter(sets)) as usize) < max_models
+        let sets = outcomes.row(outcome).0.iter().map(|&set| if set == CRASHED { List::EMPTY } else { set });
+        (models.intern(cast_slice(&Vec::from_iter(sets))) as usize) < max_models
     };
     let listed = among.iter().take(max_models.max(MAX_ENDINGS)).take_while(is_listed);
     listed.map(|&outcome| outcomes.ending(tables, outcome)).collect()

@@ -9,7 +9,8 @@
 //! that anything can notice, and leaves the run fair. New steps can revive a message, so each drop is a guess until
 //! [`Dead::confirm`] has tested it with all steps.
 
-use super::steps::{EMPTY, Effect, RESTARTS, Steps};
+use super::ids::{List, LocalRef, MessageId, StepId};
+use super::steps::{Effect, RESTARTS, Steps};
 use crate::reduce::Mutation;
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::words::map_growth;
@@ -17,7 +18,7 @@ use semantics::budget::Bound;
 use serde::{Deserialize, Serialize};
 
 /// A local state, the counters that are not used up, and a message.
-type Key = [u32; 3];
+type Key = (LocalRef, u32, MessageId);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 enum Status {
@@ -36,12 +37,12 @@ pub struct Dead {
 }
 
 /// Returns whether receiving a message has the same effect as an idle step.
-pub fn is_quiet(steps: &mut Steps<'_>, local: u32, message: u32) -> Result<bool, Bound> {
+pub fn is_quiet(steps: &mut Steps<'_>, local: LocalRef, message: MessageId) -> Result<bool, Bound> {
     let idle = steps.idle(local)?;
     let received = steps.receive(local, message)?;
-    let noticed = |step: u32| match steps[step].effect {
-        effect if steps.has_bug(Mutation::DeadOutputs) => Effect { outputs: EMPTY, ..effect },
-        effect if steps.has_bug(Mutation::DeadUnseen) => Effect { snapshot: 0, violated: EMPTY, ..effect },
+    let noticed = |step: StepId| match steps[step].effect {
+        effect if steps.has_bug(Mutation::DeadOutputs) => Effect { outputs: List::EMPTY, ..effect },
+        effect if steps.has_bug(Mutation::DeadUnseen) => Effect { snapshot: 0, violated: List::EMPTY, ..effect },
         effect => effect,
     };
     Ok(noticed(idle) == noticed(received))
@@ -54,7 +55,7 @@ impl Dead {
 
     /// The number of distinct messages that were dropped.
     pub fn count(&self) -> usize {
-        self.dropped.iter().map(|&[_, _, message]| message).collect::<FxHashSet<u32>>().len()
+        self.dropped.iter().map(|&(_, _, message)| message).collect::<FxHashSet<MessageId>>().len()
     }
 
     /// Returns whether a message seems dead, and if so remembers to confirm it.
@@ -90,7 +91,7 @@ impl Dead {
         self.dropped.clear();
     }
 
-    fn status(&mut self, steps: &mut Steps<'_>, key @ [local, _, message]: Key) -> Result<Status, Bound> {
+    fn status(&mut self, steps: &mut Steps<'_>, key @ (local, _, message): Key) -> Result<Status, Bound> {
         if let Some(&status) = self.statuses.get(&key) {
             return Ok(status);
         }
@@ -104,8 +105,8 @@ impl Dead {
     }
 
     /// Searches the known steps depth first for a local state in which the message is not quiet.
-    fn follow(&mut self, steps: &mut Steps<'_>, [start, counters, message]: Key) -> Result<Status, Bound> {
-        let key = |local| [local, counters, message];
+    fn follow(&mut self, steps: &mut Steps<'_>, (start, counters, message): Key) -> Result<Status, Bound> {
+        let key = |local| (local, counters, message);
         let allowed = if steps.has_bug(Mutation::DeadAfterRestart) { counters & !RESTARTS } else { counters };
         // Each local state on the path has the number of its steps that were tried.
         let mut path = vec![(start, 0)];

@@ -5,10 +5,11 @@
 
 use super::cycles::fires_timer;
 use super::dead::is_quiet;
+use super::ids::{ConfigurationId, List, LocalRef, MessageId};
 use super::loops::{Edge, Loops};
 use super::plan::Planned;
 use super::states::Variant;
-use super::steps::{Action, EMPTY, List, Message, Source};
+use super::steps::{Action, Message, Source};
 use super::tables::Tables;
 use dedalus::program::{Affected, Fault, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
@@ -24,18 +25,18 @@ const MAX_SPARE_STEPS: usize = 1 << 9;
 /// A run that is being built. Its methods fail with [`Bound::Copies`] if a step needs a copy that is not in flight.
 pub struct Execution<'t, 'p> {
     tables: &'t mut Tables<'p>,
-    locals: Vec<u32>,
+    locals: Vec<LocalRef>,
     /// The copies in flight and the timers, each with the time at which it was sent, oldest first.
-    in_flight: Vec<(u32, usize)>,
+    in_flight: Vec<(MessageId, usize)>,
     /// The messages that the plan has staged. They arrive with the next step of their node, as do later copies of absorbed ones.
-    staged: Vec<u32>,
+    staged: Vec<MessageId>,
     pub steps: Vec<ScheduledStep>,
 }
 
 impl<'t, 'p> Execution<'t, 'p> {
     /// Executes a plan from the initial state.
     pub fn of(tables: &'t mut Tables<'p>, plan: &[Planned]) -> Result<Self, Bound> {
-        let locals = (0..tables.nodes as u32).map(|node| tables.steps.initial(node)).collect();
+        let locals = NodeId::range(tables.nodes).map(|node| tables.steps.initial(node)).collect();
         let mut run = Execution { tables, locals, in_flight: Vec::new(), staged: Vec::new(), steps: Vec::new() };
         for planned in plan.iter().flat_map(|planned| std::iter::repeat_n(planned, planned.times as usize)) {
             let node = run.tables.steps.node(planned.step);
@@ -49,16 +50,16 @@ impl<'t, 'p> Execution<'t, 'p> {
         Ok(run)
     }
 
-    fn message(&self, message: u32) -> Message {
+    fn message(&self, message: MessageId) -> Message {
         *self.tables.steps.message(message)
     }
 
-    fn copies(&self, message: u32) -> usize {
+    fn copies(&self, message: MessageId) -> usize {
         self.in_flight.iter().filter(|copy| copy.0 == message).count()
     }
 
     /// Returns the copies that are ahead of the first copy of a message on its channel.
-    fn ahead_of(&self, id: u32) -> Vec<u32> {
+    fn ahead_of(&self, id: MessageId) -> Vec<MessageId> {
         let Message { to, channel, .. } = self.message(id);
         let first = self.in_flight.iter().find(|copy| copy.0 == id && channel.is_some());
         let older = self.in_flight.iter().take_while(|copy| first.is_some_and(|first| copy.1 < first.1));
@@ -69,20 +70,20 @@ impl<'t, 'p> Execution<'t, 'p> {
     }
 
     /// Takes a step, with whatever has to arrive before it or together with it.
-    fn take(&mut self, node: u32, mut received: Vec<u32>, variant: Variant) -> Result<(), Bound> {
+    fn take(&mut self, node: NodeId, mut received: Vec<MessageId>, variant: Variant) -> Result<(), Bound> {
         for &message in &received {
             for ahead in self.ahead_of(message).into_iter().filter(|ahead| !received.contains(ahead)) {
                 self.step(node, &[ahead], Variant::default())?;
             }
         }
         let steps = &self.tables.steps;
-        let is_counted = |id: &mut u32| steps.message(*id).to == node && !steps.message(*id).is_absorbed;
-        let mut along: Vec<u32> = self.staged.extract_if(.., is_counted).collect();
+        let is_counted = |id: &mut MessageId| steps.message(*id).to == node && !steps.message(*id).is_absorbed;
+        let mut along: Vec<MessageId> = self.staged.extract_if(.., is_counted).collect();
         let mut brings_news = !along.is_empty();
         for (id, _) in self.in_flight.clone() {
             let message = self.message(id);
             if message.to == node && message.is_absorbed {
-                let staging = self.tables.steps.receive(self.locals[node as usize], id)?;
+                let staging = self.tables.steps.receive(self.locals[node], id)?;
                 let is_carried = self.tables.steps.is_inert(staging);
                 if is_carried || message.is_early || self.staged.contains(&id) {
                     along.push(id);
@@ -99,12 +100,12 @@ impl<'t, 'p> Execution<'t, 'p> {
     }
 
     /// Takes exactly this step.
-    fn step(&mut self, node: u32, received: &[u32], variant: Variant) -> Result<(), Bound> {
+    fn step(&mut self, node: NodeId, received: &[MessageId], variant: Variant) -> Result<(), Bound> {
         let steps = &mut self.tables.steps;
         let inbox = steps.set(received.to_vec());
-        let id = steps.step(self.locals[node as usize], Action::Evaluate, inbox)?;
+        let id = steps.step(self.locals[node], Action::Evaluate, inbox)?;
         let step = steps[id];
-        self.locals[node as usize] = if variant.crashes { steps.crashed(node) } else { step.effect.to };
+        self.locals[node] = if variant.crashes { steps.crashed(node) } else { step.effect.to };
         let mut delivered = Vec::new();
         let mut input = None;
         for &id in received {
@@ -114,7 +115,7 @@ impl<'t, 'p> Execution<'t, 'p> {
                 input = Some(fact);
             } else {
                 self.in_flight.remove(self.in_flight.iter().position(|copy| copy.0 == id).ok_or(Bound::Copies)?);
-                delivered.push(Delivered { fact, from: message.channel.map(|[_, sender]| NodeId(sender)), copies: 1 });
+                delivered.push(Delivered { fact, from: message.channel.map(|channel| channel.sender), copies: 1 });
             }
         }
         let time = 2 * self.steps.len();
@@ -122,19 +123,18 @@ impl<'t, 'p> Execution<'t, 'p> {
         self.in_flight
             .extend(steps.posted(id).filter(|&sent| !steps.contains(variant.lost, sent)).map(|sent| (sent, time)));
         self.in_flight.extend(steps.list(variant.doubled).iter().map(|&message| (message, time + 1)));
-        self.in_flight.retain(|copy| !steps.has_crashed(self.locals[steps.message(copy.0).to as usize]));
+        self.in_flight.retain(|copy| !steps.has_crashed(self.locals[steps.message(copy.0).to]));
         let faults = self.faults(node, step.effect.sent, variant);
-        self.steps.push(ScheduledStep::of(NodeId(node), delivered).with_input(input).with_faults(faults));
+        self.steps.push(ScheduledStep::of(node, delivered).with_input(input).with_faults(faults));
         Ok(())
     }
 
-    fn faults(&self, node: u32, sent: List, variant: Variant) -> Vec<Fault> {
+    fn faults(&self, node: NodeId, sent: List<MessageId>, variant: Variant) -> Vec<Fault> {
         let steps = &self.tables.steps;
-        let affected = |messages: List, to: Option<NodeId>| {
+        let affected = |messages: List<MessageId>, to: Option<NodeId>| {
             let [mut some, all] = [messages, sent].map(|list| {
                 let others = steps.list(list).iter().map(|&id| steps.message(id)).filter(|message| message.to != node);
-                let located =
-                    others.map(|one| LocatedFact { node: NodeId(one.to), fact: steps.fact(one.fact).clone() });
+                let located = others.map(|one| LocatedFact { node: one.to, fact: steps.fact(one.fact).clone() });
                 located.filter(|message| to.is_none_or(|to| message.node == to)).collect::<Vec<_>>()
             });
             some.shared_sort();
@@ -147,7 +147,7 @@ impl<'t, 'p> Execution<'t, 'p> {
         for (messages, fault) in
             [(variant.lost, Fault::Omission as fn(_, _) -> _), (variant.doubled, Fault::Duplication)]
         {
-            let addressees = steps.list(messages).iter().map(|&id| NodeId(steps.message(id).to));
+            let addressees = steps.list(messages).iter().map(|&id| steps.message(id).to);
             faults.extend(addressees.map(|to| fault(to, affected(messages, Some(to)))));
         }
         faults.shared_sort();
@@ -156,12 +156,12 @@ impl<'t, 'p> Execution<'t, 'p> {
     }
 
     /// Lets a node restart at the end of its latest step.
-    fn restart(&mut self, node: u32) -> Result<(), Bound> {
+    fn restart(&mut self, node: NodeId) -> Result<(), Bound> {
         let steps = &mut self.tables.steps;
-        let id = steps.step(self.locals[node as usize], Action::Restart, EMPTY)?;
-        self.locals[node as usize] = steps[id].effect.to;
+        let id = steps.step(self.locals[node], Action::Restart, List::EMPTY)?;
+        self.locals[node] = steps[id].effect.to;
         self.in_flight.retain(|copy| steps.message(copy.0).to != node || !steps.cancels(&steps[id], copy.0));
-        let faults = &mut self.steps.iter_mut().rfind(|step| step.node.0 == node).ok_or(Bound::Copies)?.faults;
+        let faults = &mut self.steps.iter_mut().rfind(|step| step.node == node).ok_or(Bound::Copies)?.faults;
         faults.push(Fault::Restart);
         faults.shared_sort();
         faults.dedup();
@@ -169,12 +169,12 @@ impl<'t, 'p> Execution<'t, 'p> {
     }
 
     /// Returns the messages that can arrive now, and of which more copies are in flight than are due in these configurations.
-    fn spare(&self, configurations: &[u32]) -> Vec<u32> {
-        let mut spare: Vec<u32> = self.in_flight.iter().map(|copy| copy.0).collect();
+    fn spare(&self, configurations: &[ConfigurationId]) -> Vec<MessageId> {
+        let mut spare: Vec<MessageId> = self.in_flight.iter().map(|copy| copy.0).collect();
         spare.sort_unstable();
         spare.dedup();
         spare.retain(|&id| {
-            let due = self.tables.due(configurations[self.message(id).to as usize]).iter().filter(|copy| copy[0] == id);
+            let due = self.tables.due(configurations[self.message(id).to]).iter().filter(|copy| copy.message == id);
             self.message(id).staged.is_none() && self.copies(id) > due.count() && self.ahead_of(id).is_empty()
         });
         spare
@@ -182,17 +182,17 @@ impl<'t, 'p> Execution<'t, 'p> {
 
     /// Delivers the spare copies that leave their local state as it is. Of the messages that `walk` sends, further copies may pile
     /// up, unless their order or `timely` rules that out.
-    fn deliver_spare(&mut self, configurations: &[u32], walk: &[Edge]) -> Result<(), Bound> {
+    fn deliver_spare(&mut self, configurations: &[ConfigurationId], walk: &[Edge]) -> Result<(), Bound> {
         let steps = walk.iter().map(|edge| self.tables.transition(edge.transition).step);
-        let resent: Vec<u32> = steps.flat_map(|step| self.tables.steps.posted(step)).collect();
+        let resent: Vec<MessageId> = steps.flat_map(|step| self.tables.steps.posted(step)).collect();
         let inboxes = walk.iter().flat_map(|edge| self.tables.steps.list(self.tables.step_of(edge).inbox));
-        let mut received: Vec<u32> = inboxes.copied().collect();
+        let mut received: Vec<MessageId> = inboxes.copied().collect();
         let limit = self.steps.len() + MAX_SPARE_STEPS;
         let mut length = None;
         while length.replace(self.steps.len()) != Some(self.steps.len()) {
             for id in self.spare(configurations) {
                 let Message { to, channel, source, .. } = self.message(id);
-                let local = self.locals[to as usize];
+                let local = self.locals[to];
                 let step = self.tables.steps.receive(local, id)?;
                 let effect = self.tables.steps[step].effect;
                 let is_counted =
@@ -219,14 +219,14 @@ impl<'t, 'p> Execution<'t, 'p> {
                 self.deliver_spare(loops.nodes(edge.from), walk)?;
             }
             let node = self.tables.node_of(edge);
-            let local = self.locals[node as usize];
+            let local = self.locals[node];
             let mut received = self.tables.steps.list(self.tables.transition(edge.transition).received).to_vec();
             if edge.from == edge.to && received.iter().any(|&id| !self.message(id).is_offer() && self.copies(id) == 0) {
                 is_whole = false;
                 continue;
             }
             // An idle step can make room for a dead message.
-            let lasting = self.tables[loops.nodes(edge.from)[node as usize]].lasting;
+            let lasting = self.tables[loops.nodes(edge.from)[node]].lasting;
             for id in if received.is_empty() { self.spare(loops.nodes(edge.from)) } else { Vec::new() } {
                 let may_be_dead = self.message(id).to == node && !self.tables.steps.contains(lasting, id);
                 if received.is_empty() && may_be_dead && is_quiet(&mut self.tables.steps, local, id)? {
@@ -241,17 +241,18 @@ impl<'t, 'p> Execution<'t, 'p> {
     /// Repeats a closed walk until some rounds form a loop that `accept` confirms, and returns what that returns.
     pub fn close(mut self, loops: &Loops, walk: &[Edge], accept: &mut Accept<'_>) -> Result<Schedule, Bound> {
         // The local states, the sorted copies in flight and the number of steps before each of the latest whole rounds.
-        let mut starts: Vec<(Vec<u32>, Vec<u32>, usize)> = Vec::new();
+        let mut starts: Vec<(Vec<LocalRef>, Vec<MessageId>, usize)> = Vec::new();
         for _ in 0..MAX_ROUNDS {
             self.deliver_spare(loops.nodes(walk[0].from), walk)?;
-            let is_included = |old: &[u32]| old.chunk_by(u32::eq).all(|copies| copies.len() <= self.copies(copies[0]));
+            let is_included =
+                |old: &[MessageId]| old.chunk_by(MessageId::eq).all(|copies| copies.len() <= self.copies(copies[0]));
             if let Some(start) = starts.iter().rfind(|(locals, old, _)| *locals == self.locals && is_included(old)) {
                 let (stem, cycle) = self.steps.split_at(start.2);
                 if let Some(run) = accept(Schedule { stem: stem.to_vec(), cycle: cycle.to_vec() }) {
                     return Ok(run);
                 }
             }
-            let mut in_flight: Vec<u32> = self.in_flight.iter().map(|copy| copy.0).collect();
+            let mut in_flight: Vec<MessageId> = self.in_flight.iter().map(|copy| copy.0).collect();
             in_flight.sort_unstable();
             starts.push((self.locals.clone(), in_flight, self.steps.len()));
             if !self.follow(loops, walk)? {

@@ -5,10 +5,12 @@
 //! We do not compare the rates at which lasting messages are sent and received, so a component may belong to no real run.
 
 use super::cycles::component_numbers;
+use super::ids::MessageId;
 use super::loops::{Edge, Loops, NOTHING_SHOWN};
 use super::steps::Step;
 use super::tables::Tables;
 use crate::reduce::Mutation;
+use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
 use search::words::{Slices, number};
 use semantics::budget::Bound;
@@ -18,13 +20,13 @@ use std::collections::VecDeque;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Lack {
     /// A step of this running node.
-    Step(u32),
+    Step(NodeId),
     /// This message, timer or `must` step is pending in all states, so it has to be received, or to be absent somewhere.
-    Progress(u32),
+    Progress(MessageId),
     /// This message is received, so it has to be sent.
-    Sender(u32),
+    Sender(MessageId),
     /// This lasting message is sent, so it has to be received.
-    Receiver(u32),
+    Receiver(MessageId),
 }
 
 impl Tables<'_> {
@@ -32,7 +34,7 @@ impl Tables<'_> {
         &self.steps[self.transition(edge.transition).step]
     }
 
-    pub fn node_of(&self, edge: &Edge) -> u32 {
+    pub fn node_of(&self, edge: &Edge) -> NodeId {
         self.steps.node(self.transition(edge.transition).step)
     }
 }
@@ -83,10 +85,10 @@ pub fn extend_walk(part: &[Edge], walk: &mut Vec<Edge>, is_goal: &mut dyn FnMut(
 
 impl Loops {
     /// Returns the messages, timers and `must` steps that wait in a state.
-    fn pending(&self, tables: &mut Tables<'_>, state: u32) -> Result<Vec<u32>, Bound> {
+    fn pending(&self, tables: &mut Tables<'_>, state: u32) -> Result<Vec<MessageId>, Bound> {
         let mut pending = Vec::new();
         for &configuration in self.nodes(state) {
-            pending.extend(tables.due(configuration).iter().map(|copy| copy[0]));
+            pending.extend(tables.due(configuration).iter().map(|copy| copy.message));
             pending.extend(tables.obligations(tables[configuration].local)?);
         }
         Ok(pending)
@@ -100,9 +102,8 @@ impl Loops {
         for edge in edges {
             let steps = &tables.steps;
             let step = tables.transition(edge.transition).step;
-            let lasts =
-                |&id: &u32| steps.contains(tables[self.nodes(edge.to)[steps.message(id).to as usize]].lasting, id);
-            is_served[steps.node(step) as usize] = true;
+            let lasts = |&id: &MessageId| steps.contains(tables[self.nodes(edge.to)[steps.message(id).to]].lasting, id);
+            is_served[steps.node(step)] = true;
             received.extend(steps.list(steps[step].inbox));
             sent.extend(steps.posted(step));
             lasting.extend(steps.posted(step).filter(lasts));
@@ -114,7 +115,7 @@ impl Loops {
             list.sort_unstable();
             list.dedup();
         }
-        let is_ignored = |message: &u32| received.binary_search(message).is_err();
+        let is_ignored = |message: &MessageId| received.binary_search(message).is_err();
         let mut starved = self.pending(tables, edges[0].from)?;
         starved.retain(is_ignored);
         let mut others = edges.chunk_by(|one, other| one.from == other.from).skip(1);
@@ -124,11 +125,12 @@ impl Loops {
             let pending = self.pending(tables, of_state[0].from)?;
             starved.retain(|message| pending.contains(message));
         }
-        let is_unsent = |&id: &u32| !tables.steps.message(id).is_offer() && sent.binary_search(&id).is_err();
+        let is_unsent = |&id: &MessageId| !tables.steps.message(id).is_offer() && sent.binary_search(&id).is_err();
         let mut lacks: Vec<Lack> = starved.into_iter().map(Lack::Progress).collect();
         lacks.extend(received.iter().copied().filter(is_unsent).map(Lack::Sender));
         lacks.extend(lasting.into_iter().filter(is_ignored).map(Lack::Receiver));
-        lacks.extend((0..).zip(is_served).filter(|(_, is_served)| !is_served).map(|(node, _)| Lack::Step(node)));
+        lacks
+            .extend(NodeId::enumerate(is_served).filter(|(_, is_served)| !is_served).map(|(node, _)| Lack::Step(node)));
         Ok(lacks)
     }
 
@@ -191,14 +193,14 @@ impl Loops {
     pub fn contradictions(&self, tables: &mut Tables<'_>, part: &[Edge]) -> Result<Vec<(u32, Vec<Edge>)>, Bound> {
         let first = self.state(part[0].from);
         let mut prefix = Vec::new();
-        for (node, &configuration) in (0..).zip(&first.nodes) {
+        for (node, &configuration) in NodeId::enumerate(&first.nodes) {
             if !tables.steps.has_crashed(tables[configuration].local) {
                 extend_walk(part, &mut prefix, &mut |edge| tables.node_of(edge) == node);
             }
         }
         // A pair has the snapshot of each node, and then the state.
         let follow = |tables: &Tables<'_>, pair: &mut [u32], edge: &Edge| {
-            pair[tables.node_of(edge) as usize] = tables.step_of(edge).effect.snapshot;
+            pair[tables.node_of(edge)] = tables.step_of(edge).effect.snapshot;
             pair[tables.nodes] = edge.to;
         };
         let mut pair = vec![NOTHING_SHOWN; tables.nodes + 1];

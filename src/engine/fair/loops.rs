@@ -10,11 +10,12 @@
 //! For other programs we ignore `timely`, which only adds runs.
 
 use super::configurations::{Configuration, Sending};
-use super::cycles::fires_timer;
+use super::cycles::{Rest, fires_timer};
+use super::ids::{ConfigurationId, List, LocalRef, MessagesTo};
 use super::states::State;
 use super::stems::combinations;
-use super::steps::{EMPTY, List};
 use super::tables::{Access, Query, Tables};
+use bytemuck::{Pod, cast_slice};
 use rustc_hash::FxHashMap;
 use search::words::{Slices, growth_of, number};
 use semantics::budget::Bound;
@@ -40,7 +41,7 @@ pub enum Origin {
     /// By silent paths from a state of the search for stems to this list of configurations.
     Stem {
         state: u32,
-        rests: List,
+        rests: List<ConfigurationId>,
     },
     Edge(Edge),
 }
@@ -54,15 +55,15 @@ pub struct Loops {
     pub edges: Vec<Edge>,
     /// The combinations of [`Query::Rests`] that were tried.
     tried: Slices,
-    is_at_rest: FxHashMap<u32, bool>,
+    is_at_rest: FxHashMap<ConfigurationId, bool>,
     /// For each local state, the set of snapshots after the cyclic steps that lead to it.
-    snapshots: FxHashMap<u32, List>,
+    snapshots: FxHashMap<LocalRef, List>,
     /// For such a set of each node, with the history and the ledger, whether some combination is bad.
     may_be_bad: FxHashMap<Vec<u32>, bool>,
 }
 
-fn with_shared(own: &[u32], state: &State) -> Vec<u32> {
-    [own, &[state.history, state.ledger]].concat()
+fn with_shared<T: Pod>(own: &[T], state: &State) -> Vec<u32> {
+    [cast_slice(own), &[state.history, state.ledger]].concat()
 }
 
 /// Returns whether only those loops matter that start with a bad snapshot.
@@ -71,14 +72,14 @@ fn needs_bad_start(tables: &Tables<'_>) -> bool {
 }
 
 /// Returns whether the last of the `chosen` rests and those before it can receive what the others are certain to send them.
-fn fits(tables: &mut Tables<'_>, chosen: &[[u32; 2]]) -> Result<bool, Bound> {
+fn fits(tables: &mut Tables<'_>, chosen: &[Rest]) -> Result<bool, Bound> {
     let last = chosen.len() - 1;
-    for (sender, &[_, mail]) in chosen.iter().enumerate() {
-        for index in 0..tables.steps.list(mail).len() / 2 {
-            let [to, messages] = tables.steps.list(mail).as_chunks().0[index];
-            if sender.max(to as usize) == last {
-                let Configuration { local, counters, .. } = tables[chosen[to as usize][0]];
-                if tables.ask(Query::Accepts { local, counters, messages })? == 0 {
+    for (sender, &Rest { mail, .. }) in chosen.iter().enumerate() {
+        for index in 0..tables.steps.list(mail).len() {
+            let MessagesTo { to, messages } = tables.steps.list(mail)[index];
+            if sender.max(to.index()) == last {
+                let Configuration { local, counters, .. } = tables[chosen[to].configuration];
+                if !Access::Write(tables).holds(Query::Accepts { local, counters, messages })? {
                     return Ok(false);
                 }
             }
@@ -89,9 +90,9 @@ fn fits(tables: &mut Tables<'_>, chosen: &[[u32; 2]]) -> Result<bool, Bound> {
 
 impl Loops {
     /// The configuration of each node in a state.
-    pub fn nodes(&self, state: u32) -> &[u32] {
+    pub fn nodes(&self, state: u32) -> &[ConfigurationId] {
         let words = self.states.get(state);
-        &words[..words.len() - 2]
+        cast_slice(&words[..words.len() - 2])
     }
 
     pub fn state(&self, state: u32) -> State {
@@ -113,10 +114,10 @@ impl Loops {
 
     /// Adds the states at rest that silent paths lead to from a state of the search for stems.
     pub fn add_starts(&mut self, tables: &mut Tables<'_>, id: u32, stem: &State) -> Result<(), Bound> {
-        let mut rests = Vec::new();
+        let mut rests: Vec<List<Rest>> = Vec::new();
         for &configuration in &stem.nodes {
             match tables.ask(Query::Rests { configuration })? {
-                EMPTY => return Ok(()),
+                List::EMPTY => return Ok(()),
                 list => rests.push(list),
             }
         }
@@ -128,20 +129,13 @@ impl Loops {
             return self.combine(tables, id, stem, &rests);
         }
         // If many rests look alike to observers, it is cheaper to choose bad snapshots first.
-        let groups: Vec<[List; 2]> = rests.iter().map(|&list| self.by_snapshots(tables, list)).collect();
-        let product = |lists: &[List], width: usize| {
-            lists.iter().fold(1usize, |all, &list| all.saturating_mul(tables.steps.list(list).len() / width))
-        };
-        let sets: Vec<List> = groups.iter().map(|&[sets, _]| sets).collect();
-        if product(&sets, 1) > MAX_SNAPSHOTS.min(product(&rests, 2) / 2) {
+        let groups: Vec<_> = rests.iter().map(|&list| self.by_snapshots(tables, list)).collect();
+        let of_rests = rests.iter().map(|&list| tables.steps.list(list).len()).fold(1, usize::saturating_mul);
+        if combinations(&groups).len() > MAX_SNAPSHOTS.min(of_rests / 2) {
             return self.combine(tables, id, stem, &rests);
         }
-        let indices: Vec<Vec<u32>> =
-            sets.iter().map(|&set| (0..number(tables.steps.list(set).len())).collect()).collect();
-        for chosen in combinations(&indices) {
-            let [sets, rests]: [Vec<List>; 2] = [0, 1].map(|part| {
-                groups.iter().zip(&chosen).map(|(group, &at)| tables.steps.list(group[part])[at as usize]).collect()
-            });
+        for chosen in combinations(&groups) {
+            let (sets, rests): (Vec<List>, Vec<List<Rest>>) = chosen.into_iter().unzip();
             if self.may_be_bad(tables, &sets, stem)? {
                 self.combine(tables, id, stem, &rests)?;
             }
@@ -149,33 +143,34 @@ impl Loops {
         Ok(())
     }
 
-    /// Divides a list of rests by their sets of snapshots. Returns the list of these sets, and that of the parts.
-    fn by_snapshots(&mut self, tables: &mut Tables<'_>, rests: List) -> [List; 2] {
-        let mut parts: BTreeMap<List, Vec<u32>> = BTreeMap::new();
-        for rest @ [configuration, _] in tables.steps.list(rests).as_chunks().0.to_vec() {
-            parts.entry(self.snapshots(tables, configuration)).or_default().extend(rest);
+    /// Divides a list of rests by their sets of snapshots. Returns each of these sets with its part.
+    fn by_snapshots(&mut self, tables: &mut Tables<'_>, rests: List<Rest>) -> Vec<(List, List<Rest>)> {
+        let mut parts: BTreeMap<List, Vec<Rest>> = BTreeMap::new();
+        for rest in tables.steps.list(rests).to_vec() {
+            parts.entry(self.snapshots(tables, rest.configuration)).or_default().push(rest);
         }
-        let lists: Vec<List> = parts.values().map(|part| tables.steps.intern(part)).collect();
-        [Vec::from_iter(parts.into_keys()), lists].map(|list| tables.steps.intern(&list))
+        parts.into_iter().map(|(set, part)| (set, tables.steps.intern(&part))).collect()
     }
 
     /// Adds a start for each way to choose one of the rests of each node, if these fit together.
-    fn combine(&mut self, tables: &mut Tables<'_>, id: u32, stem: &State, rests: &[List]) -> Result<(), Bound> {
+    fn combine(&mut self, tables: &mut Tables<'_>, id: u32, stem: &State, rests: &[List<Rest>]) -> Result<(), Bound> {
         // Backtracks over the nodes. `next` has the index of the next rest to try, for the chosen nodes and one more.
-        let mut chosen: Vec<[u32; 2]> = Vec::new();
+        let mut chosen: Vec<Rest> = Vec::new();
         let mut next = vec![0];
         while let Some(index) = next.pop() {
             chosen.truncate(next.len());
-            let Some(&rest) = tables.steps.list(rests[chosen.len()]).as_chunks().0.get(index) else { continue };
+            let Some(&rest) = tables.steps.list(rests[chosen.len()]).get(index) else { continue };
             next.push(index + 1);
             chosen.push(rest);
             tables.tick()?;
             tables.check_work()?;
             match fits(tables, &chosen)? {
                 true if chosen.len() < rests.len() => next.push(0),
-                true => {
-                    self.add_start(tables, id, State { nodes: chosen.iter().map(|rest| rest[0]).collect(), ..*stem })?
-                }
+                true => self.add_start(
+                    tables,
+                    id,
+                    State { nodes: chosen.iter().map(|rest| rest.configuration).collect(), ..*stem },
+                )?,
                 false => {}
             }
         }
@@ -202,7 +197,7 @@ impl Loops {
     }
 
     /// Returns the set of snapshots that cyclic steps can leave in a configuration.
-    fn snapshots(&mut self, tables: &mut Tables<'_>, configuration: u32) -> List {
+    fn snapshots(&mut self, tables: &mut Tables<'_>, configuration: ConfigurationId) -> List {
         let local = tables[configuration].local;
         if !self.snapshots.contains_key(&local) {
             let crashed = tables.steps.has_crashed(local).then_some(NOTHING_SHOWN);
@@ -284,7 +279,7 @@ impl Loops {
         Ok(())
     }
 
-    fn is_at_rest(&mut self, tables: &mut Tables<'_>, configuration: u32) -> Result<bool, Bound> {
+    fn is_at_rest(&mut self, tables: &mut Tables<'_>, configuration: ConfigurationId) -> Result<bool, Bound> {
         if let Some(&known) = self.is_at_rest.get(&configuration) {
             return Ok(known);
         }

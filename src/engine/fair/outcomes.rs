@@ -4,13 +4,16 @@
 //! avoid the steps without it, so we also judge the fair components among the remaining edges, as [`search::ultimate`] explains.
 
 use super::fairness::extend_walk;
+use super::ids::List;
 use super::loops::{Edge, Loops};
 use super::plan::Paths;
-use super::steps::{EMPTY, List};
 use super::tables::{Query, Tables};
 use super::witness::lasso;
+use crate::eval::store::FactId;
+use crate::network::Addressed;
 use crate::reduce::Mutation;
 use crate::reduce::names::Names;
+use bytemuck::cast_slice;
 use dedalus::program::{Feature, LocatedFact, NodeId};
 use dedalus::schedule::Schedule;
 use rustc_hash::FxHashSet;
@@ -21,7 +24,7 @@ use semantics::simulate::Simulation;
 use std::collections::BTreeSet;
 
 /// Stands for the output facts of a node that has crashed.
-pub const CRASHED: List = List::MAX;
+pub const CRASHED: List<FactId> = List::MAX;
 
 /// The number of components with the same outcome in which we look for a run.
 const MAX_COMPONENTS: usize = 4;
@@ -76,9 +79,9 @@ fn has_exact_paths(tables: &Tables<'_>, is_final: bool) -> bool {
 }
 
 /// Returns the distinct pairs of a node and the output facts of one of its steps, sorted.
-fn outputs_of(tables: &Tables<'_>, edges: &[Edge]) -> Vec<[u32; 2]> {
+fn outputs_of(tables: &Tables<'_>, edges: &[Edge]) -> Vec<(NodeId, List<FactId>)> {
     let mut pairs: Vec<_> =
-        edges.iter().map(|edge| [tables.node_of(edge), tables.step_of(edge).effect.outputs]).collect();
+        edges.iter().map(|edge| (tables.node_of(edge), tables.step_of(edge).effect.outputs)).collect();
     pairs.sort_unstable();
     pairs.dedup();
     pairs
@@ -99,36 +102,46 @@ impl Outcomes {
     }
 
     /// Returns the output facts of each node in an outcome, and its inputs.
-    pub fn row(&self, outcome: usize) -> (&[List], List) {
+    pub fn row(&self, outcome: usize) -> (&[List<FactId>], List<Addressed>) {
         let row = self.rows.get(outcome as u32);
-        (&row[..row.len() - 1], row[row.len() - 1])
+        (cast_slice(&row[..row.len() - 1]), List::from_word(row[row.len() - 1]))
     }
 
-    fn insert(&mut self, tables: &mut Tables<'_>, mut row: Vec<List>, new: Evidence) -> Result<&mut Evidence, Bound> {
+    fn insert(
+        &mut self,
+        tables: &mut Tables<'_>,
+        outputs: Vec<List<FactId>>,
+        new: Evidence,
+    ) -> Result<&mut Evidence, Bound> {
         tables.tick()?;
         tables.check_work()?;
-        row.push(tables.ask(Query::Inputs { ledger: new.ledger })?);
-        let index = self.rows.intern(&row) as usize;
+        let inputs: List<Addressed> = tables.ask(Query::Inputs { ledger: new.ledger })?;
+        let index = self.rows.intern(&[cast_slice(&outputs), &[inputs.0]].concat()) as usize;
         self.evidence.extend((index == self.count()).then_some(new));
         Ok(&mut self.evidence[index])
     }
 
     /// Adds the outcome of a run that takes all edges of a fair component. Returns the nodes and facts that flicker in it.
-    fn add_whole(&mut self, tables: &mut Tables<'_>, loops: &Loops, part: &[Edge]) -> Result<Vec<[u32; 2]>, Bound> {
+    fn add_whole(
+        &mut self,
+        tables: &mut Tables<'_>,
+        loops: &Loops,
+        part: &[Edge],
+    ) -> Result<Vec<(NodeId, FactId)>, Bound> {
         let mut row = vec![CRASHED; tables.nodes];
         let mut flickering = Vec::new();
         let mut is_exact = self.has_exact_paths;
-        for of_node in outputs_of(tables, part).chunk_by(|one, other| one[0] == other[0]) {
-            let [node, mut common] = of_node[0];
+        for of_node in outputs_of(tables, part).chunk_by(|one, other| one.0 == other.0) {
+            let (node, mut common) = of_node[0];
             if of_node.len() > 1 {
-                let sets: Vec<Vec<u32>> = of_node.iter().map(|&[_, set]| tables.steps.list(set).to_vec()).collect();
+                let sets: Vec<Vec<FactId>> = of_node.iter().map(|&(_, set)| tables.steps.list(set).to_vec()).collect();
                 let [always, sometimes] = tables.steps.system.steps.common_facts(node, &sets);
-                flickering.extend(sometimes.into_iter().filter(|fact| !always.contains(fact)).map(|fact| [node, fact]));
+                flickering.extend(sometimes.into_iter().filter(|fact| !always.contains(fact)).map(|fact| (node, fact)));
                 common = tables.steps.intern(&always);
             }
-            row[node as usize] = common;
+            row[node] = common;
             // Dead messages can arrive in place of idle steps.
-            is_exact &= part.iter().any(|edge| tables.node_of(edge) == node && tables.step_of(edge).inbox == EMPTY);
+            is_exact &= part.iter().any(|edge| tables.node_of(edge) == node && tables.step_of(edge).inbox.is_empty());
         }
         let evidence =
             self.insert(tables, row, Evidence { ledger: loops.state(part[0].from).ledger, ..Evidence::default() })?;
@@ -154,10 +167,10 @@ impl Outcomes {
         let mut seen = Slices::default();
         let mut open = vec![(whole, flickering)];
         while let Some((part, flickering)) = open.pop() {
-            for [node, fact] in flickering {
+            for (node, fact) in flickering {
                 let steps = &tables.steps;
                 let is_above =
-                    |&other: &u32| other == fact || steps.program.is_below(steps.fact(fact), steps.fact(other));
+                    |&other: &FactId| other == fact || steps.program.is_below(steps.fact(fact), steps.fact(other));
                 let keeps = |edge: &Edge| steps.list(tables.step_of(edge).effect.outputs).iter().any(is_above);
                 let edges: Vec<Edge> =
                     part.iter().copied().filter(|edge| tables.node_of(edge) != node || keeps(edge)).collect();
@@ -183,8 +196,8 @@ impl Outcomes {
         while index < self.count() && !tables.steps.has_bug(Mutation::OutcomeImages) {
             for swap in tables.swaps() {
                 let mut row = vec![CRASHED; tables.nodes];
-                for (node, &facts) in self.row(index).0.iter().enumerate().filter(|&(_, &facts)| facts != CRASHED) {
-                    let image = tables.renaming.as_ref().map_or(node, |renaming| renaming.nodes(swap)[node] as usize);
+                for (node, &facts) in NodeId::enumerate(self.row(index).0).filter(|&(_, &facts)| facts != CRASHED) {
+                    let image = tables.renaming.as_ref().map_or(node, |renaming| renaming.nodes(swap)[node]);
                     row[image] = tables.renamed_facts(swap, facts);
                 }
                 let Evidence { ledger, is_exact, .. } = self.evidence[index];
@@ -202,15 +215,14 @@ impl Outcomes {
 
     pub fn ending(&self, tables: &Tables<'_>, outcome: usize) -> Ending {
         let (outputs, inputs) = self.row(outcome);
-        let located =
-            |[node, fact]: [u32; 2]| LocatedFact { node: NodeId(node), fact: tables.steps.fact(fact).clone() };
+        let located = |node, fact| LocatedFact { node, fact: tables.steps.fact(fact).clone() };
         let mut ending = Ending::default();
-        ending.inputs.extend(tables.steps.list(inputs).as_chunks().0.iter().copied().map(located));
-        for (node, &facts) in (0..).zip(outputs) {
+        ending.inputs.extend(tables.steps.list(inputs).iter().map(|input| located(input.to, input.fact)));
+        for (node, &facts) in NodeId::enumerate(outputs) {
             if facts == CRASHED {
-                ending.crashed.insert(NodeId(node));
+                ending.crashed.insert(node);
             } else {
-                ending.model.extend(tables.steps.list(facts).iter().map(|&fact| located([node, fact])));
+                ending.model.extend(tables.steps.list(facts).iter().map(|&fact| located(node, fact)));
             }
         }
         ending
@@ -260,7 +272,7 @@ impl Replayer<'_, '_> {
         let Replayer { tables, paths, loops, simulation } = self;
         let mut walk = Vec::new();
         // Each set of output facts has to occur, or a fact that flickers could seem permanent.
-        let shown = |edge: &Edge| [tables.node_of(edge), tables.step_of(edge).effect.outputs];
+        let shown = |edge: &Edge| (tables.node_of(edge), tables.step_of(edge).effect.outputs);
         let mut seen = FxHashSet::default();
         for pair in outputs_of(tables, part) {
             if !seen.contains(&pair) {

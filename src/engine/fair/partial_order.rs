@@ -26,11 +26,12 @@
 //! that are still to come, and give it no eager steps.
 
 use super::Precision;
-use super::configurations::Configuration;
+use super::configurations::{Configuration, Pending};
 use super::dead::is_quiet;
+use super::ids::{ConfigurationId, List, LocalRef, Mail, MessageId, MessagesTo, StepId};
 use super::moves::{Kind, Transition};
 use super::states::State;
-use super::steps::{Action, EMPTY, List, Source, Steps};
+use super::steps::{Action, Source, Steps};
 use super::tables::{Access, Query, Tables};
 use crate::reduce::Mutation;
 use crate::tables::Inline;
@@ -52,7 +53,7 @@ pub fn supports(feature: Feature) -> bool {
 }
 
 /// The answer of [`Tables::commutes`] if some step does not.
-const CONFLICT: List = List::MAX;
+const CONFLICT: Mail = List::MAX;
 
 /// The maximum number of local states in which an eager step is tested. Commuting may also make this many steps of a node
 /// known, and [`COMMUTED_PER_STEP`] more for each other one, which keeps programs that count finite.
@@ -62,11 +63,11 @@ const COMMUTED_PER_STEP: usize = 4;
 /// Whether receiving a message commutes with all that a node can do without it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Commutation {
-    local: u32,
+    local: LocalRef,
     counters: u32,
-    message: u32,
+    message: MessageId,
     /// The messages that the node can receive meanwhile.
-    available: List,
+    available: List<MessageId>,
     /// Whether a fault can affect what one step sends, so that each step must send the same in both orders.
     is_lossy: bool,
 }
@@ -74,24 +75,25 @@ pub struct Commutation {
 /// The steps e and t from one local state, and each of them after the other.
 #[derive(Clone, Copy)]
 struct Diamond {
-    eager_first: [u32; 2],
-    other_first: [u32; 2],
+    eager_first: [StepId; 2],
+    other_first: [StepId; 2],
 }
 
-fn sent_by(steps: &Steps<'_>, sequence: &[u32]) -> Vec<u32> {
-    let mut sent: Vec<u32> = sequence.iter().flat_map(|&step| steps.list(steps[step].effect.sent)).copied().collect();
+fn sent_by(steps: &Steps<'_>, sequence: &[StepId]) -> Vec<MessageId> {
+    let mut sent: Vec<MessageId> =
+        sequence.iter().flat_map(|&step| steps.list(steps[step].effect.sent)).copied().collect();
     sent.sort_unstable();
     sent
 }
 
 /// Returns whether two steps use the same timer or the same ordered channel.
-fn interfere(steps: &Steps<'_>, pair: [u32; 2]) -> bool {
+fn interfere(steps: &Steps<'_>, pair: [StepId; 2]) -> bool {
     let [one, other] = pair.map(|step| &steps[step]);
     let touches = |[one, other]: [&super::steps::Step; 2]| {
         let mut used = steps.list(other.inbox).iter().chain(steps.list(other.effect.timers));
         used.any(|&timer| steps.contains(one.effect.timers, timer) || steps.cancels(one, timer))
     };
-    let channels = |sent: List| {
+    let channels = |sent: List<MessageId>| {
         let messages = steps.list(sent).iter().map(|&message| steps.message(message));
         messages.filter_map(|message| Some((message.to, message.channel?)))
     };
@@ -109,7 +111,7 @@ impl Diamond {
             || !is_lossy && sent_by(steps, &self.eager_first) == sent_by(steps, &self.other_first);
         (other_later.to == eager_later.to || steps.has_bug(Mutation::EagerStates))
             && (sends_same || steps.has_bug(Mutation::EagerSends))
-            && pairs.as_flattened().iter().all(|effect| effect.violated == EMPTY)
+            && pairs.as_flattened().iter().all(|effect| effect.violated.is_empty())
             && pairs.iter().all(|[one, two]| one.timers == two.timers && one.cancellations == two.cancellations)
             && !interfere(steps, self.eager_first)
             && !interfere(steps, self.other_first)
@@ -118,33 +120,33 @@ impl Diamond {
 
 impl Tables<'_> {
     /// With symmetry, the search may have seen only an image of the node get early facts.
-    fn is_hastened(&self, node: u32) -> bool {
-        self.learned.is_hastened[node as usize] || self.renaming.is_some() && self.learned.is_hastened.contains(&true)
+    fn is_hastened(&self, node: NodeId) -> bool {
+        self.learned.is_hastened[node] || self.renaming.is_some() && self.learned.is_hastened.contains(&true)
     }
 
     /// Returns the set of messages in a buffer that can arrive before the first copy of `without`.
-    pub fn available(&mut self, configuration: u32, without: Option<u32>) -> List {
+    pub fn available(&mut self, configuration: ConfigurationId, without: Option<MessageId>) -> List<MessageId> {
         let mut buffer = self.buffer(configuration);
         if let Some(withheld) = without {
             let channel = self.steps.message(withheld).channel;
-            buffer.due.remove(buffer.due.partition_point(|copy| copy[0] < withheld));
-            buffer.due.retain(|&[message, rank]| rank == 0 || self.steps.message(message).channel != channel);
+            buffer.due.remove(buffer.due.partition_point(|copy| copy.message < withheld));
+            buffer.due.retain(|&Pending { message, rank }| rank == 0 || self.steps.message(message).channel != channel);
         }
-        self.steps.set(buffer.due.iter().map(|copy| copy[0]).chain(buffer.lasting).collect())
+        self.steps.set(buffer.due.iter().map(|copy| copy.message).chain(buffer.lasting).collect())
     }
 
     /// Returns the mail that known steps can send from a local state, if only the `available` messages come from others.
-    pub fn may_send(&mut self, local: u32, counters: u32, available: List) -> Result<List, Bound> {
+    pub fn may_send(&mut self, local: LocalRef, counters: u32, available: List<MessageId>) -> Result<Mail, Bound> {
         let steps = &self.steps;
-        let mut has: FxHashSet<u32> = steps.list(available).iter().copied().collect();
+        let mut has: FxHashSet<MessageId> = steps.list(available).iter().copied().collect();
         let mut visited = FxHashSet::from_iter([local]);
         // The steps that wait for each message.
-        let mut blocked: FxHashMap<u32, Vec<u32>> = FxHashMap::default();
+        let mut blocked: FxHashMap<MessageId, Vec<StepId>> = FxHashMap::default();
         let mut open = steps.local(local).known.clone();
         let mut sent = Vec::new();
         while let Some(id) = open.pop() {
             let step = &steps[id];
-            let is_missing = |message: &&u32| !has.contains(message) && !steps.message(**message).is_offer();
+            let is_missing = |message: &&MessageId| !has.contains(message) && !steps.message(**message).is_offer();
             if let Some(&missing) = steps.list(step.inbox).iter().find(is_missing) {
                 blocked.entry(missing).or_default().push(id);
             } else if step.uses & !counters == 0 {
@@ -162,18 +164,18 @@ impl Tables<'_> {
     }
 
     /// Returns the mail of all known steps of a node, from this value of its clock on.
-    pub fn ever_sends(&mut self, node: u32, clock: u32) -> List {
+    pub fn ever_sends(&mut self, node: NodeId, clock: u32) -> Mail {
         let own = self.steps.table.known.iter().filter(|&&step| self.steps.node(step) == node);
         let own = own.filter(|&&step| self.steps.local(self.steps[step].from).clock >= clock);
-        let mut lists: Vec<List> = own.map(|&step| self.steps[step].effect.sent).collect();
+        let mut lists: Vec<List<MessageId>> = own.map(|&step| self.steps[step].effect.sent).collect();
         lists.sort_unstable();
         lists.dedup();
-        let sent: Vec<u32> = lists.iter().flat_map(|&list| self.steps.list(list)).copied().collect();
+        let sent: Vec<MessageId> = lists.iter().flat_map(|&list| self.steps.list(list)).copied().collect();
         self.steps.mail(&sent)
     }
 
     /// Returns whether it makes a difference to a node that these messages are sent to it.
-    pub fn matters(&mut self, configuration: u32, messages: List) -> Result<bool, Bound> {
+    pub fn matters(&mut self, configuration: ConfigurationId, messages: List<MessageId>) -> Result<bool, Bound> {
         let Configuration { local, counters, lasting, .. } = self[configuration];
         for message in self.steps.list(messages).to_vec() {
             let is_uncounted = self.learned.precision == Precision::Joined && self.steps.contains(lasting, message);
@@ -185,7 +187,7 @@ impl Tables<'_> {
     }
 
     /// Returns the set of transitions from a configuration that are eager if they commute.
-    pub fn eager_candidates(&mut self, configuration: u32) -> Result<List, Bound> {
+    pub fn eager_candidates(&mut self, configuration: ConfigurationId) -> Result<List, Bound> {
         let Configuration { local, lasting, .. } = self[configuration];
         let transitions = self.transitions(configuration)?;
         let is_candidate = |&index: &u32| {
@@ -193,7 +195,7 @@ impl Tables<'_> {
             let &[id] = self.steps.list(received) else { return false };
             let message = self.steps.message(id);
             kind == Kind::Loud
-                && self.steps[step].effect.sent != EMPTY
+                && !self.steps[step].effect.sent.is_empty()
                 && !message.is_offer()
                 && !self.steps.contains(lasting, id)
                 && (!self.learned.cycles.recurs(id) || self.steps.has_bug(Mutation::EagerForever))
@@ -204,22 +206,23 @@ impl Tables<'_> {
     }
 
     /// Returns the mail, with timers, that a node can send before it receives a message, or [`CONFLICT`].
-    pub fn commutes(&mut self, question: Commutation) -> Result<List, Bound> {
+    pub fn commutes(&mut self, question: Commutation) -> Result<Mail, Bound> {
         let Commutation { local, message, available, .. } = question;
-        let node = self.steps.local(local).node as usize;
+        let node = self.steps.local(local).node;
         let commuted = self.learned.commuted[node];
-        let searched = self.learned.cycles.steps_of_node.get(node).map_or(0, |all| all.saturating_sub(commuted));
+        let searched =
+            self.learned.cycles.steps_of_node.get(node.index()).map_or(0, |all| all.saturating_sub(commuted));
         // Two copies in one batch count as one.
         let may_coincide = !self.steps.is_serial(local) && self.steps.contains(available, message);
         if may_coincide || commuted > MAX_DIAMONDS + COMMUTED_PER_STEP * searched {
             return Ok(CONFLICT);
         }
         // Each local state comes with the set of unique messages that were received on the way.
-        let mut open = vec![[local, EMPTY]];
-        let mut visited = FxHashSet::from_iter([[local, EMPTY]]);
+        let mut open = vec![(local, List::EMPTY)];
+        let mut visited = FxHashSet::from_iter([(local, List::EMPTY)]);
         let mut implied = Vec::new();
         let mut posted = Vec::new();
-        while let Some([local, used]) = open.pop() {
+        while let Some((local, used)) = open.pop() {
             let others = self.commuting_steps(Commutation { local, ..question }, used, &mut implied)?;
             let Some(others) = others.filter(|_| visited.len() <= MAX_DIAMONDS) else { return Ok(CONFLICT) };
             for other in others {
@@ -228,7 +231,7 @@ impl Tables<'_> {
                     let mut received = self.steps.list(self.steps[other].inbox).to_vec();
                     received.retain(|&message| self.is_unique(message));
                     received.extend(self.steps.list(used));
-                    let next = [self.steps[other].effect.to, self.steps.set(received)];
+                    let next = (self.steps[other].effect.to, self.steps.set(received));
                     open.extend(visited.insert(next).then_some(next));
                 }
             }
@@ -244,9 +247,9 @@ impl Tables<'_> {
     fn commuting_steps(
         &mut self,
         question: Commutation,
-        used: List,
-        implied: &mut Vec<u32>,
-    ) -> Result<Option<Vec<u32>>, Bound> {
+        used: List<MessageId>,
+        implied: &mut Vec<StepId>,
+    ) -> Result<Option<Vec<StepId>>, Bound> {
         let Commutation { local, counters, message, is_lossy, .. } = question;
         let eager = self.steps.receive(local, message)?;
         let after = self.steps[eager].effect.to;
@@ -262,7 +265,7 @@ impl Tables<'_> {
         {
             let steps = &mut self.steps;
             if steps.acts_alone(local, other)
-                && self.learned.dead.seems_dead(steps, [after, 0, other])?
+                && self.learned.dead.seems_dead(steps, (after, 0, other))?
                 && !is_quiet(steps, local, other)?
             {
                 return Ok(None);
@@ -292,20 +295,27 @@ impl Tables<'_> {
     }
 
     /// Returns whether one step has the effect of two.
-    fn is_sequence(&self, batch: u32, [first, second]: [u32; 2]) -> bool {
+    fn is_sequence(&self, batch: StepId, [first, second]: [StepId; 2]) -> bool {
         let effects = [batch, first, second].map(|step| &self.steps[step].effect);
-        effects.iter().all(|effect| [effect.timers, effect.cancellations, effect.violated] == [EMPTY; 3])
+        effects
+            .iter()
+            .all(|effect| effect.timers.is_empty() && effect.cancellations.is_empty() && effect.violated.is_empty())
             && effects[0].to == effects[2].to
             && sent_by(&self.steps, &[batch]) == sent_by(&self.steps, &[first, second])
     }
 
     /// Returns what a node may do instead of an eager step that leads to `after`, without the messages of `used`. If a run can
     /// do it before the eager step, then it can do it afterwards, so there it is known or its message is dead.
-    fn competitors(&mut self, question: Commutation, after: u32, used: List) -> Result<Vec<(Action, List)>, Bound> {
+    fn competitors(
+        &mut self,
+        question: Commutation,
+        after: LocalRef,
+        used: List<MessageId>,
+    ) -> Result<Vec<(Action, List<MessageId>)>, Bound> {
         let Commutation { local, counters, message, available, .. } = question;
         let mut messages = self.steps.list(available).to_vec();
         messages.retain(|&other| other != message && !self.steps.contains(used, other));
-        let mut found = vec![(Action::Evaluate, EMPTY)];
+        let mut found = vec![(Action::Evaluate, List::EMPTY)];
         for offer in self.offers(local, counters)? {
             found.push(self.steps.reception(offer));
         }
@@ -313,14 +323,14 @@ impl Tables<'_> {
             let (action, inbox) = self.steps.reception(other);
             let may_be_dead = self.steps.message(other).is_absorbed || self.steps.acts_alone(local, other);
             if [local, after].iter().any(|&from| self.steps.is_known(from, action, inbox))
-                || may_be_dead && self.learned.dead.seems_dead(&mut self.steps, [after, 0, other])?
+                || may_be_dead && self.learned.dead.seems_dead(&mut self.steps, (after, 0, other))?
             {
                 found.push((action, inbox));
             }
         }
         let known = [local, after].into_iter().flat_map(|from| &self.steps.local(from).known);
-        let is_batch = |batch: &[u32]| batch.len() > 1 && batch.iter().all(|member| messages.contains(member));
-        let mut batches: Vec<List> = known.map(|&step| self.steps[step].inbox).collect();
+        let is_batch = |batch: &[MessageId]| batch.len() > 1 && batch.iter().all(|member| messages.contains(member));
+        let mut batches: Vec<List<MessageId>> = known.map(|&step| self.steps[step].inbox).collect();
         batches.retain(|&inbox| is_batch(self.steps.list(inbox)));
         batches.sort_unstable();
         batches.dedup();
@@ -328,13 +338,13 @@ impl Tables<'_> {
         Ok(found)
     }
 
-    fn is_unique(&mut self, message: u32) -> bool {
+    fn is_unique(&mut self, message: MessageId) -> bool {
         if self.learned.cycles.is_unique.is_empty() {
             self.learned.cycles.is_unique = self.unique_messages();
         }
         // A new message is a guess, which the next analysis replaces.
         let guess = !self.steps.message(message).is_offer();
-        self.learned.cycles.is_unique.get(message as usize).copied().unwrap_or(guess)
+        self.learned.cycles.is_unique.get(message.index()).copied().unwrap_or(guess)
     }
 
     /// Returns for each message whether no run sends it twice, because only one node sends it, and does so only when it receives
@@ -343,15 +353,15 @@ impl Tables<'_> {
         let steps = &self.steps;
         let mut senders = vec![Vec::new(); steps.table.messages.len()];
         for &step in &steps.table.known {
-            steps.posted(step).for_each(|message| senders[message as usize].push(step));
+            steps.posted(step).for_each(|message| senders[message].push(step));
         }
         // A cause is numbered before the messages that it causes.
         let mut is_unique = vec![false; senders.len()];
         for (message, sending) in senders.iter().enumerate() {
             let Some(&first) = sending.first() else { continue };
             let node = steps.node(first);
-            let is_cause = |&cause: &u32| {
-                is_unique[cause as usize] && sending.iter().all(|&step| steps.contains(steps[step].inbox, cause))
+            let is_cause = |&cause: &MessageId| {
+                is_unique[cause] && sending.iter().all(|&step| steps.contains(steps[step].inbox, cause))
             };
             is_unique[message] = !self.is_hastened(node)
                 && (steps.program.faults.duplications == 0 || steps.table.messages[message].source == Source::Timer)
@@ -363,8 +373,8 @@ impl Tables<'_> {
 }
 
 /// Returns whether a path of known steps has two of these steps.
-fn may_repeat(steps: &Steps<'_>, sending: &[u32]) -> bool {
-    let sources: FxHashSet<u32> = sending.iter().map(|&step| steps[step].from).collect();
+fn may_repeat(steps: &Steps<'_>, sending: &[StepId]) -> bool {
+    let sources: FxHashSet<LocalRef> = sending.iter().map(|&step| steps[step].from).collect();
     let mut visited = FxHashSet::default();
     let mut open = sending.to_vec();
     while let Some(step) = open.pop() {
@@ -380,14 +390,14 @@ fn may_repeat(steps: &Steps<'_>, sending: &[u32]) -> bool {
 
 /// The messages that each node may receive, and the nodes that have got more of them since they were last asked.
 struct LookAhead {
-    available: Inline<List>,
+    available: Inline<List<MessageId>>,
     is_pending: Inline<bool>,
-    latest: usize,
+    latest: NodeId,
 }
 
 impl LookAhead {
     /// Starts with the node after `last`.
-    fn new(access: &mut Access<'_, '_>, state: &State, last: usize) -> Result<Self, Bound> {
+    fn new(access: &mut Access<'_, '_>, state: &State, last: NodeId) -> Result<Self, Bound> {
         let available =
             state.nodes.iter().map(|&configuration| access.ask(Query::Available { configuration, without: None }));
         let available = available.collect::<Result<_, _>>()?;
@@ -395,29 +405,30 @@ impl LookAhead {
     }
 
     /// Takes the pending nodes in rotation, so that each is asked about few different sets.
-    fn next(&mut self) -> Option<usize> {
-        self.latest =
-            (self.latest + 1..self.is_pending.len()).chain(0..=self.latest).find(|&node| self.is_pending[node])?;
-        self.is_pending[self.latest] = false;
+    fn next(&mut self) -> Option<NodeId> {
+        let first = self.latest.index() + 1;
+        let mut rotation = (first..self.is_pending.len()).chain(0..first);
+        self.latest = NodeId::new(rotation.find(|&node| self.is_pending[node])?);
+        self.is_pending[self.latest.index()] = false;
         Some(self.latest)
     }
 
-    fn mail_of(&self, access: &mut Access<'_, '_>, state: &State, node: usize) -> Result<List, Bound> {
+    fn mail_of(&self, access: &mut Access<'_, '_>, state: &State, node: NodeId) -> Result<Mail, Bound> {
         let Configuration { local, counters, .. } = access[state.nodes[node]];
-        if access.is_hastened(node as u32) {
+        if access.is_hastened(node) {
             let clock = access.steps.local(local).clock;
-            access.ask(Query::EverSends { node: node as u32, clock })
+            access.ask(Query::EverSends { node, clock })
         } else {
-            access.ask(Query::MaySend { local, counters, available: self.available[node] })
+            access.ask(Query::MaySend { local, counters, available: self.available[node.index()] })
         }
     }
 
-    fn post(&mut self, access: &mut Access<'_, '_>, mail: List) -> Result<(), Bound> {
+    fn post(&mut self, access: &mut Access<'_, '_>, mail: Mail) -> Result<(), Bound> {
         for index in 0.. {
-            let Some([to, messages]) = access.record_at(mail, index) else { break };
-            let more = access.ask(Query::Union(self.available[to as usize], messages))?;
-            let has_grown = std::mem::replace(&mut self.available[to as usize], more) != more;
-            self.is_pending[to as usize] |= has_grown && !access.steps.has_bug(Mutation::ShortLookAhead);
+            let Some(MessagesTo { to, messages }) = access.record_at(mail, index) else { break };
+            let more = access.ask(Query::Union(self.available[to.index()], messages))?;
+            let has_grown = std::mem::replace(&mut self.available[to.index()], more) != more;
+            self.is_pending[to.index()] |= has_grown && !access.steps.has_bug(Mutation::ShortLookAhead);
         }
         Ok(())
     }
@@ -427,7 +438,7 @@ impl Access<'_, '_> {
     /// Returns a transition that is enough to take in a state, if there is one.
     pub fn eager_transition(&mut self, state: &State) -> Result<Option<u32>, Bound> {
         for &configuration in &state.nodes {
-            let candidates = self.ask(Query::Candidates { configuration })?;
+            let candidates: List = self.ask(Query::Candidates { configuration })?;
             for index in 0..self.steps.list(candidates).len() {
                 let transition = self.steps.list(candidates)[index];
                 if self.is_eager(state, transition)? {
@@ -441,10 +452,10 @@ impl Access<'_, '_> {
     pub fn is_eager(&mut self, state: &State, transition: u32) -> Result<bool, Bound> {
         let Transition { from: configuration, step, received, .. } = self.transition(transition);
         let node = self.steps.node(step);
-        let is_faulty = self.steps.program.faults.allow(NodeId(node)) && !self.steps.has_bug(Mutation::EagerFaults);
+        let is_faulty = self.steps.program.faults.allow(node) && !self.steps.has_bug(Mutation::EagerFaults);
         let [omissions, duplications, restarts, crashes] =
             if is_faulty { self.faults_left(state.ledger) } else { [0; 4] };
-        let candidates = self.ask(Query::Candidates { configuration })?;
+        let candidates: List = self.ask(Query::Candidates { configuration })?;
         if restarts > 0 || crashes > 0 || self.is_hastened(node) || !self.steps.contains(candidates, transition) {
             return Ok(false);
         }
@@ -452,14 +463,14 @@ impl Access<'_, '_> {
         let message = self.steps.list(received)[0];
         let available = self.ask(Query::Available { configuration, without: Some(message) })?;
         let question = Commutation { local, counters, message, available, is_lossy: omissions > 0 || duplications > 0 };
-        if self.ask(Query::Commutes(question))? == CONFLICT {
+        if self.ask::<Mail>(Query::Commutes(question))? == CONFLICT {
             return Ok(false);
         }
-        let mut ahead = LookAhead::new(self, state, node as usize)?;
-        ahead.available[node as usize] = available;
+        let mut ahead = LookAhead::new(self, state, node)?;
+        ahead.available[node.index()] = available;
         while let Some(sender) = ahead.next() {
-            let mail = if sender == node as usize {
-                self.ask(Query::Commutes(Commutation { available: ahead.available[sender], ..question }))?
+            let mail = if sender == node {
+                self.ask(Query::Commutes(Commutation { available: ahead.available[sender.index()], ..question }))?
             } else {
                 ahead.mail_of(self, state, sender)?
             };
@@ -472,15 +483,15 @@ impl Access<'_, '_> {
     }
 
     /// Returns a node that can send one of the `held` nodes something that matters while they stand still.
-    fn intruder(&mut self, state: &State, held: &[u32]) -> Result<Option<u32>, Bound> {
-        let mut ahead = LookAhead::new(self, state, held[0] as usize)?;
+    fn intruder(&mut self, state: &State, held: &[NodeId]) -> Result<Option<NodeId>, Bound> {
+        let mut ahead = LookAhead::new(self, state, held[0])?;
         while let Some(sender) = ahead.next() {
-            let mail = if held.contains(&(sender as u32)) { EMPTY } else { ahead.mail_of(self, state, sender)? };
+            let mail = if held.contains(&sender) { List::EMPTY } else { ahead.mail_of(self, state, sender)? };
             for index in 0.. {
-                let Some([to, messages]) = self.record_at(mail, index) else { break };
-                let configuration = state.nodes[to as usize];
-                if held.contains(&to) && self.ask(Query::Matters { configuration, messages })? != 0 {
-                    return Ok(Some(sender as u32).filter(|_| !self.steps.has_bug(Mutation::Senders)));
+                let Some(MessagesTo { to, messages }) = self.record_at(mail, index) else { break };
+                let configuration = state.nodes[to];
+                if held.contains(&to) && self.holds(Query::Matters { configuration, messages })? {
+                    return Ok(Some(sender).filter(|_| !self.steps.has_bug(Mutation::Senders)));
                 }
             }
             ahead.post(self, mail)?;
@@ -488,29 +499,29 @@ impl Access<'_, '_> {
         Ok(None)
     }
 
-    fn must_move(&mut self, configuration: u32) -> Result<bool, Bound> {
-        Ok(self.ask(Query::MustMove { configuration })? != 0 || self.steps.has_bug(Mutation::PersistentAtRest))
+    fn must_move(&mut self, configuration: ConfigurationId) -> Result<bool, Bound> {
+        Ok(self.holds(Query::MustMove { configuration })? || self.steps.has_bug(Mutation::PersistentAtRest))
     }
 
     /// Returns whether the moves of these nodes are enough. The first is the one that must move.
-    pub fn is_persistent(&mut self, state: &State, held: &[u32]) -> Result<bool, Bound> {
-        Ok(self.must_move(state.nodes[held[0] as usize])? && self.intruder(state, held)?.is_none())
+    pub fn is_persistent(&mut self, state: &State, held: &[NodeId]) -> Result<bool, Bound> {
+        Ok(self.must_move(state.nodes[held[0]])? && self.intruder(state, held)?.is_none())
     }
 
     /// Returns the persistent set with the fewest moves, unless it has all of them. `moves` has the number for each node.
-    pub fn persistent_set(&mut self, state: &State, moves: &[usize]) -> Result<Option<Inline<u32>>, Bound> {
+    pub fn persistent_set(&mut self, state: &State, moves: &[usize]) -> Result<Option<Inline<NodeId>>, Bound> {
         let mut fewest: usize = moves.iter().sum();
         let mut best = None;
-        for (seed, mut count) in moves.iter().copied().enumerate() {
+        for (seed, mut count) in NodeId::enumerate(moves.iter().copied()) {
             if count == 0 || count >= fewest || !self.must_move(state.nodes[seed])? {
                 continue;
             }
-            let mut held = Inline::from_elem(seed as u32, 1);
+            let mut held = Inline::from_elem(seed, 1);
             while count < fewest
                 && let Some(intruder) = self.intruder(state, &held)?
             {
                 held.push(intruder);
-                count += moves[intruder as usize];
+                count += moves[intruder];
             }
             if count < fewest {
                 fewest = count;

@@ -4,12 +4,14 @@
 //! A message may have become lasting by a join or by pumping, and have no such step. Then the plan fails when it is executed.
 
 use super::configurations::Sending;
+use super::ids::{ConfigurationId, List, MessageId, StepId};
 use super::loops::{Loops, Origin};
 use super::moves::{Kind, Transition};
 use super::states::{FreeSteps, State, Variant};
 use super::stems::{Move, unpack};
-use super::steps::{List, Source, Steps};
+use super::steps::{Source, Steps};
 use super::tables::{Access, Tables};
+use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
 use search::cover::{Cover, Store};
 use semantics::budget::Bound;
@@ -23,9 +25,9 @@ const LONG: usize = 1 << 10;
 /// A step of a plan.
 #[derive(Debug, Clone, Copy)]
 pub struct Planned {
-    pub step: u32,
+    pub step: StepId,
     /// The multiset of messages that it receives.
-    pub received: List,
+    pub received: List<MessageId>,
     pub variant: Variant,
     /// Whether it can be repeated, and how often it is taken.
     is_free: bool,
@@ -69,7 +71,7 @@ impl<'t, 'p> Planner<'t, 'p> {
         let mut planner = Planner { tables, plan: Vec::new(), state: initial.clone() };
         planner.add_free_steps(&mut initial, Vec::new())?;
         planner.state = initial;
-        for (state, [transition, variant]) in paths.to(end)?.into_iter().skip(1) {
+        for (state, Move { transition, variant }) in paths.to(end)?.into_iter().skip(1) {
             let step = planner.tables.transition(transition).step;
             let variant = Access::Write(planner.tables).variant(&planner.state, step, variant)?.unwrap_or_default();
             planner.add_move(transition, variant)?;
@@ -102,7 +104,7 @@ impl<'t, 'p> Planner<'t, 'p> {
             end = edges[edges.len() - 1].from;
         };
         let mut planner = Planner::to_state(tables, paths, state)?;
-        for (node, rest) in planner.tables.steps.list(rests).to_vec().into_iter().enumerate() {
+        for (node, rest) in NodeId::enumerate(planner.tables.steps.list(rests).to_vec()) {
             planner.add_silent_path(node, &|tables, configuration| tables.at_loop_start(configuration) == rest)?;
         }
         for edge in edges.into_iter().rev() {
@@ -120,7 +122,7 @@ impl<'t, 'p> Planner<'t, 'p> {
     /// Adds a silent path and a transition. A free one is taken only as often as needed, unless it has some other effect.
     pub fn add_move(&mut self, transition: u32, variant: Variant) -> Result<(), Bound> {
         let Transition { from, step, kind, .. } = self.tables.transition(transition);
-        self.add_silent_path(self.tables.steps.node(step) as usize, &|_, configuration| configuration == from)?;
+        self.add_silent_path(self.tables.steps.node(step), &|_, configuration| configuration == from)?;
         let steps = &self.tables.steps;
         let is_noticed = steps[step].effect.recorded.is_some()
             || !steps.list(steps[step].effect.violated).is_empty()
@@ -130,7 +132,11 @@ impl<'t, 'p> Planner<'t, 'p> {
     }
 
     /// Adds a shortest silent path of a node to a configuration that passes a test.
-    pub fn add_silent_path(&mut self, node: usize, is_end: &dyn Fn(&mut Tables<'_>, u32) -> bool) -> Result<(), Bound> {
+    pub fn add_silent_path(
+        &mut self,
+        node: NodeId,
+        is_end: &dyn Fn(&mut Tables<'_>, ConfigurationId) -> bool,
+    ) -> Result<(), Bound> {
         let start = self.state.nodes[node];
         if is_end(self.tables, start) {
             return Ok(());
@@ -149,7 +155,7 @@ impl<'t, 'p> Planner<'t, 'p> {
         Ok(())
     }
 
-    fn add_free_steps(&mut self, state: &mut State, mut done: Vec<u32>) -> Result<(), Bound> {
+    fn add_free_steps(&mut self, state: &mut State, mut done: Vec<ConfigurationId>) -> Result<(), Bound> {
         let mut free = FreeSteps::new();
         Access::Write(self.tables).saturate(state, &mut done, Some(&mut free))?;
         for (step, is_needed) in free {
@@ -178,7 +184,7 @@ impl<'t, 'p> Planner<'t, 'p> {
 
     /// Returns the plan, with enough repetitions of free steps. `also_needed` has copies that should be left at its end.
     /// Fails with [`Bound::Copies`] if that takes too many.
-    pub fn finish(self, also_needed: &[u32]) -> Result<Vec<Planned>, Bound> {
+    pub fn finish(self, also_needed: &[MessageId]) -> Result<Vec<Planned>, Bound> {
         let left = self.plan.len() + MAX_REPETITIONS;
         let mut supply = Supply { steps: &self.tables.steps, plan: self.plan, left, unused: FxHashMap::default() };
         for at in 0..supply.plan.len() {
@@ -200,7 +206,7 @@ struct Supply<'s, 'p> {
     /// The number of steps that may still be taken.
     left: usize,
     /// For each message and position in the plan, the copies that are sent there minus those that are matched with them.
-    unused: FxHashMap<[u32; 2], i32>,
+    unused: FxHashMap<(MessageId, usize), i32>,
 }
 
 impl Supply<'_, '_> {
@@ -217,7 +223,7 @@ impl Supply<'_, '_> {
             self.plan[at].times += 1;
             let sent = steps.list(steps[step].effect.sent).iter().filter(|&&sent| !steps.contains(variant.lost, sent));
             for &message in sent.chain(steps.list(variant.doubled)) {
-                *self.unused.entry([message, at as u32]).or_default() += 1;
+                *self.unused.entry((message, at)).or_default() += 1;
             }
             open.extend(steps.list(received).iter().filter_map(|&message| self.consume(message, at)));
         }
@@ -225,16 +231,15 @@ impl Supply<'_, '_> {
     }
 
     /// Matches a copy that is needed at a position. Returns the position of a free step if that has to be repeated for it.
-    fn consume(&mut self, message: u32, position: usize) -> Option<usize> {
+    fn consume(&mut self, message: MessageId, position: usize) -> Option<usize> {
         let steps = self.steps;
         if steps.message(message).source != Source::Network {
             return None;
         }
         let mut senders = (0..position).filter(|&at| steps.contains(steps[self.plan[at].step].effect.sent, message));
-        let spare =
-            senders.clone().find(|&at| self.unused.get(&[message, at as u32]).is_some_and(|&copies| copies > 0));
+        let spare = senders.clone().find(|&at| self.unused.get(&(message, at)).is_some_and(|&copies| copies > 0));
         let sender = spare.or_else(|| senders.find(|&at| self.plan[at].is_free))?;
-        *self.unused.entry([message, sender as u32]).or_default() -= 1;
+        *self.unused.entry((message, sender)).or_default() -= 1;
         spare.is_none().then_some(sender)
     }
 }

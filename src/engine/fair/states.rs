@@ -1,11 +1,15 @@
 //! Global states, and what a move does to them.
 
 use super::configurations::{Configuration, Sending};
-use super::moves::{Kind, Transition};
-use super::steps::{Action, EMPTY, FAILURE, List, RESTARTS, counter};
+use super::ids::{ConfigurationId, List, Mail, MessageId, MessagesTo, StepId};
+use super::moves::{Kind, Saturation, Transition};
+use super::steps::{Action, FAILURE, RESTARTS, counter};
 use super::tables::{Access, Query, Tables};
-use crate::system::asynchronous::ledger::{Addressed, Incidents};
+use crate::network::Addressed;
+use crate::system::asynchronous::ledger::{Incidents, Input};
 use crate::system::asynchronous::parts::{Part, Parts as _};
+use dedalus::program::NodeId;
+use search::sorting::SharedSort;
 use search::system::Stop;
 use semantics::budget::Bound;
 
@@ -16,7 +20,7 @@ const MAX_ROUNDS: usize = 1 << 8;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct State {
     /// The configuration of each node.
-    pub nodes: Vec<u32>,
+    pub nodes: Vec<ConfigurationId>,
     pub history: u32,
     /// The entry of the ledger, with the faults and inputs that are left.
     pub ledger: u32,
@@ -29,15 +33,15 @@ pub struct Variant {
     pub ledger: u32,
     counters: u32,
     /// The mail that arrives, and the mail that arrives a second time.
-    mail: [List; 2],
+    mail: [Mail; 2],
     /// The sets of lost and doubled messages.
-    pub lost: List,
-    pub doubled: List,
+    pub lost: List<MessageId>,
+    pub doubled: List<MessageId>,
     pub crashes: bool,
 }
 
 /// Free steps in the order in which the search took them, each with whether it changed a local state.
-pub type FreeSteps = Vec<(u32, bool)>;
+pub type FreeSteps = Vec<(StepId, bool)>;
 
 /// Maps an error of a history rule or an observer to the limit that hands the program to the reference search.
 pub fn bound_of(stop: Stop) -> Bound {
@@ -52,10 +56,16 @@ impl Tables<'_> {
     pub fn initial_state(&mut self) -> Result<State, Bound> {
         let counters = self.counters(0);
         let mut nodes = Vec::new();
-        for node in 0..self.nodes as u32 {
+        for node in NodeId::range(self.nodes) {
             let local = self.steps.initial(node);
             let snapshot = if self.is_watched { self.steps.idle_snapshot(local).map_err(bound_of)? } else { 0 };
-            nodes.push(self.number(Configuration { local, counters, snapshot, due: EMPTY, lasting: EMPTY }));
+            nodes.push(self.number(Configuration {
+                local,
+                counters,
+                snapshot,
+                due: List::EMPTY,
+                lasting: List::EMPTY,
+            }));
         }
         Ok(State { nodes, history: 0, ledger: 0 })
     }
@@ -72,14 +82,14 @@ impl Tables<'_> {
         rules.fold(if restarts > 0 { RESTARTS } else { 0 }, |all, rule| all | counter(self.steps.program, rule))
     }
 
-    /// Returns the inputs so far as alternating nodes and facts, if runs are compared by them.
-    pub fn inputs(&mut self, entry: u32) -> List {
+    /// Returns the inputs so far, if runs are compared by them.
+    pub fn inputs(&mut self, entry: u32) -> List<Addressed> {
         let inputs = self.steps.system.ledger.as_ref().map(|ledger| ledger.inputs_taken(entry).to_vec());
         self.steps.intern(&inputs.unwrap_or_default())
     }
 
     /// Returns the words of the [`Variant`]s of a step, starting with the one without a fault.
-    pub fn variants(&mut self, entry: u32, step: u32) -> Result<List, Bound> {
+    pub fn variants(&mut self, entry: u32, step: StepId) -> Result<List<[u32; 7]>, Bound> {
         let node = self.steps.node(step);
         let sent = self.steps.list(self.steps[step].effect.sent).to_vec();
         let mut words = Vec::new();
@@ -88,16 +98,19 @@ impl Tables<'_> {
                 let number = ledger.number(&incidents);
                 ledger.after(entry, node, number)
             });
-            let [lost, doubled] = [&incidents.lost, &incidents.doubled]
-                .map(|messages| messages.iter().map(|&[_, message]| message).collect::<Vec<u32>>());
-            let arriving: Vec<u32> = sent.iter().copied().filter(|message| !lost.contains(message)).collect();
-            words.extend([ledger, self.counters(ledger), self.steps.mail(&arriving), self.steps.mail(&doubled)]);
-            words.extend([self.steps.set(lost), self.steps.set(doubled), incidents.crashes.into()]);
+            let [lost, doubled] = [&incidents.lost, &incidents.doubled].map(|affected| {
+                let is_affected = |&id: &MessageId| affected.contains(&self.steps.message(id).addressed());
+                sent.iter().copied().filter(is_affected).collect::<Vec<_>>()
+            });
+            let arriving: Vec<MessageId> = sent.iter().copied().filter(|message| !lost.contains(message)).collect();
+            let [first, second] = [&arriving, &doubled].map(|messages| self.steps.mail(messages).0);
+            let [lost, doubled] = [lost, doubled].map(|messages| self.steps.set(messages).0);
+            words.push([ledger, self.counters(ledger), first, second, lost, doubled, incidents.crashes.into()]);
         }
         Ok(self.steps.intern(&words))
     }
 
-    fn incidents(&mut self, entry: u32, id: u32) -> Result<Vec<Incidents>, Bound> {
+    fn incidents(&mut self, entry: u32, id: StepId) -> Result<Vec<Incidents>, Bound> {
         let steps = &mut self.steps;
         let step = steps[id];
         let node = steps.node(id);
@@ -105,20 +118,20 @@ impl Tables<'_> {
         let input = offer.and_then(|offer| {
             let rule = steps.program.input_rule(steps.fact(offer).relation)?;
             let fact = steps.program.input_of(steps.fact(offer));
-            Some([rule as u32, offer, steps.system.steps.fact_id(&fact).0])
+            Some(Input { rule: rule as u32, offer, fact: steps.system.steps.fact_id(&fact) })
         });
         let mut all = vec![Incidents { input, restarts: step.action == Action::Restart, ..Incidents::default() }];
         let Some(ledger) = steps.system.ledger.as_ref().filter(|_| step.action == Action::Evaluate) else {
             return Ok(all);
         };
-        if input.is_some_and(|[rule, ..]| !ledger.allows_input(entry, rule as usize)) {
+        if input.is_some_and(|Input { rule, .. }| !ledger.allows_input(entry, rule as usize)) {
             // The rule shares its counter with others, so its configuration cannot tell that it is used up.
             return Err(Bound::Copies);
         }
-        let sent = steps.list(step.effect.sent).iter().map(|&message| [steps.message(message).to, message]);
+        let sent = steps.list(step.effect.sent).iter().map(|&message| steps.message(message).addressed());
         let mut exposed: Vec<Addressed> =
-            sent.filter(|&[to, _]| to != node && !ledger.has_crashed(entry, to)).collect();
-        exposed.sort_unstable();
+            sent.filter(|&Addressed { to, .. }| to != node && !ledger.has_crashed(entry, to)).collect();
+        exposed.shared_sort_by_key(|message| message.to);
         let faulty = ledger.with_faults(entry, node, &all[0], &exposed).map_err(bound_of)?;
         all.extend(faulty.into_iter().filter(|incidents| !incidents.restarts));
         Ok(all)
@@ -128,7 +141,7 @@ impl Tables<'_> {
     fn observable(&self, snapshots: &[u32], history: u32, ledger: u32) -> Vec<u32> {
         let word = |part| match part {
             Part::Local(_) | Part::Buffer(_) => 0,
-            Part::Snapshot(node) => snapshots[node as usize],
+            Part::Snapshot(node) => snapshots[node],
             Part::History => history,
             Part::Ledger => ledger,
         };
@@ -136,7 +149,7 @@ impl Tables<'_> {
     }
 
     /// Returns the history after a step. `ledger` already has its faults.
-    pub fn record(&mut self, step: u32, history: u32, ledger: u32) -> Result<u32, Bound> {
+    pub fn record(&mut self, step: StepId, history: u32, ledger: u32) -> Result<u32, Bound> {
         let Some(facts) = self.steps[step].effect.recorded else { return Ok(history) };
         let state = self.observable(&vec![0; self.nodes], history, ledger);
         let node = self.steps.node(step);
@@ -157,26 +170,34 @@ impl Tables<'_> {
 
 impl Access<'_, '_> {
     /// Returns the variant of a step with this index, if there is one.
-    pub fn variant(&mut self, state: &State, id: u32, index: u32) -> Result<Option<Variant>, Bound> {
+    pub fn variant(&mut self, state: &State, id: StepId, index: u32) -> Result<Option<Variant>, Bound> {
         let step = &self.steps[id];
         if step.uses == 0 && index == 0 {
             let counters = self[state.nodes[0]].counters;
-            let mail = [step.effect.mail, EMPTY];
+            let mail = [step.effect.mail, List::EMPTY];
             return Ok(Some(Variant { ledger: state.ledger, counters, mail, ..Variant::default() }));
         } else if index > 0 && matches!(self.faults_left(state.ledger), [0, 0, _, 0]) {
             return Ok(None);
         }
-        let variants = self.ask(Query::Variants { ledger: state.ledger, step: id })?;
+        let variants: List<[u32; 7]> = self.ask(Query::Variants { ledger: state.ledger, step: id })?;
         Ok(self.record_at(variants, index as usize).map(|[ledger, counters, first, second, lost, doubled, crashes]| {
-            Variant { ledger, counters, mail: [first, second], lost, doubled, crashes: crashes != 0 }
+            let [lost, doubled] = [lost, doubled].map(List::from_word);
+            Variant {
+                ledger,
+                counters,
+                mail: [first, second].map(List::from_word),
+                lost,
+                doubled,
+                crashes: crashes != 0,
+            }
         }))
     }
 
-    fn post(&mut self, state: &mut State, mail: List, sending: Sending) -> Result<(), Bound> {
+    fn post(&mut self, state: &mut State, mail: Mail, sending: Sending) -> Result<(), Bound> {
         for index in 0.. {
-            let Some([to, messages]) = self.record_at(mail, index) else { break };
-            let configuration = state.nodes[to as usize];
-            state.nodes[to as usize] = self.ask(Query::Receive { configuration, messages, sending })?;
+            let Some(MessagesTo { to, messages }) = self.record_at(mail, index) else { break };
+            let configuration = state.nodes[to];
+            state.nodes[to] = self.ask(Query::Receive { configuration, messages, sending })?;
         }
         Ok(())
     }
@@ -190,7 +211,7 @@ impl Access<'_, '_> {
         sending: Sending,
     ) -> Result<(), Bound> {
         let Transition { to, step, kind, .. } = self.transition(transition);
-        let node = self.steps.node(step) as usize;
+        let node = self.steps.node(step);
         state.nodes[node] = if variant.crashes { self.ask(Query::Crashed { configuration: to })? } else { to };
         state.ledger = variant.ledger;
         let repeats = kind == Kind::Free && !variant.crashes && sending != Sending::Exact;
@@ -213,10 +234,10 @@ impl Access<'_, '_> {
     pub fn saturate(
         &mut self,
         state: &mut State,
-        done: &mut Vec<u32>,
+        done: &mut Vec<ConfigurationId>,
         mut trace: Option<&mut FreeSteps>,
     ) -> Result<(), Bound> {
-        done.resize(self.nodes, u32::MAX);
+        done.resize(self.nodes, ConfigurationId(u32::MAX));
         for _ in 0..MAX_ROUNDS {
             if *done == state.nodes {
                 break;
@@ -226,7 +247,7 @@ impl Access<'_, '_> {
                 if std::mem::replace(done, configuration) == configuration {
                     continue;
                 }
-                let [next, mail, steps] = self.ask_for(Query::Free { configuration })?;
+                let Saturation { next, mail, steps } = self.ask_for(Query::Free { configuration })?;
                 let before = trace.as_ref().map(|_| state.nodes.clone());
                 state.nodes[node] = next;
                 self.post(state, mail, Sending::Repeated)?;

@@ -6,12 +6,15 @@
 
 use super::Precision;
 use super::configurations::{Configuration, Sending};
-use super::moves::{Kind, Transition};
+use super::ids::{ConfigurationId, List, LocalRef, MessageId};
+use super::moves::{Kind, Summary, Transition};
 use super::states::State;
-use super::steps::{FAILURE, List};
+use super::steps::FAILURE;
 use super::tables::{Access, Query, Tables};
 use crate::reduce::Mutation;
 use crate::tables::Inline;
+use bytemuck::cast_slice;
+use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
 use search::cover::{Expansion, Monotone, Word};
 use search::system::{OMEGA, Stop};
@@ -33,14 +36,18 @@ pub const COPIES: u32 = 2;
 const MAX_COMBINATIONS: usize = 1 << 18;
 
 /// The last transition of a move, and the index of its variant.
-pub type Move = [u32; 2];
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Move {
+    pub transition: u32,
+    pub variant: u32,
+}
 
 /// The tables as a transition system.
 #[derive(Debug)]
 pub struct Stems<'p> {
     pub tables: Tables<'p>,
     /// The goals that observers find violated, by the set of snapshots of each node and the history.
-    pub observed: FxHashMap<Vec<List>, List>,
+    pub observed: FxHashMap<(Vec<List>, u32), List>,
 }
 
 /// Returns the state that some words stand for, and the move that has led to it.
@@ -48,15 +55,15 @@ pub fn unpack(words: &[u32]) -> (State, Move) {
     let Some((nodes, &[_, history, ledger, transition, variant])) = words.split_last_chunk() else {
         unreachable!("internal error: a state without its shared words");
     };
-    let nodes = nodes.as_chunks().0.iter().map(|&[_, _, configuration]| configuration).collect();
-    (State { nodes, history, ledger }, [transition, variant])
+    let nodes = nodes.as_chunks().0.iter().map(|&[_, _, configuration]| ConfigurationId(configuration)).collect();
+    (State { nodes, history, ledger }, Move { transition, variant })
 }
 
 /// Iterates over all ways to take one member of each list.
-pub fn combinations(lists: &[Vec<u32>]) -> impl ExactSizeIterator<Item = Vec<u32>> {
+pub fn combinations<T: Copy>(lists: &[Vec<T>]) -> impl ExactSizeIterator<Item = Vec<T>> {
     let count = lists.iter().fold(1usize, |count, list| count.saturating_mul(list.len()));
     (0..count).map(move |mut index| {
-        let pick = |list: &Vec<u32>| {
+        let pick = |list: &Vec<T>| {
             let member = list[index % list.len()];
             index /= list.len();
             member
@@ -71,9 +78,9 @@ impl Access<'_, '_> {
         let inputs = if state.ledger == 0 { 0 } else { self.ask(Query::Inputs { ledger: state.ledger })? };
         for &configuration in &state.nodes {
             let entry = self.entry(configuration);
-            words.extend([entry.class, entry.owed, configuration]);
+            words.extend([entry.class.0, entry.owed.0, configuration.0]);
         }
-        words.extend([inputs, state.history, state.ledger, last[0], last[1]]);
+        words.extend([inputs, state.history, state.ledger, last.transition, last.variant]);
         Ok(())
     }
 
@@ -89,7 +96,7 @@ impl Access<'_, '_> {
         }
         let mut moves = Inline::new();
         for &configuration in &state.nodes {
-            let [own, violated, _] = self.ask_for(Query::Summary { configuration })?;
+            let Summary { moves: own, violated, .. } = self.ask_for(Query::Summary { configuration })?;
             expansion.violated.extend(self.steps.list(violated));
             moves.push(own);
         }
@@ -97,13 +104,13 @@ impl Access<'_, '_> {
         let held = if reorders && self.reductions.persistent { self.persistent_set(state, &counts)? } else { None };
         let [.., crashes] = self.faults_left(state.ledger);
         let mut selected = Inline::new();
-        for node in (0..self.nodes).filter(|&node| held.as_ref().is_none_or(|held| held.contains(&(node as u32)))) {
-            selected.extend_from_slice(self.steps.list(moves[node]));
+        for node in NodeId::range(self.nodes).filter(|&node| held.as_ref().is_none_or(|held| held.contains(&node))) {
+            selected.extend_from_slice(self.steps.list(moves[node.index()]));
             if crashes > 0 {
                 selected.extend(self.silent_step(state.nodes[node])?);
             }
         }
-        expansion.notes.extend(held.map(|held| [&[PERSISTENT], &held[..]].concat()));
+        expansion.notes.extend(held.map(|held| [&[PERSISTENT], cast_slice(&held)].concat()));
         Ok(selected)
     }
 
@@ -112,12 +119,12 @@ impl Access<'_, '_> {
         match *note {
             _ if self.steps.has_bug(Mutation::StaleReductions) => Ok(true),
             [EAGER, transition] => self.is_eager(state, transition),
-            _ => self.is_persistent(state, &note[1..]),
+            _ => self.is_persistent(state, cast_slice(&note[1..])),
         }
     }
 
     /// Returns a transition that stands for all silent ones in which a node could crash, unless a move does.
-    fn silent_step(&mut self, start: u32) -> Result<Option<u32>, Bound> {
+    fn silent_step(&mut self, start: ConfigurationId) -> Result<Option<u32>, Bound> {
         let idle = self.entry(start).transitions.clone().and_then(|mut all| all.next());
         match idle.map(|idle| self.transition(idle)) {
             Some(Transition { kind: Kind::Silent, .. }) => Ok(idle),
@@ -140,7 +147,7 @@ impl Access<'_, '_> {
         let mut done = Vec::new();
         for transition in self.select(state, expansion)? {
             let Transition { to, step, kind, .. } = self.transition(transition);
-            let node = self.steps.node(step) as usize;
+            let node = self.steps.node(step);
             for index in 0.. {
                 let Some(variant) = self.variant(state, step, index)? else { break };
                 // Lasting messages can be lost or doubled anyway.
@@ -159,16 +166,18 @@ impl Access<'_, '_> {
                 done[node] = state.nodes[node];
                 self.saturate(&mut next, &mut done, None)?;
                 self.represent(&mut next, step)?;
-                self.pack(&next, [transition, index], &mut expansion.successors)?;
+                self.pack(&next, Move { transition, variant: index }, &mut expansion.successors)?;
             }
         }
         Ok(())
     }
 
     /// Returns the key of a state in [`Stems::observed`].
-    fn view(&mut self, state: &State) -> Result<Vec<List>, Bound> {
-        let shown = |&configuration: &u32| self.ask_for(Query::Summary { configuration }).map(|[_, _, shown]| shown);
-        state.nodes.iter().map(shown).chain([Ok(state.history)]).collect()
+    fn view(&mut self, state: &State) -> Result<(Vec<List>, u32), Bound> {
+        let shown = |&configuration: &ConfigurationId| {
+            self.ask_for(Query::Summary { configuration }).map(|summary: Summary| summary.snapshots)
+        };
+        Ok((state.nodes.iter().map(shown).collect::<Result<_, _>>()?, state.history))
     }
 }
 
@@ -176,7 +185,7 @@ impl Tables<'_> {
     /// Returns the first transition after a silent path from `start` that passes a test.
     pub fn find_transition(
         &mut self,
-        start: u32,
+        start: ConfigurationId,
         test: &dyn Fn(&Self, Transition) -> bool,
     ) -> Result<Option<u32>, Bound> {
         for (configuration, _) in self.closure(start)? {
@@ -189,8 +198,8 @@ impl Tables<'_> {
 
     /// Returns the `never` properties that the snapshots on the silent paths of a state violate, each with such a snapshot.
     pub fn observe(&mut self, state: &State) -> Result<Vec<(u32, Vec<u32>)>, Bound> {
-        let view = Access::Write(self).view(state)?;
-        let shown: Vec<Vec<u32>> = view[..self.nodes].iter().map(|&set| self.steps.list(set).to_vec()).collect();
+        let (sets, _) = Access::Write(self).view(state)?;
+        let shown: Vec<Vec<u32>> = sets.iter().map(|&set| self.steps.list(set).to_vec()).collect();
         if combinations(&shown).len() > MAX_COMBINATIONS {
             return Err(Bound::Copies);
         }
@@ -211,22 +220,23 @@ impl Tables<'_> {
     /// message would count forever if the fifth one made it lasting. Returns whether a mark is new.
     pub fn find_pumped(&mut self, path: &[State]) -> bool {
         let mut is_new = false;
-        let mut earlier: FxHashMap<Vec<u32>, Vec<Vec<u32>>> = FxHashMap::default();
+        let mut earlier: FxHashMap<(Vec<LocalRef>, u32), Vec<Vec<MessageId>>> = FxHashMap::default();
         for state in path {
-            let locals = state.nodes.iter().map(|&one| self[one].local).chain([state.ledger]).collect();
-            let mut due: Vec<u32> = state.nodes.iter().flat_map(|&one| self.due(one)).map(|copy| copy[0]).collect();
+            let locals = state.nodes.iter().map(|&one| self[one].local).collect();
+            let mut due: Vec<MessageId> =
+                state.nodes.iter().flat_map(|&one| self.due(one)).map(|copy| copy.message).collect();
             due.sort_unstable();
-            let count =
-                |due: &[u32], id: u32| due.partition_point(|&one| one <= id) - due.partition_point(|&one| one < id);
-            let lasts =
-                |id: u32| self.steps.contains(self[state.nodes[self.steps.message(id).to as usize]].lasting, id);
-            let alike = earlier.entry(locals).or_default();
-            let mut pumped: Vec<u32> = Vec::new();
+            let count = |due: &[MessageId], id: MessageId| {
+                due.partition_point(|&one| one <= id) - due.partition_point(|&one| one < id)
+            };
+            let lasts = |id: MessageId| self.steps.contains(self[state.nodes[self.steps.message(id).to]].lasting, id);
+            let alike = earlier.entry((locals, state.ledger)).or_default();
+            let mut pumped: Vec<MessageId> = Vec::new();
             for old in alike.iter().filter(|old| old.iter().all(|&id| lasts(id) || count(old, id) <= count(&due, id))) {
                 pumped.extend(due.iter().filter(|&&id| count(old, id) < count(&due, id)));
             }
             for id in pumped {
-                is_new |= !std::mem::replace(&mut self.steps.table.messages[id as usize].is_pumped, true);
+                is_new |= !std::mem::replace(&mut self.steps.table.messages[id].is_pumped, true);
             }
             alike.push(due);
         }
@@ -277,14 +287,15 @@ impl Monotone for Stems<'_> {
 
     fn multiset(&self, kind: u32, word: u32) -> Vec<[u32; 2]> {
         let steps = &self.tables.steps;
-        let counted = |list| steps.list(list).chunk_by(u32::eq).map(|copies| [copies[0], number(copies.len())]);
+        let counted = |list| steps.list(list).chunk_by(MessageId::eq).map(|copies| [copies[0].0, number(copies.len())]);
         match kind {
-            OWED => counted(word).collect(),
+            OWED => counted(List::from_word(word)).collect(),
             POSSIBLE => {
-                let lasting = self.tables[word].lasting;
-                let due =
-                    counted(self.tables.entry(word).owed).filter(|&[message, _]| !steps.contains(lasting, message));
-                let mut all: Vec<_> = due.chain(steps.list(lasting).iter().map(|&message| [message, OMEGA])).collect();
+                let entry = self.tables.entry(ConfigurationId(word));
+                let lasting = entry.configuration.lasting;
+                let due = counted(entry.owed).filter(|&[message, _]| !steps.contains(lasting, MessageId(message)));
+                let mut all: Vec<_> =
+                    due.chain(steps.list(lasting).iter().map(|&message| [message.0, OMEGA])).collect();
                 all.sort_unstable();
                 all
             }
@@ -296,16 +307,18 @@ impl Monotone for Stems<'_> {
         let tables = &mut self.tables;
         for at in (0..tables.nodes).map(|node| 3 * node + 2) {
             if stored[at] != new[at] {
-                let both = [stored[at], new[at]].map(|one| tables.steps.list(tables[one].lasting)).concat();
+                let [old, added] = [stored[at], new[at]].map(|word| tables[ConfigurationId(word)]);
+                let both = [tables.steps.list(old.lasting), tables.steps.list(added.lasting)].concat();
                 let lasting = tables.steps.set(both);
-                new[at] = tables.number(Configuration { lasting, ..tables[new[at]] });
+                new[at] = tables.number(Configuration { lasting, ..added }).0;
             }
         }
     }
 
     /// States with little progress go first, so that most joins happen before a state is expanded.
     fn priority(&self, words: &[u32]) -> u32 {
-        let height = |node: usize| self.tables.steps.local(self.tables[words[3 * node + 2]].local).height;
+        let height =
+            |node: usize| self.tables.steps.local(self.tables[ConfigurationId(words[3 * node + 2])].local).height;
         (0..self.tables.nodes).map(height).fold(0, u32::saturating_add)
     }
 

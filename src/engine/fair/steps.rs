@@ -4,23 +4,21 @@
 //! a known one, so they may occur in no run.
 
 use super::Options;
+use super::ids::{List, LocalRef, Mail, MessageId, MessagesTo, StepId};
 use super::monotonicity::{Treatment, is_additive, treatments};
 use crate::eval::store::FactId;
+use crate::network::Addressed;
 use crate::reduce::Mutation;
 use crate::system::asynchronous::{Asynchronous, Counting};
+use crate::system::local::LocalId;
+use bytemuck::{Pod, cast_slice};
 use dedalus::mutation::is_planted;
 use dedalus::program::{Fact, NodeId, Program};
 use rustc_hash::FxHashMap;
 use search::system::Stop;
-use search::words::{Slices, growth_of, map_growth, number};
+use search::words::{Slices, growth_of, map_growth};
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
-
-/// The number of a list in [`Steps::list`]. Sets and multisets are sorted lists.
-pub type List = u32;
-
-/// The empty list.
-pub const EMPTY: List = 0;
 
 /// Stands for a runtime error, or a limit on one step, among the goals that a step violates.
 pub const FAILURE: u32 = u32::MAX;
@@ -29,7 +27,7 @@ pub const FAILURE: u32 = u32::MAX;
 pub const RESTARTS: u32 = 1;
 
 /// Stands for the evaluator's local state of a node that has crashed.
-const CRASHED: u32 = u32::MAX;
+const CRASHED: LocalId = LocalId(u32::MAX);
 
 /// How a fact reaches a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,16 +40,23 @@ pub enum Source {
     Obligation,
 }
 
+/// One of the ordered channels to a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Channel {
+    pub connection: u32,
+    pub sender: NodeId,
+}
+
 /// Anything that a step can receive.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Message {
-    pub to: u32,
-    pub fact: u32,
-    /// The connection and the sender, if the message is ordered.
-    pub channel: Option<[u32; 2]>,
+    pub to: NodeId,
+    pub fact: FactId,
+    /// The channel, if the message is ordered.
+    pub channel: Option<Channel>,
     pub source: Source,
     /// The fact that staging adds to the local state, if the message is staged.
-    pub staged: Option<u32>,
+    pub staged: Option<FactId>,
     /// Whether that fact is kept forever.
     pub is_absorbed: bool,
     /// Whether it is staged as soon as it is sent.
@@ -63,6 +68,10 @@ pub struct Message {
 }
 
 impl Message {
+    pub fn addressed(&self) -> Addressed {
+        Addressed { to: self.to, fact: self.fact }
+    }
+
     /// Whether a node can take it although nobody has sent it.
     pub fn is_offer(&self) -> bool {
         matches!(self.source, Source::Input(_) | Source::Obligation)
@@ -72,13 +81,13 @@ impl Message {
 /// A local state of a node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Local {
-    pub node: u32,
+    pub node: NodeId,
     /// Its number in the evaluator.
-    pub id: u32,
+    pub id: LocalId,
     /// The number of its next step while given events are still to come. Without restarts, it never decreases.
     pub clock: u32,
     /// The known steps that start here.
-    pub known: Vec<u32>,
+    pub known: Vec<StepId>,
     /// About the length of the longest path to it, with cycles contracted. It only orders the queue.
     pub height: u32,
 }
@@ -96,17 +105,17 @@ pub enum Action {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Effect {
     /// The next local state.
-    pub to: u32,
+    pub to: LocalRef,
     /// The messages for the network, including those to the node itself.
-    pub sent: List,
+    pub sent: List<MessageId>,
     /// The same as [`Steps::mail`] returns them.
-    pub mail: List,
+    pub mail: Mail,
     /// The timers that it sets, as messages.
-    pub timers: List,
+    pub timers: List<MessageId>,
     /// The facts of its `delete` rules.
-    pub cancellations: List,
+    pub cancellations: List<FactId>,
     /// Its output facts.
-    pub outputs: List,
+    pub outputs: List<FactId>,
     /// The snapshot word after it, or 0.
     pub snapshot: u32,
     /// What history rules read, if one of them may apply.
@@ -118,14 +127,14 @@ pub struct Effect {
 /// A transition between local states.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 pub struct Step {
-    pub from: u32,
+    pub from: LocalRef,
     pub action: Action,
     /// The set of messages that it receives.
-    pub inbox: List,
+    pub inbox: List<MessageId>,
     /// The counters that it uses.
     pub uses: u32,
     /// If it is idle, the messages that `may` and `must` rules offer.
-    pub offers: List,
+    pub offers: List<MessageId>,
     pub effect: Effect,
     pub is_known: bool,
 }
@@ -135,15 +144,15 @@ pub struct Step {
 pub struct Table {
     lists: Slices,
     pub messages: Vec<Message>,
-    message_numbers: FxHashMap<([u32; 2], Option<[u32; 2]>), u32>,
+    message_numbers: FxHashMap<(NodeId, FactId, Option<Channel>), MessageId>,
     pub locals: Vec<Local>,
-    local_numbers: FxHashMap<[u32; 2], u32>,
+    local_numbers: FxHashMap<(NodeId, LocalId), LocalRef>,
     steps: Vec<Step>,
-    step_numbers: FxHashMap<(u32, Action, List), u32>,
+    step_numbers: FxHashMap<(LocalRef, Action, List<MessageId>), StepId>,
     /// Whether a step has reached the limit on facts, so that replaying a failure might never end.
     pub has_huge_step: bool,
     /// The known steps, in the order in which they became known.
-    pub known: Vec<u32>,
+    pub known: Vec<StepId>,
 }
 
 /// The local steps of a program.
@@ -160,11 +169,11 @@ pub struct Steps<'p> {
     mutation: Option<Mutation>,
 }
 
-impl std::ops::Index<u32> for Steps<'_> {
+impl std::ops::Index<StepId> for Steps<'_> {
     type Output = Step;
 
-    fn index(&self, step: u32) -> &Step {
-        &self.table.steps[step as usize]
+    fn index(&self, step: StepId) -> &Step {
+        &self.table.steps[step]
     }
 }
 
@@ -197,52 +206,52 @@ impl<'p> Steps<'p> {
         self.system.steps.growth() + lists.growth() + growth_of(locals) + growth_of(steps) + map_growth(step_numbers)
     }
 
-    pub fn list(&self, list: List) -> &[u32] {
-        self.table.lists.get(list)
+    pub fn list<T: Pod>(&self, list: List<T>) -> &[T] {
+        cast_slice(self.table.lists.get(list.0))
     }
 
-    pub fn contains(&self, set: List, member: u32) -> bool {
+    pub fn contains<T: Pod + Ord>(&self, set: List<T>, member: T) -> bool {
         self.list(set).binary_search(&member).is_ok()
     }
 
-    pub fn intern(&mut self, members: &[u32]) -> List {
-        if members.is_empty() { EMPTY } else { self.table.lists.intern(members) }
+    pub fn intern<T: Pod>(&mut self, members: &[T]) -> List<T> {
+        if members.is_empty() { List::EMPTY } else { List::from_word(self.table.lists.intern(cast_slice(members))) }
     }
 
-    pub fn set(&mut self, mut members: Vec<u32>) -> List {
+    pub fn set<T: Pod + Ord>(&mut self, mut members: Vec<T>) -> List<T> {
         members.sort_unstable();
         members.dedup();
         self.intern(&members)
     }
 
-    /// Returns messages as *mail*: a list in which each addressee is followed by the set of its messages.
-    pub fn mail(&mut self, messages: &[u32]) -> List {
-        let mut addressed: Vec<[u32; 2]> = messages.iter().map(|&id| [self.message(id).to, id]).collect();
+    /// Groups messages by their addressees.
+    pub fn mail(&mut self, messages: &[MessageId]) -> Mail {
+        let mut addressed: Vec<_> = messages.iter().map(|&id| (self.message(id).to, id)).collect();
         addressed.sort_unstable();
         let mut mail = Vec::new();
-        for part in addressed.chunk_by(|one, other| one[0] == other[0]) {
-            mail.extend([part[0][0], self.set(part.iter().map(|&[_, id]| id).collect())]);
+        for part in addressed.chunk_by(|one, other| one.0 == other.0) {
+            mail.push(MessagesTo { to: part[0].0, messages: self.set(part.iter().map(|&(_, id)| id).collect()) });
         }
         self.intern(&mail)
     }
 
-    pub fn fact(&self, fact: u32) -> &Fact {
-        self.system.steps.fact(FactId(fact))
+    pub fn fact(&self, fact: FactId) -> &Fact {
+        self.system.steps.fact(fact)
     }
 
-    pub fn treatment(&self, fact: u32) -> Treatment {
+    pub fn treatment(&self, fact: FactId) -> Treatment {
         self.treatments[self.fact(fact).relation.0 as usize]
     }
 
-    pub fn message(&self, message: u32) -> &Message {
-        &self.table.messages[message as usize]
+    pub fn message(&self, message: MessageId) -> &Message {
+        &self.table.messages[message]
     }
 
-    pub fn number_message(&mut self, from: u32, to: u32, fact: u32) -> u32 {
+    pub fn number_message(&mut self, from: NodeId, to: NodeId, fact: FactId) -> MessageId {
         let program = self.program;
         let relation = self.fact(fact).relation;
-        let channel = program.connection(relation).map(|connection| [connection, from]);
-        if let Some(&known) = self.table.message_numbers.get(&([to, fact], channel)) {
+        let channel = program.connection(relation).map(|connection| Channel { connection, sender: from });
+        if let Some(&known) = self.table.message_numbers.get(&(to, fact, channel)) {
             return known;
         }
         let source = match program.input_rule(relation) {
@@ -252,124 +261,124 @@ impl<'p> Steps<'p> {
             None => Source::Network,
         };
         let Treatment { staged_as, is_absorbed, is_early, .. } = self.treatment(fact);
-        let staged = staged_as.filter(|_| !program.is_serial(NodeId(to))).map(|relation| {
+        let staged = staged_as.filter(|_| !program.is_serial(to)).map(|relation| {
             let copy = Fact { relation, values: self.fact(fact).values.clone() };
-            self.system.steps.fact_id(&copy).0
+            self.system.steps.fact_id(&copy)
         });
-        let new = number(self.table.messages.len());
+        let new = MessageId::new(self.table.messages.len());
         let is_absorbed = is_absorbed && staged.is_some();
         let message =
             Message { to, fact, channel, source, staged, is_absorbed, is_early, is_pumped: false, max_copies: 1 };
         self.table.messages.push(message);
-        self.table.message_numbers.insert(([to, fact], channel), new);
+        self.table.message_numbers.insert((to, fact, channel), new);
         new
     }
 
-    pub fn local(&self, local: u32) -> &Local {
-        &self.table.locals[local as usize]
+    pub fn local(&self, local: LocalRef) -> &Local {
+        &self.table.locals[local]
     }
 
-    pub fn number_local(&mut self, node: u32, id: u32) -> u32 {
+    pub fn number_local(&mut self, node: NodeId, id: LocalId) -> LocalRef {
         let Table { locals, local_numbers, .. } = &mut self.table;
-        *local_numbers.entry([node, id]).or_insert_with(|| {
+        *local_numbers.entry((node, id)).or_insert_with(|| {
             let clock = if id == CRASHED { 0 } else { self.system.steps.clock(node, id) };
             locals.push(Local { node, id, clock, known: Vec::new(), height: 0 });
-            number(locals.len() - 1)
+            LocalRef::new(locals.len() - 1)
         })
     }
 
-    pub fn initial(&mut self, node: u32) -> u32 {
+    pub fn initial(&mut self, node: NodeId) -> LocalRef {
         let id = self.system.steps.initial(node);
         self.number_local(node, id)
     }
 
     /// Returns the local state of a node after its crash. It has no steps.
-    pub fn crashed(&mut self, node: u32) -> u32 {
+    pub fn crashed(&mut self, node: NodeId) -> LocalRef {
         self.number_local(node, CRASHED)
     }
 
-    pub fn has_crashed(&self, local: u32) -> bool {
+    pub fn has_crashed(&self, local: LocalRef) -> bool {
         self.local(local).id == CRASHED
     }
 
-    pub fn is_serial(&self, local: u32) -> bool {
-        self.program.is_serial(NodeId(self.local(local).node))
+    pub fn is_serial(&self, local: LocalRef) -> bool {
+        self.program.is_serial(self.local(local).node)
     }
 
     /// Returns whether a message that has no effect by itself in a local state has none in any step from there.
-    pub fn acts_alone(&self, local: u32, message: u32) -> bool {
+    pub fn acts_alone(&self, local: LocalRef, message: MessageId) -> bool {
         self.is_serial(local) || self.is_additive && self.message(message).staged.is_none()
     }
 
     /// Returns the node that takes a step.
-    pub fn node(&self, step: u32) -> u32 {
+    pub fn node(&self, step: StepId) -> NodeId {
         self.local(self[step].from).node
     }
 
     /// Iterates over the messages that a step sends and the timers that it sets.
-    pub fn posted(&self, step: u32) -> impl Iterator<Item = u32> {
+    pub fn posted(&self, step: StepId) -> impl Iterator<Item = MessageId> {
         let Effect { sent, timers, .. } = self[step].effect;
         self.list(sent).iter().chain(self.list(timers)).copied()
     }
 
     /// Returns whether a message is a timer that a step cancels.
-    pub fn cancels(&self, step: &Step, message: u32) -> bool {
+    pub fn cancels(&self, step: &Step, message: MessageId) -> bool {
         let &Message { source: Source::Timer, fact, .. } = self.message(message) else { return false };
-        let matches = |&helper: &u32| self.program.cancels(self.fact(helper), self.fact(fact));
+        let matches = |&helper: &FactId| self.program.cancels(self.fact(helper), self.fact(fact));
         step.action == Action::Restart && !self.program.is_durable(self.fact(fact).relation)
             || self.list(step.effect.cancellations).iter().any(matches)
     }
 
     /// Returns whether a step leaves its local state and the timers alone, and sends nothing.
-    pub fn is_inert(&self, step: u32) -> bool {
+    pub fn is_inert(&self, step: StepId) -> bool {
         let Effect { to, sent, timers, cancellations, .. } = self[step].effect;
-        to == self[step].from && [sent, timers, cancellations] == [EMPTY; 3]
+        to == self[step].from && sent.is_empty() && timers.is_empty() && cancellations.is_empty()
     }
 
-    pub fn fails(&self, step: u32) -> bool {
+    pub fn fails(&self, step: StepId) -> bool {
         self.list(self[step].effect.violated) == [FAILURE]
     }
 
     /// Makes a step known.
-    pub fn learn(&mut self, id: u32) {
+    pub fn learn(&mut self, id: StepId) {
         let Table { steps, locals, known, .. } = &mut self.table;
-        let step = &mut steps[id as usize];
+        let step = &mut steps[id];
         if !std::mem::replace(&mut step.is_known, true) {
             known.push(id);
-            locals[step.from as usize].known.push(id);
-            if locals[step.effect.to as usize].height == 0 {
-                locals[step.effect.to as usize].height = locals[step.from as usize].height + 1;
+            locals[step.from].known.push(id);
+            if locals[step.effect.to].height == 0 {
+                locals[step.effect.to].height = locals[step.from].height + 1;
             }
         }
     }
 
-    pub fn is_known(&self, from: u32, action: Action, inbox: List) -> bool {
+    pub fn is_known(&self, from: LocalRef, action: Action, inbox: List<MessageId>) -> bool {
         self.table.step_numbers.get(&(from, action, inbox)).is_some_and(|&step| self[step].is_known)
     }
 
-    pub fn idle(&mut self, local: u32) -> Result<u32, Bound> {
-        self.step(local, Action::Evaluate, EMPTY)
+    pub fn idle(&mut self, local: LocalRef) -> Result<StepId, Bound> {
+        self.step(local, Action::Evaluate, List::EMPTY)
     }
 
     /// Returns the action and the inbox with which a node takes a single message.
-    pub fn reception(&mut self, message: u32) -> (Action, List) {
+    pub fn reception(&mut self, message: MessageId) -> (Action, List<MessageId>) {
         let action = if self.message(message).staged.is_some() { Action::Stage } else { Action::Evaluate };
         (action, self.intern(&[message]))
     }
 
     /// Returns the step that stages or receives a single message.
-    pub fn receive(&mut self, local: u32, message: u32) -> Result<u32, Bound> {
+    pub fn receive(&mut self, local: LocalRef, message: MessageId) -> Result<StepId, Bound> {
         let (action, inbox) = self.reception(message);
         self.step(local, action, inbox)
     }
 
     /// Returns the number of a step, and computes it if it is new.
-    pub fn step(&mut self, from: u32, action: Action, inbox: List) -> Result<u32, Bound> {
+    pub fn step(&mut self, from: LocalRef, action: Action, inbox: List<MessageId>) -> Result<StepId, Bound> {
         if let Some(&known) = self.table.step_numbers.get(&(from, action, inbox)) {
             return Ok(known);
         }
-        let new = number(self.table.steps.len());
-        if new.is_multiple_of(64) {
+        let new = StepId::new(self.table.steps.len());
+        if new.index().is_multiple_of(64) {
             self.budget.check_growth(self.growth())?;
         }
         let mut step = Step { from, action, inbox, ..Step::default() };
@@ -405,7 +414,7 @@ impl<'p> Steps<'p> {
         let moved = self.system.steps.moved_anew(node, id, &facts)?;
         step.effect.to = self.number_local(node, moved.next);
         step.effect.snapshot = moved.snapshot;
-        step.effect.outputs = self.table.lists.intern(self.system.steps.latest_outputs());
+        step.effect.outputs = List::from_word(self.table.lists.intern(cast_slice(self.system.steps.latest_outputs())));
         step.effect.recorded = Some(moved.recorded).filter(|&facts| self.system.may_record(node, facts));
         if moved.violates_invariant {
             let violated = self.system.own_violated_invariants(node, id, &facts)?;
@@ -420,8 +429,11 @@ impl<'p> Steps<'p> {
     /// Divides what the `@async` rules of a step derive into messages, timers, cancellations and offers.
     fn sort_out(&mut self, step: &mut Step, derived: u32) {
         let node = self.local(step.from).node;
-        let [mut sent, mut timers, mut cancellations, mut offers] = [const { Vec::new() }; 4];
-        for [to, fact] in self.system.steps.sent(derived).as_chunks().0.to_vec() {
+        let mut sent = Vec::new();
+        let mut timers = Vec::new();
+        let mut cancellations = Vec::new();
+        let mut offers = Vec::new();
+        for Addressed { to, fact } in self.system.steps.sent(derived).to_vec() {
             if self.program.cancellation(self.fact(fact).relation).is_some() {
                 cancellations.push(fact);
                 continue;
@@ -430,7 +442,7 @@ impl<'p> Steps<'p> {
             match self.message(message).source {
                 Source::Network => sent.push(message),
                 Source::Timer => timers.push(message),
-                Source::Input(_) | Source::Obligation => offers.extend((step.inbox == EMPTY).then_some(message)),
+                Source::Input(_) | Source::Obligation => offers.extend((step.inbox.is_empty()).then_some(message)),
             }
         }
         step.effect.cancellations = self.set(cancellations);
@@ -444,14 +456,14 @@ impl<'p> Steps<'p> {
     fn stage(&mut self, step: &mut Step) -> Result<(), Stop> {
         let &Local { node, id, .. } = self.local(step.from);
         let staged = self.message(self.list(step.inbox)[0]).staged;
-        let mut added = FactId(staged.expect("internal error: a message that cannot be staged"));
+        let mut added = staged.expect("internal error: a message that cannot be staged");
         let (clock, mut carried) = self.system.steps.carried(node, id);
-        let Fact { relation, values } = self.fact(added.0);
+        let Fact { relation, values } = self.fact(added);
         if let (Some(lattice), Some((&value, cell))) = (&self.program.relation(*relation).lattice, values.split_last())
         {
             let is_same_cell = |other: &Fact| other.relation == *relation && other.values.starts_with(cell);
-            if let Some(at) = carried.iter().position(|other| is_same_cell(self.fact(other.0))) {
-                let old = self.fact(carried.swap_remove(at).0).values[cell.len()];
+            if let Some(at) = carried.iter().position(|&other| is_same_cell(self.fact(other))) {
+                let old = self.fact(carried.swap_remove(at)).values[cell.len()];
                 let joined = lattice.join(old, value).map_err(|_| Bound::Value)?;
                 let fact = Fact { relation: *relation, values: cell.iter().copied().chain([joined]).collect() };
                 added = self.system.steps.fact_id(&fact);
@@ -477,7 +489,7 @@ impl<'p> Steps<'p> {
     }
 
     /// Returns the snapshot word of a node before its first step or after a restart, or 0 if there are no observers.
-    pub fn idle_snapshot(&mut self, local: u32) -> Result<u32, Stop> {
+    pub fn idle_snapshot(&mut self, local: LocalRef) -> Result<u32, Stop> {
         let &Local { node, id, .. } = self.local(local);
         if self.system.observers { self.system.steps.idle_snapshot(node, id) } else { Ok(0) }
     }

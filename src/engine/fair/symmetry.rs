@@ -9,15 +9,19 @@
 //! guesses neither dead messages nor a partial order. What remains in need of images are the cyclic steps. But in such a program these
 //! neither receive nor send, and we do not rename after a step of this kind, so all cycles through a stored state are known as they are.
 
-use super::configurations::{Buffer, Configuration};
+use super::configurations::{Buffer, Configuration, Pending};
+use super::ids::{ConfigurationId, List, LocalRef, MessageId, StepId};
 use super::states::State;
-use super::steps::{EMPTY, List, Local, Message, Step, Steps};
+use super::steps::{Local, Message, Step, Steps};
 use super::tables::{Access, Tables};
+use crate::eval::store::FactId;
 use crate::reduce::Mutation;
 use crate::system::asynchronous::parts::{Item, Part, Parts};
+use crate::system::local::LocalId;
 use crate::tables::Inline;
 use crate::tables::renaming::{Renaming, Scratch};
-use dedalus::program::{Fact, Feature, Program, Value};
+use bytemuck::Pod;
+use dedalus::program::{Fact, Feature, NodeId, Program, Value};
 use semantics::budget::Bound;
 
 /// Returns whether the argument for orbits covers programs with a feature.
@@ -38,31 +42,31 @@ pub fn orbits_support(feature: Feature) -> bool {
 /// A renaming: the image of each node, and of each fact.
 #[derive(Clone, Copy)]
 struct Image<'r> {
-    nodes: &'r [u32],
+    nodes: &'r [NodeId],
     fact: &'r dyn Fn(&Fact) -> Fact,
 }
 
 impl Image<'_> {
-    fn fact(self, steps: &mut Steps<'_>, fact: u32) -> u32 {
+    fn fact(self, steps: &mut Steps<'_>, fact: FactId) -> FactId {
         let image = (self.fact)(steps.fact(fact));
-        steps.system.steps.fact_id(&image).0
+        steps.system.steps.fact_id(&image)
     }
 
-    fn message(self, steps: &mut Steps<'_>, message: u32) -> u32 {
+    fn message(self, steps: &mut Steps<'_>, message: MessageId) -> MessageId {
         let Message { to, fact, channel, .. } = *steps.message(message);
-        let from = channel.map_or(to, |[_, sender]| sender);
+        let from = channel.map_or(to, |channel| channel.sender);
         let fact = self.fact(steps, fact);
-        steps.number_message(self.nodes[from as usize], self.nodes[to as usize], fact)
+        steps.number_message(self.nodes[from], self.nodes[to], fact)
     }
 
-    fn local(self, steps: &mut Steps<'_>, local: u32) -> u32 {
+    fn local(self, steps: &mut Steps<'_>, local: LocalRef) -> LocalRef {
         let &Local { node, id, .. } = steps.local(local);
         let id = if steps.has_crashed(local) {
             id
         } else {
-            steps.system.renamed(Part::Local(node), id, self.nodes, self.fact)
+            LocalId(steps.system.renamed(Part::Local(node), id.0, self.nodes, self.fact))
         };
-        steps.number_local(self.nodes[node as usize], id)
+        steps.number_local(self.nodes[node], id)
     }
 }
 
@@ -74,18 +78,18 @@ impl Parts for Tables<'_> {
     }
 
     fn parts(&self) -> Vec<Part> {
-        let own = (0..self.nodes as u32).flat_map(|node| [Part::Local(node), Part::Buffer(node)]);
+        let own = NodeId::range(self.nodes).flat_map(|node| [Part::Local(node), Part::Buffer(node)]);
         own.chain([Part::History, Part::Ledger]).collect()
     }
 
     fn visit(&self, part: Part, word: u32, each: &mut dyn FnMut(Item<'_>)) {
         match part {
-            Part::Local(_) if self.steps.has_crashed(word) => {}
-            Part::Local(_) => self.steps.system.visit(part, self.steps.local(word).id, each),
+            Part::Local(_) if self.steps.has_crashed(LocalRef(word)) => {}
+            Part::Local(_) => self.steps.system.visit(part, self.steps.local(LocalRef(word)).id.0, each),
             Part::Buffer(node) => {
-                for &[message, amount] in self.due(word) {
+                for &Pending { message, rank: amount } in self.due(ConfigurationId(word)) {
                     let Message { fact, channel, .. } = *self.steps.message(message);
-                    let sender = channel.map(|[_, sender]| sender);
+                    let sender = channel.map(|channel| channel.sender);
                     each(Item { node: Some(node), sender, fact: Some(self.steps.fact(fact)), amount });
                 }
             }
@@ -93,15 +97,15 @@ impl Parts for Tables<'_> {
         }
     }
 
-    fn renamed(&mut self, part: Part, word: u32, nodes: &[u32], fact: &dyn Fn(&Fact) -> Fact) -> u32 {
+    fn renamed(&mut self, part: Part, word: u32, nodes: &[NodeId], fact: &dyn Fn(&Fact) -> Fact) -> u32 {
         let image = Image { nodes, fact };
         match part {
-            Part::Local(_) => image.local(&mut self.steps, word),
+            Part::Local(_) => image.local(&mut self.steps, LocalRef(word)).0,
             Part::Buffer(node) => {
-                let Configuration { local, counters, snapshot, .. } = self[word];
-                let Buffer { mut due, mut lasting } = self.buffer(word);
+                let Configuration { local, counters, snapshot, .. } = self[ConfigurationId(word)];
+                let Buffer { mut due, mut lasting } = self.buffer(ConfigurationId(word));
                 let steps = &mut self.steps;
-                for message in due.iter_mut().map(|copy| &mut copy[0]).chain(&mut lasting) {
+                for message in due.iter_mut().map(|copy| &mut copy.message).chain(&mut lasting) {
                     *message = image.message(steps, *message);
                 }
                 due.sort_unstable();
@@ -109,10 +113,10 @@ impl Parts for Tables<'_> {
                     local: image.local(steps, local),
                     counters,
                     snapshot: steps.system.renamed(Part::Snapshot(node), snapshot, nodes, fact),
-                    due: steps.intern(due.as_flattened()),
+                    due: steps.intern(&due),
                     lasting: steps.set(lasting),
                 };
-                self.number(renamed)
+                self.number(renamed).0
             }
             _ => self.steps.system.renamed(part, word, nodes, fact),
         }
@@ -138,12 +142,12 @@ impl Tables<'_> {
         self.renaming.as_ref().map_or(&[], Renaming::values)
     }
 
-    fn renamed_list(
+    fn renamed_list<T: Pod + Ord>(
         &mut self,
         permutation: u32,
-        list: List,
-        member: fn(Image<'_>, &mut Steps<'_>, u32) -> u32,
-    ) -> List {
+        list: List<T>,
+        member: fn(Image<'_>, &mut Steps<'_>, T) -> T,
+    ) -> List<T> {
         let Some(renaming) = &self.renaming else { return list };
         let image = Image { nodes: renaming.nodes(permutation), fact: &|fact| renaming.fact(permutation, fact) };
         let mut members = self.steps.list(list).to_vec();
@@ -152,11 +156,11 @@ impl Tables<'_> {
         self.steps.intern(&members)
     }
 
-    pub fn renamed_messages(&mut self, permutation: u32, messages: List) -> List {
+    pub fn renamed_messages(&mut self, permutation: u32, messages: List<MessageId>) -> List<MessageId> {
         self.renamed_list(permutation, messages, |image, steps, message| image.message(steps, message))
     }
 
-    pub fn renamed_facts(&mut self, permutation: u32, facts: List) -> List {
+    pub fn renamed_facts(&mut self, permutation: u32, facts: List<FactId>) -> List<FactId> {
         self.renamed_list(permutation, facts, |image, steps, fact| image.fact(steps, fact))
     }
 
@@ -165,10 +169,10 @@ impl Tables<'_> {
         self.with_renaming(|tables, renaming| renaming.image(tables, [permutation, last, ledger]))
     }
 
-    pub fn renamed_step(&mut self, permutation: u32, step: u32) -> Result<u32, Bound> {
+    pub fn renamed_step(&mut self, permutation: u32, step: StepId) -> Result<StepId, Bound> {
         let Step { from, action, inbox, .. } = self.steps[step];
-        let at = 2 * self.steps.node(step);
-        let from = self.with_renaming(|tables, renaming| renaming.image(tables, [permutation, at, from]));
+        let at = 2 * self.steps.node(step).0;
+        let from = self.with_renaming(|tables, renaming| LocalRef(renaming.image(tables, [permutation, at, from.0])));
         let inbox = self.renamed_messages(permutation, inbox);
         self.steps.step(from, action, inbox)
     }
@@ -182,7 +186,7 @@ impl Tables<'_> {
             self.tick()?;
             for swap in self.swaps() {
                 let image = self.renamed_step(swap, step)?;
-                let [old, new] = [step, image].map(|step| self.steps[step].from as usize);
+                let [old, new] = [step, image].map(|step| self.steps[step].from);
                 let locals = &mut self.steps.table.locals;
                 locals[new].height = locals[new].height.max(locals[old].height);
                 self.steps.learn(image);
@@ -195,17 +199,17 @@ impl Tables<'_> {
 
 impl Access<'_, '_> {
     /// Replaces the state after a step by the image that the search stores, and returns the number of the permutation. The identity has 0.
-    pub fn represent(&mut self, state: &mut State, step: u32) -> Result<u32, Bound> {
-        if self.learned.counts_orbits && [self.steps[step].inbox, self.steps[step].effect.sent] == [EMPTY; 2] {
+    pub fn represent(&mut self, state: &mut State, step: StepId) -> Result<u32, Bound> {
+        if self.learned.counts_orbits && [self.steps[step].inbox, self.steps[step].effect.sent] == [List::EMPTY; 2] {
             return Ok(0);
         }
         while let Some(renaming) = &self.renaming {
             let mut words = Inline::new();
-            words.extend(state.nodes.iter().flat_map(|&one| [self[one].local, one]));
+            words.extend(state.nodes.iter().flat_map(|&one| [self[one].local.0, one.0]));
             words.extend([state.history, state.ledger]);
             match renaming.represent(&mut words, &mut Scratch::default()) {
                 Ok(permutation) => {
-                    state.nodes.iter_mut().zip(words.chunks(2)).for_each(|(own, pair)| *own = pair[1]);
+                    state.nodes.iter_mut().zip(words.chunks(2)).for_each(|(own, pair)| *own = ConfigurationId(pair[1]));
                     state.history = words[2 * self.nodes];
                     state.ledger = words[2 * self.nodes + 1];
                     return Ok(permutation);

@@ -7,42 +7,44 @@
 use super::configurations::{Configuration, Sending};
 use super::cycles::Cycles;
 use super::dead::Dead;
+use super::ids::{ConfigurationId, List, LocalRef, MessageId, StepId};
 use super::monotonicity::needs_every_snapshot;
 use super::moves::Transition;
 use super::partial_order::Commutation;
-use super::steps::{List, Steps};
+use super::steps::Steps;
 use super::{Options, Precision};
 use crate::reduce::Reductions;
 use crate::tables::renaming::Renaming;
-use dedalus::program::Program;
+use bytemuck::{Pod, cast};
+use dedalus::program::{NodeId, Program};
 use rustc_hash::FxHashMap;
 use search::words::{growth_of, map_growth};
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
-/// A question whose answer is one word. [`Tables::ask`] leads to the function that describes each of them.
+/// A question whose answer is one word. [`Tables::compute`] leads to the function that describes each of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Query {
-    Summary { configuration: u32 },
-    Free { configuration: u32 },
-    Receive { configuration: u32, messages: List, sending: Sending },
-    WithCounters { configuration: u32, counters: u32 },
-    Crashed { configuration: u32 },
-    Variants { ledger: u32, step: u32 },
+    Summary { configuration: ConfigurationId },
+    Free { configuration: ConfigurationId },
+    Receive { configuration: ConfigurationId, messages: List<MessageId>, sending: Sending },
+    WithCounters { configuration: ConfigurationId, counters: u32 },
+    Crashed { configuration: ConfigurationId },
+    Variants { ledger: u32, step: StepId },
     Inputs { ledger: u32 },
-    Record { step: u32, history: u32, ledger: u32 },
-    Available { configuration: u32, without: Option<u32> },
-    Union(List, List),
+    Record { step: StepId, history: u32, ledger: u32 },
+    Available { configuration: ConfigurationId, without: Option<MessageId> },
+    Union(List<MessageId>, List<MessageId>),
     // The answers from here on depend on the known steps.
-    MustMove { configuration: u32 },
-    Rests { configuration: u32 },
-    Consequences { component: u32, message: Option<u32> },
-    Accepts { local: u32, counters: u32, messages: List },
-    MaySend { local: u32, counters: u32, available: List },
-    EverSends { node: u32, clock: u32 },
-    Matters { configuration: u32, messages: List },
-    Candidates { configuration: u32 },
+    MustMove { configuration: ConfigurationId },
+    Rests { configuration: ConfigurationId },
+    Consequences { component: u32, message: Option<MessageId> },
+    Accepts { local: LocalRef, counters: u32, messages: List<MessageId> },
+    MaySend { local: LocalRef, counters: u32, available: List<MessageId> },
+    EverSends { node: NodeId, clock: u32 },
+    Matters { configuration: ConfigurationId, messages: List<MessageId> },
+    Candidates { configuration: ConfigurationId },
     Commutes(Commutation),
 }
 
@@ -64,7 +66,7 @@ pub struct Entry {
     pub configuration: Configuration,
     /// The part of it that a covering configuration must share, and the multiset of its other due messages.
     pub class: List,
-    pub owed: List,
+    pub owed: List<MessageId>,
     /// Whether some message is due more than once.
     pub has_copies: bool,
     /// The indices of its transitions.
@@ -79,7 +81,7 @@ pub struct Entry {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Cache {
     pub entries: Vec<Entry>,
-    pub numbers: FxHashMap<Configuration, u32>,
+    pub numbers: FxHashMap<Configuration, ConfigurationId>,
     pub transitions: Vec<Transition>,
     pub visits: u32,
     answers: FxHashMap<Query, u32>,
@@ -126,10 +128,10 @@ pub struct Tables<'p> {
     pub max_work: usize,
 }
 
-impl std::ops::Index<u32> for Tables<'_> {
+impl std::ops::Index<ConfigurationId> for Tables<'_> {
     type Output = Configuration;
 
-    fn index(&self, configuration: u32) -> &Configuration {
+    fn index(&self, configuration: ConfigurationId) -> &Configuration {
         &self.entry(configuration).configuration
     }
 }
@@ -158,8 +160,8 @@ impl<'p> Tables<'p> {
         }
     }
 
-    pub fn entry(&self, configuration: u32) -> &Entry {
-        &self.cache.entries[configuration as usize]
+    pub fn entry(&self, configuration: ConfigurationId) -> &Entry {
+        &self.cache.entries[configuration]
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
@@ -191,35 +193,37 @@ impl<'p> Tables<'p> {
         }
     }
 
-    /// Answers a query, from memory if possible.
-    pub fn ask(&mut self, query: Query) -> Result<u32, Bound> {
-        if let Some(answer) = self.remembered(query) {
-            return Ok(answer);
-        }
+    /// Answers a query, from memory if possible. `T` must be the type that its function in [`Self::compute`] returns.
+    pub fn ask<T: Pod>(&mut self, query: Query) -> Result<T, Bound> {
+        self.remembered(query).map_or_else(|| self.compute(query), Ok).map(cast)
+    }
+
+    /// Computes the answer to a query, and remembers it.
+    fn compute(&mut self, query: Query) -> Result<u32, Bound> {
         let answer = match query {
-            Query::Summary { configuration } => self.summarize(configuration)?,
-            Query::Free { configuration } => self.free_steps(configuration)?,
-            Query::Receive { configuration, messages, sending } => self.receive(configuration, messages, sending)?,
-            Query::WithCounters { configuration, counters } => self.with_counters(configuration, counters)?,
-            Query::Crashed { configuration } => self.crashed(configuration),
-            Query::Variants { ledger, step } => self.variants(ledger, step)?,
-            Query::Inputs { ledger } => self.inputs(ledger),
+            Query::Summary { configuration } => self.summarize(configuration)?.0,
+            Query::Free { configuration } => self.free_steps(configuration)?.0,
+            Query::Receive { configuration, messages, sending } => self.receive(configuration, messages, sending)?.0,
+            Query::WithCounters { configuration, counters } => self.with_counters(configuration, counters)?.0,
+            Query::Crashed { configuration } => self.crashed(configuration).0,
+            Query::Variants { ledger, step } => self.variants(ledger, step)?.0,
+            Query::Inputs { ledger } => self.inputs(ledger).0,
             Query::Record { step, history, ledger } => self.record(step, history, ledger)?,
-            Query::Available { configuration, without } => self.available(configuration, without),
-            Query::Union(one, other) => self.steps.set([self.steps.list(one), self.steps.list(other)].concat()),
+            Query::Available { configuration, without } => self.available(configuration, without).0,
+            Query::Union(one, other) => self.steps.set([self.steps.list(one), self.steps.list(other)].concat()).0,
             Query::MustMove { configuration } => self.must_move(configuration)?.into(),
-            Query::Rests { configuration } => self.rests(configuration)?,
-            Query::Consequences { component, message } => self.consequences(component, message),
+            Query::Rests { configuration } => self.rests(configuration)?.0,
+            Query::Consequences { component, message } => self.consequences(component, message).0,
             Query::Accepts { local, counters, messages } => self.accepts(local, counters, messages)?.into(),
-            Query::MaySend { local, counters, available } => self.may_send(local, counters, available)?,
-            Query::EverSends { node, clock } => self.ever_sends(node, clock),
+            Query::MaySend { local, counters, available } => self.may_send(local, counters, available)?.0,
+            Query::EverSends { node, clock } => self.ever_sends(node, clock).0,
             Query::Matters { configuration, messages } => self.matters(configuration, messages)?.into(),
-            Query::Candidates { configuration } => self.eager_candidates(configuration)?,
-            Query::Commutes(question) => self.commutes(question)?,
+            Query::Candidates { configuration } => self.eager_candidates(configuration)?.0,
+            Query::Commutes(question) => self.commutes(question)?.0,
         };
         match query {
-            Query::Summary { configuration } => self.cache.entries[configuration as usize].summary = Some(answer),
-            Query::Free { configuration } => self.cache.entries[configuration as usize].free = Some(answer),
+            Query::Summary { configuration } => self.cache.entries[configuration].summary = Some(answer),
+            Query::Free { configuration } => self.cache.entries[configuration].free = Some(answer),
             _ if query.is_guess() => drop(self.cache.guesses.insert(query, answer)),
             _ => drop(self.cache.answers.insert(query, answer)),
         }
@@ -254,17 +258,23 @@ impl<'p> Access<'_, 'p> {
     }
 
     #[inline]
-    pub fn ask(&mut self, query: Query) -> Result<u32, Bound> {
-        self.remembered(query).map_or_else(|| self.write()?.ask(query), Ok)
+    pub fn ask<T: Pod>(&mut self, query: Query) -> Result<T, Bound> {
+        self.remembered(query).map_or_else(|| self.write()?.compute(query), Ok).map(cast)
     }
 
-    /// Returns the record with this index in a list of records of `N` words, if there is one.
-    pub fn record_at<const N: usize>(&self, list: List, index: usize) -> Option<[u32; N]> {
-        self.steps.list(list).as_chunks().0.get(index).copied()
+    /// Answers a query whose answer is yes or no.
+    #[inline]
+    pub fn holds(&mut self, query: Query) -> Result<bool, Bound> {
+        Ok(self.ask::<u32>(query)? != 0)
     }
 
-    /// Answers a query whose answer is a list of `N` words.
-    pub fn ask_for<const N: usize>(&mut self, query: Query) -> Result<[u32; N], Bound> {
+    /// Returns the record with this index in a list, if there is one.
+    pub fn record_at<T: Pod>(&self, list: List<T>, index: usize) -> Option<T> {
+        self.steps.list(list).get(index).copied()
+    }
+
+    /// Answers a query whose answer is a list with one member.
+    pub fn ask_for<T: Pod>(&mut self, query: Query) -> Result<T, Bound> {
         let list = self.ask(query)?;
         Ok(self.record_at(list, 0).expect("internal error: an answer of the wrong shape"))
     }

@@ -5,6 +5,7 @@ use super::configurations::Sending;
 use super::moves::{Kind, Transition};
 use super::states::State;
 use super::tables::{Access, Tables};
+use dedalus::program::NodeId;
 use rustc_hash::FxBuildHasher;
 use semantics::budget::Bound;
 use std::hash::BuildHasher as _;
@@ -52,7 +53,7 @@ impl Tables<'_> {
     fn random_transition(&mut self, state: &State, seed: u64, time: u64) -> Result<Option<u32>, Bound> {
         let mut total = 0;
         let mut chosen = None;
-        for (node, &configuration) in (0..).zip(&state.nodes) {
+        for (node, &configuration) in NodeId::enumerate(&state.nodes) {
             for index in self.transitions(configuration)? {
                 let Transition { from, to, received, kind, .. } = self.transition(index);
                 if kind == Kind::Failing || to == from && kind != Kind::Loud {
@@ -60,7 +61,7 @@ impl Tables<'_> {
                 }
                 let first = self.steps.list(received).first().map(|&message| self.steps.message(message).fact);
                 let relation = first.map_or(0, |fact| 1 + u64::from(self.steps.fact(fact).relation.0));
-                let weight = 1 << (random([seed, 0, node]) % 4 + random([seed, 1, relation]) % 6);
+                let weight = 1 << (random([seed, 0, node.0.into()]) % 4 + random([seed, 1, relation]) % 6);
                 total += weight;
                 if random([seed, time, total]) % total < weight {
                     chosen = Some(index);

@@ -8,7 +8,7 @@ use super::plan::{Paths, Planner};
 use super::states::Variant;
 use super::steps::FAILURE;
 use super::tables::Tables;
-use dedalus::program::Program;
+use dedalus::program::{NodeId, Program};
 use dedalus::schedule::Schedule;
 use semantics::budget::{Bound, Budget};
 use semantics::violation::{failing_step, violating_part};
@@ -48,7 +48,7 @@ pub fn finite_run(
     } else if let Some((_, snapshots)) =
         planner.tables.observe(&planner.state)?.into_iter().find(|found| found.0 == goal)
     {
-        for (node, snapshot) in snapshots.into_iter().enumerate() {
+        for (node, snapshot) in NodeId::enumerate(snapshots) {
             planner.add_silent_path(node, &|tables, configuration| tables[configuration].snapshot == snapshot)?;
         }
     }

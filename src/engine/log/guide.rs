@@ -372,7 +372,7 @@ impl<'a> LogGuide<'a> {
     fn is_useless(&self, before: &State, after: &State, node: NodeId) -> bool {
         let (old, new, mut differences) = (&before.at(node).inbox, &after.at(node).inbox, Vec::new());
         let mut restored = after.clone();
-        let inbox = &mut restored.nodes[node.0 as usize].inbox;
+        let inbox = &mut restored.nodes[node].inbox;
         (inbox.timers, inbox.unordered) = (old.timers, old.unordered);
         self.system.store.maps.differences(old.timers, new.timers, &mut differences);
         self.system.store.maps.differences(old.unordered, new.unordered, &mut differences);

@@ -60,7 +60,7 @@ impl Lines {
                 ending: step.ending,
                 is_only_ending: step.is_only_ending(),
             };
-            let own = &mut lines.by_node[step.node.0 as usize];
+            let own = &mut lines.by_node[step.node];
             for &fact in line.received.iter().flatten() {
                 lines.receipts.entry((step.node, fact)).or_default().push(own.len() as u32);
             }
@@ -73,7 +73,7 @@ impl Lines {
 
     /// Returns the logged step of a node that follows its first `done` ones.
     pub fn of_node(&self, node: NodeId, done: u32) -> Option<u32> {
-        self.by_node[node.0 as usize].get(done as usize).copied()
+        self.by_node[node].get(done as usize).copied()
     }
 
     /// Returns how many copies of a message a node receives after its first `done` logged steps.
@@ -101,7 +101,7 @@ impl Lines {
             let Some(index) = next().filter(is_ready).min().or_else(|| next().min()) else { break };
             let line = &mut self.all[index as usize];
             line.rank = rank;
-            done[line.node.0 as usize] += 1;
+            done[line.node] += 1;
             for &fact in line.received.iter().flatten() {
                 copies.entry((line.node, fact)).and_modify(|[in_flight, _]| *in_flight = in_flight.saturating_sub(1));
             }

@@ -29,7 +29,7 @@ pub(super) struct State {
 
 impl State {
     pub fn at(&self, node: NodeId) -> &Node {
-        &self.nodes[node.0 as usize]
+        &self.nodes[node]
     }
 }
 
@@ -127,7 +127,7 @@ impl<'a> System<'a> {
         }
         for fact in &program.facts {
             if let When::Step(step) = fact.when {
-                given[fact.node.0 as usize].events.entry(step).or_default().push(store.facts.intern(&fact.fact));
+                given[fact.node].events.entry(step).or_default().push(store.facts.intern(&fact.fact));
             }
         }
         let evaluator = |rules, watched: &Vec<bool>| Incremental::new(program, rules, watched.clone(), budget.clone());
@@ -154,7 +154,7 @@ impl<'a> System<'a> {
         for node in self.program.node_ids() {
             let own: Vec<Fact> = events.iter().filter(|one| one.node == node).map(|one| one.fact.clone()).collect();
             let start = Node { kept: [self.store.set_of(&own), Map::default()], ..Node::default() };
-            self.given[node.0 as usize].shown = self.idle_facts(node, &start, None).ok();
+            self.given[node].shown = self.idle_facts(node, &start, None).ok();
         }
     }
 
@@ -187,7 +187,7 @@ impl<'a> System<'a> {
 
     fn local_from(&mut self, at: &Node, step: &Step) -> Result<Rc<Local>, EvalError> {
         let node = step.node;
-        let given = &self.given[node.0 as usize];
+        let given = &self.given[node];
         let line = step.logged.map(|logged| &self.lines.all[logged as usize]);
         let events = given.events.get(&(at.clock + 1)).into_iter().chain(line.map(|line| &line.events));
         let events = events.chain(at.boots.then_some(&given.boot)).flatten().copied();
@@ -195,7 +195,7 @@ impl<'a> System<'a> {
         let arriving = self.store.maps.set_of(arriving.map(|fact| fact.0));
         let holds = line.map_or(&[][..], |line| &line.holds);
         let key = (node, at.kept, arriving, step.logged.filter(|_| !holds.is_empty()));
-        let (program, store, [evaluator, _]) = (self.program, &mut self.store, &mut self.evaluators[node.0 as usize]);
+        let (program, store, [evaluator, _]) = (self.program, &mut self.store, &mut self.evaluators[node]);
         let evaluate = || {
             let derived = evaluator.evaluate(store, &[given.always, at.kept[0], at.kept[1], arriving])?;
             let to_others = evaluator.sent().iter().filter(|(to, _)| *to != node);
@@ -275,7 +275,7 @@ impl<'a> System<'a> {
 
     /// Counts the lines that a step explains. If the log does not have its ending, this uses up a fault.
     fn advance(&self, state: &mut State, step: &Step) -> Option<()> {
-        let done = &mut state.nodes[step.node.0 as usize].done;
+        let done = &mut state.nodes[step.node].done;
         *done += u32::from(step.logged.is_some());
         let Some(ending) = step.ending else { return Some(()) };
         let next = self.lines.of_node(step.node, *done).map(|next| &self.lines.all[next as usize]);
@@ -291,7 +291,7 @@ impl<'a> System<'a> {
     }
 
     fn receive(&mut self, state: &mut State, step: &Step) -> Option<()> {
-        let (Node { inbox, done, .. }, left) = (&mut state.nodes[step.node.0 as usize], &mut state.left);
+        let (Node { inbox, done, .. }, left) = (&mut state.nodes[step.node], &mut state.left);
         let mut incidents = Vec::new();
         self.network(step.node, *done, |network| network.receive(inbox, left, &step.copies, &mut incidents))?;
         self.incidents = incidents;
@@ -302,7 +302,7 @@ impl<'a> System<'a> {
     fn send(&mut self, state: &mut State, step: &Step, local: &Local) {
         let (program, from, Store { facts, maps }) = (self.program, step.node, &mut self.store);
         let own = || local.sent.iter().filter(|(to, _)| *to == from).map(|&(_, id)| (id, facts.get(id)));
-        let timers = &mut state.nodes[from.0 as usize].inbox.timers;
+        let timers = &mut state.nodes[from].inbox.timers;
         own()
             .filter(|(_, fact)| program.is_timer(fact.relation))
             .for_each(|(id, _)| *timers = maps.with(*timers, id.0, 1));

@@ -31,17 +31,24 @@
 //! continue from there, and its caller must look for states with this buffer. Without the runs through such states,
 //! the result is an under-approximation.
 
+use super::traffic::Entry;
 use super::{Delivery, MAX_DELIVERIES};
+use crate::eval::store::FactId;
+use bytemuck::cast_slice;
+use dedalus::program::NodeId;
 use rustc_hash::FxHashSet;
 use search::checkpoint::{Reader, Writer};
 use search::sorting::SharedSort;
-use search::system::{Copies, OMEGA, Stop};
-use search::words::{Slices, growth_of};
+use search::system::{BufferId, Copies, OMEGA, Stop};
+use search::words::{Lists, Slices, growth_of};
 use semantics::budget::{Bound, Budget};
 use std::io;
 
 /// The number of the buffer that stands for all buffers with too many entries.
-pub const OVERFLOW: u32 = 1;
+pub const OVERFLOW: BufferId = BufferId(1);
+
+/// The number of a lane, as [`super::traffic::Lanes`] assigns it.
+pub type Lane = u32;
 
 /// The number of words of a buffer before its channels.
 const HEADER: usize = 2;
@@ -54,7 +61,7 @@ type Run = (u32, Copies);
 #[derive(Debug, Clone)]
 pub struct FifoBuffers {
     /// Sets of facts, sorted. Number 0 is the empty set.
-    sets: Slices,
+    sets: Lists<FactId>,
     /// For each buffer: [`Self::most`] and [`Self::saturated`]. Then follow, for each channel,
     /// the sender, the number of entries, and the entries. The overflow buffer has no words.
     slices: Slices,
@@ -66,7 +73,7 @@ pub struct FifoBuffers {
     /// Whether at most one copy is delivered at a time, by addressee.
     serial: Vec<bool>,
     /// The pumped messages, as lane, addressee and fact.
-    pumped: FxHashSet<(u32, u32, u32)>,
+    pumped: FxHashSet<(Lane, NodeId, FactId)>,
     cap: Copies,
     budget: Budget,
     /// The maximum number of deliveries that are listed for a buffer. At first, this is [`MAX_DELIVERIES`].
@@ -83,9 +90,9 @@ struct Draw {
 impl FifoBuffers {
     /// Creates a collection that contains the empty buffer, with number 0, and the overflow buffer. `pumped` contains
     /// the pumped messages as sender, addressee and fact. They are counted up to `cap`.
-    pub fn new(cap: Copies, pumped: FxHashSet<(u32, u32, u32)>, budget: &Budget) -> Self {
+    pub fn new(cap: Copies, pumped: FxHashSet<(Lane, NodeId, FactId)>, budget: &Budget) -> Self {
         let mut buffers = FifoBuffers {
-            sets: Slices::starting_with(&[]),
+            sets: Lists::default(),
             slices: Slices::starting_with(&[0; HEADER]),
             inboxes: Slices::default(),
             deliveries: Vec::new(),
@@ -106,7 +113,7 @@ impl FifoBuffers {
         FifoBuffers { serial, ..self }
     }
 
-    fn intern(&mut self, channels: &[(u32, Vec<Run>)]) -> u32 {
+    fn intern(&mut self, channels: &[(Lane, Vec<Run>)]) -> BufferId {
         let most = channels.iter().map(|(_, runs)| longest(runs)).max().unwrap_or(0);
         let is_saturated = channels.iter().flat_map(|(_, runs)| runs).any(|run| run.1 == OMEGA);
         let mut words = vec![most, u32::from(is_saturated)];
@@ -114,13 +121,13 @@ impl FifoBuffers {
             words.extend([*sender, runs.len() as u32]);
             words.extend(runs.iter().flat_map(|&(set, copies)| [set, copies]));
         }
-        self.slices.intern(&words)
+        BufferId(self.slices.intern(&words))
     }
 
     /// Returns all channels that are not empty, sorted by sender. Returns nothing for the
     /// overflow buffer.
-    fn parts(&self, buffer: u32) -> Vec<(u32, Vec<Run>)> {
-        let Some((_, mut words)) = self.slices.get(buffer).split_first_chunk::<HEADER>() else {
+    fn parts(&self, buffer: BufferId) -> Vec<(Lane, Vec<Run>)> {
+        let Some((_, mut words)) = self.slices.get(buffer.0).split_first_chunk::<HEADER>() else {
             return Vec::new();
         };
         let mut channels = Vec::new();
@@ -134,7 +141,7 @@ impl FifoBuffers {
 
     /// Returns the facts in flight, each with its sender and its number of copies. They are sorted
     /// by sender and fact.
-    pub fn contents(&self, buffer: u32) -> Vec<(u32, u32, Copies)> {
+    pub fn contents(&self, buffer: BufferId) -> Vec<(Lane, FactId, Copies)> {
         let mut all = Vec::new();
         for (sender, runs) in self.parts(buffer) {
             let start = all.len();
@@ -154,7 +161,7 @@ impl FifoBuffers {
     }
 
     /// Returns how many copies of a fact a delivery takes from a lane, or 1 if the buffer `before` has ω copies.
-    pub fn taken(&self, before: u32, delivery: Delivery, lane: u32, fact: u32) -> Copies {
+    pub fn taken(&self, before: BufferId, delivery: Delivery, lane: Lane, fact: FactId) -> Copies {
         let count = |buffer, omega: Copies| {
             let runs = self.parts(buffer).into_iter().filter(|channel| channel.0 == lane).flat_map(|channel| channel.1);
             let runs = runs.filter(|run| self.sets.get(run.0).contains(&fact));
@@ -168,67 +175,69 @@ impl FifoBuffers {
     }
 
     /// Returns all facts in flight, sorted.
-    pub fn facts(&self, buffer: u32) -> Vec<u32> {
+    pub fn facts(&self, buffer: BufferId) -> Vec<FactId> {
         let channels = self.contents(buffer);
-        let mut facts: Vec<u32> = channels.iter().map(|&(_, fact, _)| fact).collect();
+        let mut facts: Vec<FactId> = channels.iter().map(|&(_, fact, _)| fact).collect();
         facts.sort_unstable();
         facts.dedup();
         facts
     }
 
     /// How often the most frequent set occurs in one channel, not counting ω.
-    pub fn most(&self, buffer: u32) -> Copies {
-        self.slices.get(buffer).first().copied().unwrap_or(0)
+    pub fn most(&self, buffer: BufferId) -> Copies {
+        self.slices.get(buffer.0).first().copied().unwrap_or(0)
     }
 
     /// Whether a count in the buffer is ω, or the buffer is the overflow buffer.
-    pub fn saturated(&self, buffer: u32) -> bool {
-        self.slices.get(buffer).get(1) != Some(&0)
+    pub fn saturated(&self, buffer: BufferId) -> bool {
+        self.slices.get(buffer.0).get(1) != Some(&0)
     }
 
-    /// Appends a buffer to `packed`, with the size and the facts of each set instead of its number.
-    pub fn pack(&self, buffer: u32, packed: &mut Vec<u32>) {
-        let channels = self.parts(buffer);
-        let entries = channels.iter().flat_map(|(sender, runs)| runs.iter().map(move |&run| (*sender, run)));
-        for (sender, (set, copies)) in entries {
-            packed.extend([sender, copies, self.sets.get(set).len() as u32]);
-            packed.extend_from_slice(self.sets.get(set));
+    /// Returns the entries of a buffer, sorted by lane.
+    pub(super) fn entries(&self, buffer: BufferId) -> Vec<Entry> {
+        let mut entries = Vec::new();
+        for (lane, runs) in self.parts(buffer) {
+            entries.extend(runs.iter().map(|&(set, copies)| Entry {
+                lane,
+                copies,
+                facts: self.sets.get(set).to_vec(),
+            }));
         }
+        entries
     }
 
-    /// Returns the number of the buffer that [`Self::pack`] wrote.
-    pub fn unpack(&mut self, mut packed: &[u32]) -> u32 {
-        let mut entries: Vec<(u32, Run)> = Vec::new();
-        while let &[sender, copies, size, ref rest @ ..] = packed {
-            entries.push((sender, (self.sets.intern(&rest[..size as usize]), copies)));
-            packed = &rest[size as usize..];
+    /// Returns the buffer with these entries, which must be sorted by lane.
+    pub(super) fn with_entries(&mut self, entries: &[Entry]) -> BufferId {
+        let mut channels = Vec::new();
+        for channel in entries.chunk_by(|a, b| a.lane == b.lane) {
+            let runs = channel.iter().map(|entry| (self.sets.intern(&entry.facts), entry.copies));
+            channels.push((channel[0].lane, runs.collect()));
         }
-        let channel = |entries: &[(u32, Run)]| (entries[0].0, entries.iter().map(|entry| entry.1).collect());
-        self.intern(&entries.chunk_by(|a, b| a.0 == b.0).map(channel).collect::<Vec<_>>())
+        self.intern(&channels)
     }
 
     /// The delivered facts, sorted.
-    pub fn inbox(&self, inbox: u32) -> &[u32] {
+    pub fn inbox(&self, inbox: u32) -> &[FactId] {
         let words = self.inboxes.get(inbox);
-        &words[1..1 + words[0] as usize]
+        cast_slice(&words[1..1 + words[0] as usize])
     }
 
     /// Returns the number of a set of delivered facts that has only this fact, from no lane.
-    pub fn inbox_with(&mut self, fact: u32) -> u32 {
-        self.inboxes.intern(&[1, fact])
+    pub fn inbox_with(&mut self, fact: FactId) -> u32 {
+        self.inboxes.intern(&[1, fact.0])
     }
 
     /// Returns a buffer with only the lanes that have no other facts than those for which `stays` is true.
-    pub fn retain(&mut self, buffer: u32, stays: impl Fn(u32) -> bool) -> u32 {
+    pub fn retain(&mut self, buffer: BufferId, stays: impl Fn(FactId) -> bool) -> BufferId {
         let mut channels = self.parts(buffer);
         channels.retain(|(_, runs)| runs.iter().flat_map(|run| self.sets.get(run.0)).all(|&fact| stays(fact)));
         if buffer == OVERFLOW { OVERFLOW } else { self.intern(&channels) }
     }
 
     /// Returns the delivered facts, with their senders: pairs of sender and fact, sorted.
-    pub fn drawn(&self, inbox: u32) -> impl Iterator<Item = (u32, u32)> + '_ {
+    pub fn drawn(&self, inbox: u32) -> impl Iterator<Item = (Lane, FactId)> + '_ {
         let words = self.inboxes.get(inbox);
-        words[1 + words[0] as usize..].chunks_exact(2).map(|pair| (pair[0], pair[1]))
+        words[1 + words[0] as usize..].chunks_exact(2).map(|pair| (pair[0], FactId(pair[1])))
     }
 
     /// Saves all buffers.
@@ -255,18 +264,18 @@ impl FifoBuffers {
         self.sets.growth() + self.slices.growth() + self.inboxes.growth() + growth_of(&self.deliveries)
     }
 
-    fn is_pumped(&self, sender: u32, addressee: u32, set: u32) -> bool {
+    fn is_pumped(&self, sender: Lane, addressee: NodeId, set: u32) -> bool {
         self.sets.get(set).iter().all(|&fact| self.pumped.contains(&(sender, addressee, fact)))
     }
 
     /// Replaces a count by ω if it is above the cap and the set is pumped.
-    fn counted(&self, sender: u32, addressee: u32, set: u32, copies: Copies) -> Copies {
+    fn counted(&self, sender: Lane, addressee: NodeId, set: u32, copies: Copies) -> Copies {
         if copies > self.cap && self.is_pumped(sender, addressee, set) { OMEGA } else { copies }
     }
 
     /// Returns the buffer of `addressee` after a step in which `sender` sends it `facts`, which must
     /// be sorted. They are added to the end of the channel.
-    pub fn send(&mut self, buffer: u32, sender: u32, addressee: u32, facts: &[u32]) -> u32 {
+    pub fn send(&mut self, buffer: BufferId, sender: Lane, addressee: NodeId, facts: &[FactId]) -> BufferId {
         if buffer == OVERFLOW {
             return OVERFLOW;
         }
@@ -296,9 +305,8 @@ impl FifoBuffers {
     /// # Errors
     /// Returns [`Bound::Transitions`] if there may be more than [`MAX_DELIVERIES`] deliveries, or another limit that
     /// is reached.
-    pub fn deliveries(&mut self, buffer: u32, addressee: u32) -> Result<&[Delivery], Stop> {
-        let known =
-            self.listed.get(addressee as usize).and_then(|listed| listed.get(buffer as usize).copied().flatten());
+    pub fn deliveries(&mut self, buffer: BufferId, addressee: NodeId) -> Result<&[Delivery], Stop> {
+        let known = self.listed.get(addressee.index()).and_then(|listed| listed.get(buffer.index()).copied().flatten());
         let (start, end) = match known {
             Some(range) => range,
             None => self.list(buffer, addressee)?,
@@ -307,9 +315,9 @@ impl FifoBuffers {
     }
 
     #[cold]
-    fn list(&mut self, buffer: u32, addressee: u32) -> Result<(usize, usize), Stop> {
+    fn list(&mut self, buffer: BufferId, addressee: NodeId) -> Result<(usize, usize), Stop> {
         let start = self.deliveries.len();
-        if self.serial.get(addressee as usize) == Some(&true) {
+        if self.serial.get(addressee.index()) == Some(&true) {
             self.list_single(buffer, addressee);
         } else if buffer != OVERFLOW {
             let channels = self.parts(buffer);
@@ -333,20 +341,20 @@ impl FifoBuffers {
             }
         }
         let range = (start, self.deliveries.len());
-        let addressee = addressee as usize;
+        let addressee = addressee.index();
         if self.listed.len() <= addressee {
             self.listed.resize(addressee + 1, Vec::new());
         }
         let listed = &mut self.listed[addressee];
-        if listed.len() <= buffer as usize {
-            listed.resize(buffer as usize + 1, None);
+        if listed.len() <= buffer.index() {
+            listed.resize(buffer.index() + 1, None);
         }
-        listed[buffer as usize] = Some(range);
+        listed[buffer] = Some(range);
         Ok(range)
     }
 
     /// Lists the deliveries of no message and of a single copy.
-    fn list_single(&mut self, buffer: u32, addressee: u32) {
+    fn list_single(&mut self, buffer: BufferId, addressee: NodeId) {
         if buffer == OVERFLOW {
             return;
         }
@@ -362,7 +370,7 @@ impl FifoBuffers {
                 for &left in &lefts {
                     let mut rest = channels.clone();
                     rest[at].1 = self.rest(*lane, addressee, &[(remains, remaining), (set, left)], behind);
-                    let inbox = self.inboxes.intern(&[1, fact, *lane, fact]);
+                    let inbox = self.inboxes.intern(&[1, fact.0, *lane, fact.0]);
                     let rest = self.intern(&rest);
                     self.deliveries.push(Delivery { inbox, rest });
                 }
@@ -370,12 +378,12 @@ impl FifoBuffers {
         }
     }
 
-    fn delivery(&mut self, channels: &[(u32, Vec<Run>)], draws: &[Vec<Draw>], digits: &[usize]) -> Delivery {
+    fn delivery(&mut self, channels: &[(Lane, Vec<Run>)], draws: &[Vec<Draw>], digits: &[usize]) -> Delivery {
         let chosen = || channels.iter().zip(draws).zip(digits).map(|(((sender, _), of), &digit)| (*sender, &of[digit]));
         let mut facts = Vec::new();
         let mut senders = Vec::new();
         for (sender, draw) in chosen() {
-            for &fact in self.sets.get(draw.facts) {
+            for &FactId(fact) in self.sets.get(draw.facts) {
                 facts.push(fact);
                 senders.extend([sender, fact]);
             }
@@ -384,7 +392,7 @@ impl FifoBuffers {
         facts.dedup();
         facts.insert(0, facts.len() as u32);
         facts.extend(senders);
-        let rest: Vec<(u32, Vec<Run>)> = chosen().map(|(sender, draw)| (sender, draw.rest.clone())).collect();
+        let rest: Vec<(Lane, Vec<Run>)> = chosen().map(|(sender, draw)| (sender, draw.rest.clone())).collect();
         Delivery { inbox: self.inboxes.intern(&facts), rest: self.intern(&rest) }
     }
 
@@ -399,7 +407,7 @@ impl FifoBuffers {
     }
 
     /// Lists all ways to deliver messages from a channel. The first way delivers nothing.
-    fn draws(&mut self, sender: u32, addressee: u32, runs: &[Run]) -> Vec<Draw> {
+    fn draws(&mut self, sender: Lane, addressee: NodeId, runs: &[Run]) -> Vec<Draw> {
         let mut draws = vec![Draw { facts: 0, rest: runs.to_vec() }];
         let mut taken = 0;
         for (at, &(set, copies)) in runs.iter().enumerate() {
@@ -435,7 +443,7 @@ impl FifoBuffers {
     }
 
     /// Joins the entries of `front` and `behind`. Drops entries without copies, and merges neighbors with equal sets.
-    fn rest(&self, sender: u32, addressee: u32, front: &[Run], behind: &[Run]) -> Vec<Run> {
+    fn rest(&self, sender: Lane, addressee: NodeId, front: &[Run], behind: &[Run]) -> Vec<Run> {
         let mut runs: Vec<Run> = Vec::with_capacity(front.len() + behind.len());
         for &(set, copies) in front.iter().chain(behind).filter(|run| run.1 > 0) {
             match runs.last_mut() {
@@ -454,7 +462,7 @@ impl FifoBuffers {
         let facts = self.sets.get(set).to_vec();
         (1..(1u64 << facts.len()) - 1)
             .map(|bits| {
-                let part: Vec<u32> =
+                let part: Vec<FactId> =
                     facts.iter().enumerate().filter(|&(at, _)| bits >> at & 1 > 0).map(|(_, &fact)| fact).collect();
                 self.sets.intern(&part)
             })
@@ -462,7 +470,7 @@ impl FifoBuffers {
     }
 
     fn union(&mut self, one: u32, other: u32) -> u32 {
-        let mut facts: Vec<u32> = self.sets.get(one).iter().chain(self.sets.get(other)).copied().collect();
+        let mut facts: Vec<FactId> = self.sets.get(one).iter().chain(self.sets.get(other)).copied().collect();
         facts.sort_unstable();
         facts.dedup();
         self.sets.intern(&facts)
@@ -470,19 +478,19 @@ impl FifoBuffers {
 
     fn difference(&mut self, whole: u32, part: u32) -> u32 {
         let part = self.sets.get(part);
-        let rest: Vec<u32> =
+        let rest: Vec<FactId> =
             self.sets.get(whole).iter().filter(|fact| part.binary_search(fact).is_err()).copied().collect();
         self.sets.intern(&rest)
     }
 
     /// Checks whether each channel of `later` becomes that of `earlier` if some sets are removed. If so, returns the
     /// senders and facts of the removed sets, sorted. A loop from `earlier` to `later` may pump these messages.
-    pub fn covered(&self, earlier: u32, later: u32) -> Option<Vec<(u32, u32)>> {
+    pub fn covered(&self, earlier: BufferId, later: BufferId) -> Option<Vec<(Lane, FactId)>> {
         if later == OVERFLOW || earlier == OVERFLOW {
             return None;
         }
         let (old, new) = (self.parts(earlier), self.parts(later));
-        let mut more: Vec<(u32, u32)> = Vec::new();
+        let mut more: Vec<(Lane, FactId)> = Vec::new();
         for (sender, _) in &old {
             new.binary_search_by_key(sender, |(other, _)| *other).ok()?;
         }

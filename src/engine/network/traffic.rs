@@ -1,11 +1,12 @@
 //! The messages in flight to all nodes, on an unordered network or on ordered channels, behind one interface.
 
-use super::fifo::{FifoBuffers, OVERFLOW};
+use super::fifo::{FifoBuffers, Lane, OVERFLOW};
 use super::{Buffers, Delivery};
-use dedalus::program::{Program, RelationId};
+use crate::eval::store::FactId;
+use dedalus::program::{NodeId, Program, RelationId};
 use search::checkpoint::{Reader, Writer};
 use search::sorting::SharedSort;
-use search::system::{Copies, OMEGA, Stop};
+use search::system::{BufferId, Copies, OMEGA, Stop};
 use std::collections::BTreeMap;
 use std::io;
 
@@ -24,6 +25,14 @@ pub enum Traffic {
 /// messages without an order: those of relations without a connection. Their senders are not
 /// distinguished, so their link is an addressee.
 pub type Link = u32;
+
+/// A set of facts that occurs `copies` times in a row on a lane.
+#[derive(Debug, Clone)]
+pub(super) struct Entry {
+    pub lane: Lane,
+    pub copies: Copies,
+    pub facts: Vec<FactId>,
+}
 
 /// Maps messages to lanes. Messages on one lane to the same addressee keep their order.
 ///
@@ -48,41 +57,41 @@ impl Lanes {
     }
 
     /// Returns the lane of a fact of this relation.
-    pub fn of(&self, sender: u32, relation: RelationId, fact: u32) -> u32 {
+    pub fn of(&self, sender: NodeId, relation: RelationId, fact: FactId) -> Lane {
         match self.connections.get(relation.0 as usize).copied().flatten() {
-            Some(connection) => connection * self.nodes + sender,
-            None => (self.count + fact) * self.nodes,
+            Some(connection) => connection * self.nodes + sender.0,
+            None => (self.count + fact.0) * self.nodes,
         }
     }
 
     /// Returns the sender of a lane, if the messages on the lane have an order.
-    pub fn sender(&self, lane: u32) -> Option<u32> {
-        (lane < self.count * self.nodes).then(|| lane % self.nodes)
+    pub fn sender(&self, lane: Lane) -> Option<NodeId> {
+        (lane < self.count * self.nodes).then(|| NodeId(lane % self.nodes))
     }
 
-    fn link(&self, lane: u32, addressee: u32) -> Link {
-        if self.sender(lane).is_some() { (lane + 1) * self.nodes + addressee } else { addressee }
+    fn link(&self, lane: Lane, addressee: NodeId) -> Link {
+        if self.sender(lane).is_some() { (lane + 1) * self.nodes + addressee.0 } else { addressee.0 }
     }
 }
 
 impl Traffic {
     /// Returns the link of a message. `lane` returns its lane.
-    pub fn link(&self, addressee: u32, lane: impl FnOnce(&Lanes) -> u32) -> Link {
+    pub fn link(&self, addressee: NodeId, lane: impl FnOnce(&Lanes) -> Lane) -> Link {
         match self {
-            Traffic::Any(_) => addressee,
+            Traffic::Any(_) => addressee.0,
             Traffic::Fifo(_, lanes) => lanes.link(lane(lanes), addressee),
         }
     }
 
     /// Returns the sender of a link in a network of `nodes` nodes, if senders are distinguished, and the addressee.
-    pub fn ends(&self, nodes: usize, link: Link) -> (Option<u32>, u32) {
+    pub fn ends(&self, nodes: usize, link: Link) -> (Option<NodeId>, NodeId) {
         let nodes = nodes as u32;
-        ((link / nodes).checked_sub(1).map(|lane| lane % nodes), link % nodes)
+        ((link / nodes).checked_sub(1).map(|lane| NodeId(lane % nodes)), NodeId(link % nodes))
     }
 
     /// The delivered facts, sorted.
     #[inline]
-    pub fn inbox(&self, inbox: u32) -> &[u32] {
+    pub fn inbox(&self, inbox: u32) -> &[FactId] {
         match self {
             Traffic::Any(buffers) => buffers.inbox(inbox),
             Traffic::Fifo(buffers, _) => buffers.inbox(inbox),
@@ -90,7 +99,7 @@ impl Traffic {
     }
 
     /// Returns the number of a set of delivered facts that has only this fact, which does not come from a buffer.
-    pub fn inbox_with(&mut self, fact: u32) -> u32 {
+    pub fn inbox_with(&mut self, fact: FactId) -> u32 {
         match self {
             Traffic::Any(buffers) => buffers.inbox_of(&[fact]),
             Traffic::Fifo(buffers, _) => buffers.inbox_with(fact),
@@ -98,11 +107,11 @@ impl Traffic {
     }
 
     /// Returns a buffer with only the facts for which `stays` is true. The others must not be on an ordered channel.
-    pub fn retain(&mut self, buffer: u32, stays: impl Fn(u32) -> bool) -> u32 {
+    pub fn retain(&mut self, buffer: BufferId, stays: impl Fn(FactId) -> bool) -> BufferId {
         match self {
             Traffic::Any(buffers) => {
                 let contents = buffers.contents(buffer).filter(|&(fact, _)| stays(fact));
-                buffers.number_of(&contents.flat_map(<[u32; 2]>::from).collect::<Vec<u32>>())
+                buffers.number_of(contents.collect())
             }
             Traffic::Fifo(buffers, _) => buffers.retain(buffer, stays),
         }
@@ -121,9 +130,9 @@ impl Traffic {
     /// # Errors
     /// Returns an error if there are too many deliveries to list, or if another limit is reached.
     #[inline(always)]
-    pub fn deliveries(&mut self, buffer: u32, addressee: u32) -> Result<&[Delivery], Stop> {
+    pub fn deliveries(&mut self, buffer: BufferId, addressee: NodeId) -> Result<&[Delivery], Stop> {
         match self {
-            Traffic::Any(buffers) => buffers.deliveries(buffer, addressee as usize),
+            Traffic::Any(buffers) => buffers.deliveries(buffer, addressee),
             Traffic::Fifo(buffers, _) => buffers.deliveries(buffer, addressee),
         }
     }
@@ -132,16 +141,16 @@ impl Traffic {
     /// unordered network, and `lane` for ordered channels.
     pub fn send(
         &mut self,
-        buffer: u32,
-        addressee: u32,
-        facts: &[u32],
-        is_pumped: impl Fn(u32) -> bool,
-        lane: impl Fn(&Lanes, u32) -> u32,
-    ) -> u32 {
+        buffer: BufferId,
+        addressee: NodeId,
+        facts: &[FactId],
+        is_pumped: impl Fn(FactId) -> bool,
+        lane: impl Fn(&Lanes, FactId) -> Lane,
+    ) -> BufferId {
         match self {
             Traffic::Any(buffers) => buffers.add(buffer, facts, is_pumped),
             Traffic::Fifo(buffers, lanes) => {
-                let mut by_lane: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
+                let mut by_lane: BTreeMap<Lane, Vec<FactId>> = BTreeMap::new();
                 facts.iter().for_each(|&fact| by_lane.entry(lane(lanes, fact)).or_default().push(fact));
                 by_lane.into_iter().fold(buffer, |buffer, (lane, facts)| buffers.send(buffer, lane, addressee, &facts))
             }
@@ -149,7 +158,7 @@ impl Traffic {
     }
 
     /// Returns all facts in flight, sorted.
-    pub fn facts(&self, buffer: u32) -> Vec<u32> {
+    pub fn facts(&self, buffer: BufferId) -> Vec<FactId> {
         match self {
             Traffic::Any(buffers) => buffers.contents(buffer).map(|(fact, _)| fact).collect(),
             Traffic::Fifo(buffers, _) => buffers.facts(buffer),
@@ -157,9 +166,11 @@ impl Traffic {
     }
 
     /// Calls `found` with the link, the fact and the number of copies of each message in flight to `addressee`.
-    pub fn messages(&self, buffer: u32, addressee: u32, mut found: impl FnMut(Link, u32, Copies)) {
+    pub fn messages(&self, buffer: BufferId, addressee: NodeId, mut found: impl FnMut(Link, FactId, Copies)) {
         match self {
-            Traffic::Any(buffers) => buffers.contents(buffer).for_each(|(fact, copies)| found(addressee, fact, copies)),
+            Traffic::Any(buffers) => {
+                buffers.contents(buffer).for_each(|(fact, copies)| found(addressee.0, fact, copies))
+            }
             Traffic::Fifo(buffers, lanes) => {
                 for (lane, fact, copies) in buffers.contents(buffer) {
                     found(lanes.link(lane, addressee), fact, copies);
@@ -173,15 +184,15 @@ impl Traffic {
     pub fn delivered(
         &self,
         inbox: u32,
-        addressee: u32,
-        is_obligation: impl Fn(u32) -> bool,
-        mut found: impl FnMut(Link, u32),
+        addressee: NodeId,
+        is_obligation: impl Fn(FactId) -> bool,
+        mut found: impl FnMut(Link, FactId),
     ) {
         match self {
-            Traffic::Any(buffers) => buffers.inbox(inbox).iter().for_each(|&fact| found(addressee, fact)),
+            Traffic::Any(buffers) => buffers.inbox(inbox).iter().for_each(|&fact| found(addressee.0, fact)),
             Traffic::Fifo(buffers, lanes) => {
                 let obligations = buffers.inbox(inbox).iter().filter(|&&fact| is_obligation(fact));
-                obligations.for_each(|&fact| found(addressee, fact));
+                obligations.for_each(|&fact| found(addressee.0, fact));
                 for (lane, fact) in buffers.drawn(inbox) {
                     found(lanes.link(lane, addressee), fact);
                 }
@@ -191,13 +202,14 @@ impl Traffic {
 
     /// Returns what a delivery takes from the buffer `before`: the sender if senders are distinguished, the fact and
     /// the number of copies. If a count is ω, the number is 1.
-    pub fn taken(&self, before: u32, delivery: Delivery) -> Vec<(Option<u32>, u32, Copies)> {
+    pub fn taken(&self, before: BufferId, delivery: Delivery) -> Vec<(Option<NodeId>, FactId, Copies)> {
         let difference = |before: Copies, after: Copies| if before == OMEGA { 1 } else { before - after };
         match self {
             Traffic::Any(buffers) => {
-                let count =
-                    |buffer: u32, fact: u32| buffers.contents(buffer).find(|&(f, _)| f == fact).map_or(0, |c| c.1);
-                let taken = |&fact: &u32| (None, fact, difference(count(before, fact), count(delivery.rest, fact)));
+                let count = |buffer: BufferId, fact: FactId| {
+                    buffers.contents(buffer).find(|&(f, _)| f == fact).map_or(0, |c| c.1)
+                };
+                let taken = |&fact: &FactId| (None, fact, difference(count(before, fact), count(delivery.rest, fact)));
                 buffers.inbox(delivery.inbox).iter().map(taken).collect()
             }
             Traffic::Fifo(buffers, lanes) => {
@@ -208,7 +220,7 @@ impl Traffic {
     }
 
     /// The greatest count in a buffer, apart from ω. The search uses it to notice that counts grow.
-    pub fn most(&self, buffer: u32) -> Copies {
+    pub fn most(&self, buffer: BufferId) -> Copies {
         match self {
             Traffic::Any(buffers) => buffers.most(buffer),
             Traffic::Fifo(buffers, _) => buffers.most(buffer),
@@ -216,7 +228,7 @@ impl Traffic {
     }
 
     /// Whether the buffer contains ω, or is the overflow buffer.
-    pub fn saturated(&self, buffer: u32) -> bool {
+    pub fn saturated(&self, buffer: BufferId) -> bool {
         match self {
             Traffic::Any(buffers) => buffers.saturated(buffer),
             Traffic::Fifo(buffers, _) => buffers.saturated(buffer),
@@ -224,59 +236,46 @@ impl Traffic {
     }
 
     /// Whether this is the overflow buffer. What happens after it is unknown.
-    pub fn is_overflow(&self, buffer: u32) -> bool {
+    pub fn is_overflow(&self, buffer: BufferId) -> bool {
         matches!(self, Traffic::Fifo(..)) && buffer == OVERFLOW
     }
 
-    /// Appends a buffer to `packed`, as words that do not refer to other tables.
-    pub fn pack(&self, buffer: u32, packed: &mut Vec<u32>) {
+    /// Returns the entries of a buffer. On an unordered network, each fact has an entry, and is its own lane.
+    fn entries(&self, buffer: BufferId) -> Vec<Entry> {
         match self {
-            Traffic::Any(buffers) => packed.extend(buffers.contents(buffer).flat_map(<[u32; 2]>::from)),
-            Traffic::Fifo(buffers, _) => buffers.pack(buffer, packed),
+            Traffic::Any(buffers) => buffers
+                .contents(buffer)
+                .map(|(fact, copies)| Entry { lane: fact.0, copies, facts: vec![fact] })
+                .collect(),
+            Traffic::Fifo(buffers, _) => buffers.entries(buffer),
         }
-    }
-
-    /// Returns the entries of a buffer, each as its lane, its number of copies and its facts. On an unordered network, each
-    /// fact has an entry, and is its own lane.
-    fn entries(&self, buffer: u32) -> Vec<(u32, Copies, Vec<u32>)> {
-        let mut packed = Vec::new();
-        self.pack(buffer, &mut packed);
-        if let Traffic::Any(_) = self {
-            return packed.as_chunks().0.iter().map(|&[fact, copies]| (fact, copies, vec![fact])).collect();
-        }
-        let (mut entries, mut words) = (Vec::new(), &packed[..]);
-        while let &[lane, copies, size, ref rest @ ..] = words {
-            entries.push((lane, copies, rest[..size as usize].to_vec()));
-            words = &rest[size as usize..];
-        }
-        entries
     }
 
     /// Returns the buffer with these entries ([`Self::entries`]). Those of one lane are in their order.
-    fn with_entries(&mut self, mut entries: Vec<(u32, Copies, Vec<u32>)>) -> u32 {
-        entries.shared_sort_by_key(|entry| entry.0);
+    fn with_entries(&mut self, mut entries: Vec<Entry>) -> BufferId {
+        entries.shared_sort_by_key(|entry| entry.lane);
         entries.dedup_by(|later, earlier| {
-            let is_same = (later.0, &later.2) == (earlier.0, &earlier.2);
-            earlier.1 = earlier.1.saturating_add(if is_same { later.1 } else { 0 });
+            let is_same = later.lane == earlier.lane && later.facts == earlier.facts;
+            if is_same {
+                earlier.copies = earlier.copies.saturating_add(later.copies);
+            }
             is_same
         });
-        let packed: Vec<u32> = match self {
-            Traffic::Any(_) => entries.into_iter().flat_map(|(fact, copies, _)| [fact, copies]).collect(),
-            Traffic::Fifo(..) => {
-                let words = |(lane, copies, facts): (_, _, Vec<u32>)| [vec![lane, copies, facts.len() as u32], facts];
-                entries.into_iter().flat_map(words).flatten().collect()
+        match self {
+            Traffic::Any(buffers) => {
+                buffers.number_of(entries.iter().map(|entry| (entry.facts[0], entry.copies)).collect())
             }
-        };
-        self.unpack(&packed)
+            Traffic::Fifo(buffers, _) => buffers.with_entries(&entries),
+        }
     }
 
     /// Returns a buffer without these facts.
-    pub(crate) fn without(&mut self, buffer: u32, facts: &[u32]) -> u32 {
+    pub(crate) fn without(&mut self, buffer: BufferId, facts: &[FactId]) -> BufferId {
         if let Traffic::Any(_) = self {
             return self.retain(buffer, |fact| !facts.contains(&fact));
         }
         let mut entries = self.entries(buffer);
-        entries.retain_mut(|(_, _, set)| {
+        entries.retain_mut(|Entry { facts: set, .. }| {
             set.retain(|fact| !facts.contains(fact));
             !set.is_empty()
         });
@@ -284,42 +283,39 @@ impl Traffic {
     }
 
     /// Returns a buffer with the messages of `later` sent after its own.
-    pub(crate) fn append(&mut self, buffer: u32, later: u32) -> u32 {
+    pub(crate) fn append(&mut self, buffer: BufferId, later: BufferId) -> BufferId {
         self.with_entries([self.entries(buffer), self.entries(later)].concat())
     }
 
     /// Returns the image of a buffer under a symmetry. `nodes` has the image of each node.
-    pub(crate) fn renamed(&mut self, buffer: u32, nodes: &[u32], mut image: impl FnMut(u32) -> u32) -> u32 {
+    pub(crate) fn renamed(
+        &mut self,
+        buffer: BufferId,
+        nodes: &[NodeId],
+        mut image: impl FnMut(FactId) -> FactId,
+    ) -> BufferId {
         let mut entries = self.entries(buffer);
-        for (lane, _, facts) in &mut entries {
+        for Entry { lane, facts, .. } in &mut entries {
             facts.iter_mut().for_each(|fact| *fact = image(*fact));
             facts.sort_unstable();
             *lane = match self {
-                Traffic::Any(_) => facts[0],
+                Traffic::Any(_) => facts[0].0,
                 Traffic::Fifo(_, lanes) => match lanes.sender(*lane) {
-                    Some(sender) => *lane - sender + nodes[sender as usize],
-                    None => (lanes.count + facts[0]) * lanes.nodes,
+                    Some(sender) => *lane - sender.0 + nodes[sender].0,
+                    None => (lanes.count + facts[0].0) * lanes.nodes,
                 },
             };
         }
         self.with_entries(entries)
     }
 
-    /// Returns the number of the buffer that [`Self::pack`] wrote.
-    pub fn unpack(&mut self, packed: &[u32]) -> u32 {
-        match self {
-            Traffic::Any(buffers) => buffers.number_of(packed),
-            Traffic::Fifo(buffers, _) => buffers.unpack(packed),
-        }
-    }
-
     /// If the buffer `later` of `addressee` covers `earlier`, returns the links and facts of which `later` has more
     /// copies.
-    pub fn covered(&self, earlier: u32, later: u32, addressee: u32) -> Option<Vec<(Link, u32)>> {
+    pub fn covered(&self, earlier: BufferId, later: BufferId, addressee: NodeId) -> Option<Vec<(Link, FactId)>> {
         match self {
             Traffic::Any(buffers) => {
                 let grown = buffers.covered(earlier, later)?;
-                Some(grown.into_iter().map(|fact| (addressee, fact)).collect())
+                Some(grown.into_iter().map(|fact| (addressee.0, fact)).collect())
             }
             Traffic::Fifo(buffers, lanes) => {
                 let grown = buffers.covered(earlier, later)?;

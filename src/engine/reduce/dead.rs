@@ -22,17 +22,19 @@
 //! to it. So a search must test its runs.
 
 use super::Mutation;
+use crate::eval::store::FactId;
 use crate::network::EMPTY;
 use crate::network::traffic::Traffic;
-use crate::system::local::LocalSteps;
+use crate::system::local::{LocalId, LocalSteps};
 use dedalus::mutation::is_planted;
 use dedalus::program::{NodeId, Program};
 use rustc_hash::{FxHashMap, FxHashSet};
+use search::system::BufferId;
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
 
 /// A node, one of its local states, and a fact that is sent to it.
-type Pair = [u32; 3];
+type Pair = (NodeId, LocalId, FactId);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 enum Status {
@@ -50,13 +52,13 @@ pub struct DeadMessages {
     /// For each node, whether it drops messages.
     drops: Vec<bool>,
     /// For each node and local state, the other local states that follow it after one step.
-    next: Vec<Vec<Vec<u32>>>,
-    steps: FxHashSet<[u32; 3]>,
+    next: Vec<Vec<Vec<LocalId>>>,
+    steps: FxHashSet<(NodeId, LocalId, LocalId)>,
     statuses: FxHashMap<Pair, Status>,
     dropped: Vec<Pair>,
     is_dropped: FxHashSet<Pair>,
     /// The results of [`Self::prune`], by node, local state and buffer.
-    pruned: FxHashMap<[u32; 3], u32>,
+    pruned: FxHashMap<(NodeId, LocalId, BufferId), BufferId>,
     epoch: u32,
     tests: u32,
     #[serde(skip)]
@@ -89,12 +91,12 @@ impl DeadMessages {
     }
 
     /// Notes that a step of a node, with its faults, leads from one local state to another. Returns whether that is new.
-    pub fn note_step(&mut self, node: u32, from: u32, to: u32) -> bool {
-        let is_new = from != to && self.drops[node as usize] && self.steps.insert([node, from, to]);
+    pub fn note_step(&mut self, node: NodeId, from: LocalId, to: LocalId) -> bool {
+        let is_new = from != to && self.drops[node] && self.steps.insert((node, from, to));
         if is_new {
-            let next = &mut self.next[node as usize];
-            next.resize(next.len().max(from as usize + 1), Vec::new());
-            next[from as usize].push(to);
+            let next = &mut self.next[node];
+            next.resize(next.len().max(from.index() + 1), Vec::new());
+            next[from].push(to);
         }
         is_new
     }
@@ -112,17 +114,20 @@ impl DeadMessages {
     pub fn prune(
         &mut self,
         (steps, traffic): (&mut LocalSteps, &mut Traffic),
-        key @ [node, local, buffer]: [u32; 3],
-    ) -> Result<u32, Bound> {
-        if buffer == EMPTY || !self.drops[node as usize] {
+        node: NodeId,
+        local: LocalId,
+        buffer: BufferId,
+    ) -> Result<BufferId, Bound> {
+        if buffer == EMPTY || !self.drops[node] {
             return Ok(buffer);
         }
+        let key = (node, local, buffer);
         if let Some(&pruned) = self.pruned.get(&key) {
             return Ok(pruned);
         }
         let mut dead = Vec::new();
         for fact in traffic.facts(buffer) {
-            let pair = [node, local, fact];
+            let pair = (node, local, fact);
             if self.is_dead(steps, pair)? {
                 dead.push(fact);
                 self.dropped.extend(self.is_dropped.insert(pair).then_some(pair));
@@ -158,50 +163,50 @@ impl DeadMessages {
 
     /// The number of distinct messages that were dropped, each with its addressee.
     pub fn dropped(&self) -> usize {
-        self.dropped.iter().map(|&[node, _, fact]| (node, fact)).collect::<FxHashSet<_>>().len()
+        self.dropped.iter().map(|&(node, _, fact)| (node, fact)).collect::<FxHashSet<_>>().len()
     }
 
     /// Searches the known steps depth first for a local state in which the message is not quiet.
-    fn is_dead(&mut self, steps: &mut LocalSteps, [node, local, fact]: Pair) -> Result<bool, Bound> {
+    fn is_dead(&mut self, steps: &mut LocalSteps, (node, local, fact): Pair) -> Result<bool, Bound> {
         self.tests += 1;
         // Each entry has a local state, the number of its successors that were tried, and whether all of these are dead.
-        let mut path: Vec<(u32, usize, bool)> = Vec::new();
+        let mut path: Vec<(LocalId, usize, bool)> = Vec::new();
         let (mut undecided, mut entered) = (Vec::new(), Some(local));
         loop {
             if let Some(local) = entered.take() {
-                match self.status(steps, [node, local, fact])? {
+                match self.status(steps, (node, local, fact))? {
                     Status::Alive => break,
                     Status::Dead(epoch) if epoch == self.epoch => {}
                     Status::Quiet(test) if test == self.tests => {
                         path.last_mut().into_iter().for_each(|top| top.2 = false)
                     }
                     _ => {
-                        self.statuses.insert([node, local, fact], Status::Quiet(self.tests));
+                        self.statuses.insert((node, local, fact), Status::Quiet(self.tests));
                         path.push((local, 0, true));
                     }
                 }
             }
             let Some((local, tried, is_closed)) = path.pop() else {
                 self.statuses
-                    .extend(undecided.into_iter().map(|local| ([node, local, fact], Status::Dead(self.epoch))));
+                    .extend(undecided.into_iter().map(|local| ((node, local, fact), Status::Dead(self.epoch))));
                 return Ok(true);
             };
-            entered = self.next[node as usize].get(local as usize).and_then(|next| next.get(tried).copied());
+            entered = self.next[node].get(local.index()).and_then(|next| next.get(tried).copied());
             if entered.is_some() {
                 path.push((local, tried + 1, is_closed));
             } else if is_closed {
-                self.statuses.insert([node, local, fact], Status::Dead(self.epoch));
+                self.statuses.insert((node, local, fact), Status::Dead(self.epoch));
             } else {
                 undecided.push(local);
                 path.last_mut().into_iter().for_each(|top| top.2 = false);
             }
         }
-        self.statuses.extend(path.into_iter().map(|(local, ..)| ([node, local, fact], Status::Alive)));
+        self.statuses.extend(path.into_iter().map(|(local, ..)| ((node, local, fact), Status::Alive)));
         Ok(false)
     }
 
     /// Returns what is known about a pair. The first time, this compares its step with the idle step.
-    fn status(&mut self, steps: &mut LocalSteps, pair @ [node, local, fact]: Pair) -> Result<Status, Bound> {
+    fn status(&mut self, steps: &mut LocalSteps, pair @ (node, local, fact): Pair) -> Result<Status, Bound> {
         if let Some(&status) = self.statuses.get(&pair) {
             return Ok(status);
         }

@@ -92,9 +92,7 @@ impl Palette {
         let (mut colors, mut values, mut open) = (Vec::<(u32, u64)>::new(), Vec::new(), Vec::new());
         system.visit(part, word, &mut |item: Item<'_>| {
             values.clear();
-            values.extend(
-                [item.node, item.sender].into_iter().flatten().map(|node| system.program().nodes[node as usize]),
-            );
+            values.extend([item.node, item.sender].into_iter().flatten().map(|node| system.program().nodes[node]));
             values.extend(item.fact.iter().flat_map(|fact| fact.values.iter().copied()));
             let (kind, relation) = (matches!(part, Part::Snapshot(_)), item.fact.map_or(0, |fact| fact.relation.0 + 1));
             let start = mix(mix(u64::from(kind), relation.into()), item.amount.into());

@@ -1,5 +1,6 @@
 //! How `never` properties across nodes read the relations of nodes, which tells when one snapshot can stand for another.
 
+use crate::eval::store::FactId;
 use dedalus::program::{Program, RelationId, Rule};
 
 /// How observer rules read a relation.
@@ -68,11 +69,11 @@ pub fn readings(program: &Program) -> Vec<Reading> {
 /// the relation of a fact. Both lists must be sorted.
 pub fn is_seen_early(
     readings: &[Reading],
-    before: &[u32],
-    after: &[u32],
-    relation: impl Fn(u32) -> RelationId,
+    before: &[FactId],
+    after: &[FactId],
+    relation: impl Fn(FactId) -> RelationId,
 ) -> bool {
-    let reading = |&fact: &u32| readings.get(relation(fact).0 as usize).copied().unwrap_or_default();
+    let reading = |&fact: &FactId| readings.get(relation(fact).0 as usize).copied().unwrap_or_default();
     let lost = before.iter().any(|fact| reading(fact).needed && after.binary_search(fact).is_err());
     lost || after.iter().any(|fact| reading(fact).forbidden && before.binary_search(fact).is_err())
 }

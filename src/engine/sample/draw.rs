@@ -8,9 +8,11 @@
 //! No step is spent on a timer that only sets itself again, or on an idle step that changes nothing. While a run only
 //! repeats its local steps, as heartbeats do, what these steps send becomes slower. So the slow messages get their turn.
 
-use super::run::{Event, Key, Letter, Run};
+use super::run::{Event, Letter, Run};
+use crate::eval::store::FactId;
+use crate::network::Addressed;
 use crate::system::asynchronous::local;
-use crate::system::local::Moved;
+use crate::system::local::{Moved, StepKey};
 use dedalus::program::{FaultLimits, NodeId};
 use search::system::Stop;
 
@@ -48,16 +50,16 @@ impl Random {
         odds > 0 && self.below(odds.into()) == 0
     }
 
-    pub fn pick(&mut self, values: &[u32]) -> u32 {
-        values.get(self.below(values.len() as u64) as usize).copied().unwrap_or(0)
+    pub fn pick<T: Copy + Default>(&mut self, values: &[T]) -> T {
+        values.get(self.below(values.len() as u64) as usize).copied().unwrap_or_default()
     }
 }
 
 /// A message that arrives after all others, or before all others to its addressee. Most races need no more than that.
 #[derive(Debug, Clone, Copy)]
 pub struct Focus {
-    pub to: u32,
-    pub fact: u32,
+    pub to: NodeId,
+    pub fact: FactId,
     pub is_last: bool,
 }
 
@@ -115,10 +117,10 @@ impl Climate {
     /// Returns how much slower something is in this run.
     fn delay(&self, what: Slowed) -> u32 {
         let ([kind, one, other], spread) = match what {
-            Slowed::Idle(node) => ([0, node, 0], self.relation_spread),
-            Slowed::Inputs(node) => ([1, node, 0], self.relation_spread),
+            Slowed::Idle(node) => ([0, node.0, 0], self.relation_spread),
+            Slowed::Inputs(node) => ([1, node.0, 0], self.relation_spread),
             Slowed::Relation(relation) => ([2, relation, 0], self.relation_spread),
-            Slowed::Link(from, to) => ([3, from, to], self.link_spread),
+            Slowed::Link(from, to) => ([3, from.0, to.0], self.link_spread),
         };
         let name = u64::from(one) << 32 | u64::from(other << 2 | kind);
         Random(self.seed ^ name).below(spread.into()) as u32
@@ -127,10 +129,10 @@ impl Climate {
 
 /// What has a speed of its own.
 enum Slowed {
-    Idle(u32),
-    Inputs(u32),
+    Idle(NodeId),
+    Inputs(NodeId),
     Relation(u32),
-    Link(u32, u32),
+    Link(NodeId, NodeId),
 }
 
 /// Takes the random steps of one run.
@@ -149,8 +151,8 @@ pub struct Walk<'w, 'p> {
 }
 
 enum Action {
-    Idle(u32),
-    Input(u32),
+    Idle(NodeId),
+    Input(NodeId),
     Deliver(usize),
 }
 
@@ -160,7 +162,7 @@ impl<'w, 'p> Walk<'w, 'p> {
         let nodes = run.nodes();
         let (own, shown) = (vec![[0; 2]; nodes as usize], vec![None; nodes as usize]);
         let mut walk = Walk { run, random, climate, own, shown, repeats: 0, sums: Vec::new() };
-        (0..nodes).for_each(|node| walk.wake(node));
+        walk.run.node_ids().for_each(|node| walk.wake(node));
         while walk.run.clock < walk.climate.length
             && walk.repeats < MAX_REPEATS * nodes
             && let Some(action) = walk.choose()
@@ -176,11 +178,11 @@ impl<'w, 'p> Walk<'w, 'p> {
         1 << FULL_SPEED.saturating_sub(delay + self.repeats).max(MIN_SPEED)
     }
 
-    fn wake(&mut self, node: u32) {
+    fn wake(&mut self, node: NodeId) {
         let climate = &self.climate;
         let has_inputs = !self.run.system.program.environment.inputs.is_empty();
         let input = if has_inputs { self.weight(climate.delay(Slowed::Inputs(node)) + climate.timer_delay) } else { 0 };
-        self.own[node as usize] = [self.weight(climate.delay(Slowed::Idle(node))), input];
+        self.own[node] = [self.weight(climate.delay(Slowed::Idle(node))), input];
     }
 
     fn weigh(&mut self, letter: &Letter) -> u64 {
@@ -204,13 +206,13 @@ impl<'w, 'p> Walk<'w, 'p> {
         if waits || void_in == Some(local) || !self.run.may_step(to) {
             return false;
         }
-        !self.run.voids.get([to, local, fact]).is_some_and(|void| self.sleeps(at, void))
+        !self.run.voids.get((to, local, fact)).is_some_and(|void| self.sleeps(at, void))
     }
 
     fn choose(&mut self) -> Option<Action> {
         let mut sum = 0;
         self.sums.clear();
-        for (node, weights) in (0..).zip(&self.own) {
+        for (node, weights) in NodeId::enumerate(&self.own) {
             for weight in weights {
                 sum += u64::from(self.run.may_step(node)) * weight;
                 self.sums.push(sum);
@@ -230,21 +232,20 @@ impl<'w, 'p> Walk<'w, 'p> {
         let at = self.sums.iter().position(|&sum| sum > drawn)?;
         Some(match at.checked_sub(2 * self.own.len()) {
             Some(at) => Action::Deliver(at),
-            None if at % 2 == 0 => Action::Idle(at as u32 / 2),
-            None => Action::Input(at as u32 / 2),
+            None if at % 2 == 0 => Action::Idle(NodeId::new(at / 2)),
+            None => Action::Input(NodeId::new(at / 2)),
         })
     }
 
     /// Gives the next step what it receives, and returns its node. If the action would have no effect, puts it to sleep.
-    fn prepare(&mut self, action: Action) -> Result<Option<u32>, Stop> {
+    fn prepare(&mut self, action: Action) -> Result<Option<NodeId>, Stop> {
         let program = self.run.system.program;
         match action {
             Action::Idle(node) => {
                 let idle = self.run.preview(node, None)?;
-                let is_shown =
-                    self.shown[node as usize] == Some([idle.1.snapshot, idle.1.recorded]) && !self.is_new_alarm(idle);
+                let is_shown = self.shown[node] == Some([idle.1.snapshot, idle.1.recorded]) && !self.is_new_alarm(idle);
                 if is_shown && program.delivery.drift.is_none() && self.run.rests(node)? {
-                    self.own[node as usize][0] = 0;
+                    self.own[node][0] = 0;
                     return Ok(None);
                 }
                 Ok(Some(node))
@@ -252,7 +253,7 @@ impl<'w, 'p> Walk<'w, 'p> {
             Action::Input(node) => {
                 let offers = self.run.offers(node)?;
                 if offers.is_empty() {
-                    self.own[node as usize][1] = 0;
+                    self.own[node][1] = 0;
                     return Ok(None);
                 }
                 self.run.accept(self.random.pick(&offers));
@@ -260,7 +261,7 @@ impl<'w, 'p> Walk<'w, 'p> {
             }
             Action::Deliver(at) => {
                 let node = self.run.letters[at].to;
-                if !program.is_serial(NodeId(node)) && self.random.one_in(self.climate.batch_odds) {
+                if !program.is_serial(node) && self.random.one_in(self.climate.batch_odds) {
                     self.run.receive(at, 1);
                     self.add_batch(node);
                 } else if self.is_void(at)? {
@@ -274,7 +275,7 @@ impl<'w, 'p> Walk<'w, 'p> {
     }
 
     /// Adds other messages to the next step: all, or each one by chance.
-    fn add_batch(&mut self, node: u32) {
+    fn add_batch(&mut self, node: NodeId) {
         let odds = self.random.pick(&[1, 2, 1 + self.run.letters.len() as u32 / 2]);
         let mut at = 0;
         while let Some(letter) = self.run.letters.get(at) {
@@ -286,14 +287,14 @@ impl<'w, 'p> Walk<'w, 'p> {
         }
     }
 
-    fn is_new_alarm(&self, (key, moved): (Key, Moved)) -> bool {
+    fn is_new_alarm(&self, (key, moved): (StepKey, Moved)) -> bool {
         moved.violates_invariant && !self.run.violations.contains_key(&key)
     }
 
     /// Whether the step of a letter would be like the idle step, and the letter now sleeps.
     fn is_void(&mut self, at: usize) -> Result<bool, Stop> {
         let Letter { to, fact, .. } = self.run.letters[at];
-        let key = [to, local(&self.run.state, to), fact];
+        let key = (to, local(&self.run.state, to), fact);
         if self.run.voids.get(key).is_some() {
             return Ok(false);
         }
@@ -301,10 +302,10 @@ impl<'w, 'p> Walk<'w, 'p> {
         if self.is_new_alarm(step) {
             return Ok(false);
         }
-        let others = |sent| self.run.sent(sent).iter().filter(|&&message| message != [to, fact]);
+        let others = |sent| self.run.sent(sent).iter().filter(|&&message| message != Addressed { to, fact });
         let is_idle = (moved.next, moved.snapshot, moved.recorded) == (idle.next, idle.snapshot, idle.recorded)
             && others(moved.sent).eq(others(idle.sent));
-        let void = self.run.voids.put(key, [is_idle, self.run.sent(moved.sent).contains(&[to, fact])]);
+        let void = self.run.voids.put(key, [is_idle, self.run.sent(moved.sent).contains(&Addressed { to, fact })]);
         Ok(self.sleeps(at, void))
     }
 
@@ -323,22 +324,22 @@ impl<'w, 'p> Walk<'w, 'p> {
         sleeps
     }
 
-    fn step(&mut self, node: u32) -> Result<(), Stop> {
+    fn step(&mut self, node: NodeId) -> Result<(), Stop> {
         let step @ (key, moved) = self.run.evaluate(node)?;
         let faults = if self.climate.fault_odds > 0 { self.draw_faults(node, moved.sent) } else { Vec::new() };
         let first_step = self.run.steps - self.run.clock as usize;
         let is_repeated = self.run.taken.get(key) == Some(first_step);
         self.run.taken.put(key, first_step);
         self.repeats = if is_repeated { self.repeats + 1 } else { 0 };
-        self.shown[node as usize] = Some([moved.snapshot, moved.recorded]);
+        self.shown[node] = Some([moved.snapshot, moved.recorded]);
         self.wake(node);
         self.run.complete(step, &faults)
     }
 
-    fn draw_faults(&mut self, node: u32, sent: u32) -> Vec<Event> {
+    fn draw_faults(&mut self, node: NodeId, sent: u32) -> Vec<Event> {
         let (Climate { faults: left, fault_odds, .. }, random) = (&mut self.climate, &mut *self.random);
         let mut faults = Vec::new();
-        if !left.allow(NodeId(node)) {
+        if !left.allow(node) {
             return faults;
         }
         let mut happens = |left: &mut u32| {
@@ -353,13 +354,15 @@ impl<'w, 'p> Walk<'w, 'p> {
             faults.push(Event::Restart);
         }
         let mut previous = None;
-        for (index, [to, _]) in self.run.exposed(node, sent).filter(|&(_, [to, _])| !self.run.crashed[to as usize]) {
+        for (index, Addressed { to, .. }) in
+            self.run.exposed(node, sent).filter(|&(_, Addressed { to, .. })| !self.run.crashed[to])
+        {
             if previous.replace(to) == Some(to) {
                 continue;
             }
-            let is_alone = self.run.sent(sent).get(index + 1).is_none_or(|&[next, _]| next != to);
+            let is_alone = self.run.sent(sent).get(index + 1).is_none_or(|next| next.to != to);
             let widen = |mask| if is_alone { u32::MAX } else { mask };
-            if left.can_lose(NodeId(node), NodeId(to))
+            if left.can_lose(node, to)
                 && let Some(mask) = happens(&mut left.omissions).map(widen)
             {
                 faults.push(Event::Omission { to, mask });

@@ -10,6 +10,8 @@
 //! letter at the end has a stamp from the loop. So the loop has delivered or cancelled what was in flight at its start.
 
 use super::run::{Event, Letter, Run};
+use crate::network::Addressed;
+use crate::system::local::StepKey;
 use dedalus::program::{Feature, NodeId};
 use rustc_hash::FxHashMap;
 use search::sorting::SharedSort;
@@ -81,7 +83,7 @@ impl Run<'_> {
         for letter in &sorted {
             let set = letter.channel().map(|channel| (channel, letter.stamp));
             let begins_set = std::mem::replace(&mut previous, set) != set;
-            key.extend([letter.to, letter.fact, letter.connection.map_or(0, |_| letter.from), begins_set.into()]);
+            key.extend([letter.to.0, letter.fact.0, letter.connection.map_or(0, |_| letter.from.0), begins_set.into()]);
         }
         let copies = sorted.iter().map(|letter| letter.copies).collect();
         self.work += 4 + self.letters.len() / 2;
@@ -97,7 +99,7 @@ impl Run<'_> {
         self.receive(at, 1);
         self.observed_step(node, contradicted)?;
         // With `drift`, the others have to keep up.
-        for other in 0..self.nodes() {
+        for other in self.node_ids() {
             if other != node && self.system.program.has(Feature::Drift) && self.may_step(other) {
                 self.observed_step(other, contradicted)?;
             }
@@ -106,7 +108,7 @@ impl Run<'_> {
     }
 
     /// Takes a step, and notes which properties the snapshot after it contradicts.
-    fn observed_step(&mut self, node: u32, contradicted: &mut [u32]) -> Result<(), Stop> {
+    fn observed_step(&mut self, node: NodeId, contradicted: &mut [u32]) -> Result<(), Stop> {
         self.step(node)?;
         for index in self.system.contradicted(&self.state)? {
             contradicted[index as usize] = self.clock;
@@ -115,14 +117,14 @@ impl Run<'_> {
     }
 
     /// Returns the steps that `must` rules offer, each as its node and its offer.
-    fn obligations(&mut self) -> Result<Vec<[u32; 2]>, Stop> {
+    fn obligations(&mut self) -> Result<Vec<Addressed>, Stop> {
         let mut all = Vec::new();
-        for node in 0..self.nodes() {
-            if self.system.program.has(Feature::Must) && !self.crashed[node as usize] {
-                all.extend(self.offers(node)?.into_iter().map(|offer| [node, offer]));
+        for node in self.node_ids() {
+            if self.system.program.has(Feature::Must) && !self.crashed[node] {
+                all.extend(self.offers(node)?.into_iter().map(|offer| Addressed { to: node, fact: offer }));
             }
         }
-        all.retain(|&[_, offer]| self.system.program.is_obligation(self.fact(offer).relation));
+        all.retain(|&Addressed { fact: offer, .. }| self.system.program.is_obligation(self.fact(offer).relation));
         Ok(all)
     }
 
@@ -132,17 +134,18 @@ impl Run<'_> {
         let mut obligations = self.obligations()?;
         let fired = if program.environment.timely && obligations.is_empty() { self.timely_timer()? } else { None };
         let is_due = |run: &Self, letter: &Letter| {
-            let is_early =
-                program.environment.timely && run.is_timer(letter) && Some([letter.to, letter.fact]) != fired;
+            let is_early = program.environment.timely
+                && run.is_timer(letter)
+                && Some(Addressed { to: letter.to, fact: letter.fact }) != fired;
             letter.stamp < start && !letter.waits && !is_early
         };
         let mut is_first = true;
         while is_first || !obligations.is_empty() || self.letters.iter().any(|letter| is_due(self, letter)) {
             // The nodes that are too far ahead can step after all others have.
-            let mut nodes: Vec<u32> = (0..self.nodes()).filter(|&node| !self.crashed[node as usize]).collect();
+            let mut nodes: Vec<NodeId> = self.node_ids().filter(|&node| !self.crashed[node]).collect();
             nodes.shared_sort_by_key(|&node| !self.may_step(node));
             for node in nodes {
-                let is_serial = program.is_serial(NodeId(node));
+                let is_serial = program.is_serial(node);
                 let (mut left, logged) = (
                     if apart {
                         usize::from(!is_first)
@@ -160,8 +163,8 @@ impl Run<'_> {
                     left -= 1;
                 }
                 let is_free = self.log.len() == logged && !(apart && is_first);
-                if is_free && let Some(at) = obligations.iter().position(|&[at, _]| at == node) {
-                    let [_, offer] = obligations.remove(at);
+                if is_free && let Some(at) = obligations.iter().position(|offer| offer.to == node) {
+                    let Addressed { fact: offer, .. } = obligations.remove(at);
                     if self.offers(node)?.contains(&offer) {
                         self.accept(offer);
                     }
@@ -177,23 +180,23 @@ impl Run<'_> {
     }
 
     /// Returns the node and the fact of the oldest timer, if the system is quiet. Idle steps keep it quiet.
-    fn timely_timer(&mut self) -> Result<Option<[u32; 2]>, Stop> {
+    fn timely_timer(&mut self) -> Result<Option<Addressed>, Stop> {
         if !self.letters.iter().all(|letter| self.is_timer(letter)) {
             return Ok(None);
         }
-        for node in 0..self.nodes() {
-            if !self.crashed[node as usize] && !self.rests(node)? {
+        for node in self.node_ids() {
+            if !self.crashed[node] && !self.rests(node)? {
                 return Ok(None);
             }
         }
-        Ok(self.letters.first().map(|timer| [timer.to, timer.fact]))
+        Ok(self.letters.first().map(|timer| Addressed { to: timer.to, fact: timer.fact }))
     }
 
     /// Returns for each node the number of the set of output facts that hold in all its steps in the loop.
     pub fn ultimate(&mut self, stem: usize) -> Result<Vec<Option<u32>>, Stop> {
         let mut sets = vec![Vec::new(); self.nodes() as usize];
         for at in stem..self.log.len() {
-            let Event::Step { key: key @ [node, local, _], .. } = self.log[at] else { continue };
+            let Event::Step { key: key @ StepKey { node, local, .. }, .. } = self.log[at] else { continue };
             let set = match self.outputs.get(key) {
                 Some(set) => set,
                 None => {
@@ -201,14 +204,14 @@ impl Run<'_> {
                     self.outputs.put(key, self.system.steps.outputs(node, local, &delivered)?)
                 }
             };
-            if !sets[node as usize].contains(&set) {
-                sets[node as usize].push(set);
+            if !sets[node].contains(&set) {
+                sets[node].push(set);
             }
         }
-        let common = |(node, sets): (u32, Vec<u32>)| match sets[..] {
+        let common = |(node, sets): (NodeId, Vec<u32>)| match sets[..] {
             [] | [_] => sets.first().copied(),
             _ => Some(self.system.steps.common_outputs(node, &sets).intersection),
         };
-        Ok((0..).zip(sets).map(common).collect())
+        Ok(NodeId::enumerate(sets).map(common).collect())
     }
 }

@@ -4,17 +4,17 @@
 //! drift. The messages are in a plain list with exact counts, so a run lists no deliveries and stores no buffers.
 
 use crate::eval::store::FactId;
-use crate::network::EMPTY;
-use crate::system::asynchronous::ledger::Incidents;
+use crate::network::{Addressed, EMPTY};
+use crate::system::asynchronous::ledger::{Incidents, Input};
 use crate::system::asynchronous::{Asynchronous, Counting, local};
 use crate::system::cache::Cache;
-use crate::system::local::Moved;
+use crate::system::local::{LocalId, Moved, StepKey};
 use dedalus::program::{Affected, Fact, Fault, LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::sorting::SharedSort;
 use search::system::{Choice, Stop, System as _};
-use search::words::Slices;
+use search::words::Lists;
 use semantics::budget::{Bound, Budget};
 
 /// The maximum number of steps of a run.
@@ -22,9 +22,6 @@ pub const MAX_STEPS: u32 = 1 << 12;
 
 /// The maximum number of entries in the list of messages.
 const MAX_LETTERS: usize = 1 << 11;
-
-/// A local step: the node, its local state, and the number of the set of delivered facts.
-pub type Key = [u32; 3];
 
 /// A part of what a step sends. Bit i stands for the sent facts whose index is i modulo 32.
 pub type Mask = u32;
@@ -34,23 +31,23 @@ pub type Mask = u32;
 pub enum Event {
     /// The sender is known on ordered channels only.
     Receive {
-        fact: u32,
-        from: Option<u32>,
+        fact: FactId,
+        from: Option<NodeId>,
         copies: u32,
     },
     Input {
-        offer: u32,
+        offer: FactId,
     },
     /// The latest steps form a waiting loop for the timer that fires.
     Waited {
         steps: u32,
     },
     Omission {
-        to: u32,
+        to: NodeId,
         mask: Mask,
     },
     Duplication {
-        to: u32,
+        to: NodeId,
         mask: Mask,
     },
     Restart,
@@ -58,7 +55,7 @@ pub enum Event {
         mask: Mask,
     },
     Step {
-        key: Key,
+        key: StepKey,
         sent: u32,
     },
 }
@@ -73,7 +70,7 @@ impl Event {
     }
 
     /// Whether this fault affects the sent fact with this index and addressee.
-    fn affects(&self, index: usize, addressee: u32) -> bool {
+    fn affects(&self, index: usize, addressee: NodeId) -> bool {
         match *self {
             Event::Omission { to, mask } | Event::Duplication { to, mask } => {
                 to == addressee && mask >> (index % 32) & 1 == 1
@@ -96,10 +93,10 @@ pub enum Role {
 /// A timer that is set, all copies of an unordered message, or one copy on an ordered channel.
 #[derive(Debug, Clone, Copy)]
 pub struct Letter {
-    pub to: u32,
+    pub to: NodeId,
     /// The sender of the first copy.
-    pub from: u32,
-    pub fact: u32,
+    pub from: NodeId,
+    pub fact: FactId,
     pub relation: RelationId,
     pub connection: Option<u32>,
     pub copies: u32,
@@ -110,13 +107,13 @@ pub struct Letter {
     /// How likely it is to arrive next. 0 until that is drawn.
     pub weight: u64,
     /// A local state of the addressee in which it is known to have no effect.
-    pub void_in: Option<u32>,
+    pub void_in: Option<LocalId>,
 }
 
 impl Letter {
     /// The addressee, the sender and the connection, if the message is on an ordered channel.
-    pub fn channel(&self) -> Option<Key> {
-        self.connection.map(|connection| [self.to, self.from, connection])
+    pub fn channel(&self) -> Option<(NodeId, NodeId, u32)> {
+        self.connection.map(|connection| (self.to, self.from, connection))
     }
 }
 
@@ -136,7 +133,7 @@ pub struct Run<'p> {
     /// For each property, whether a step of the run violates it as a `never` property.
     pub violated: Vec<bool>,
     /// For each local step in which a `never` relation holds, these relations of its node.
-    pub violations: FxHashMap<Key, Vec<u32>>,
+    pub violations: FxHashMap<StepKey, Vec<u32>>,
     /// For each `never` property that some run violates, the number of distinct local steps that do.
     pub hits: Vec<Option<usize>>,
     /// The number of steps of all runs. Each start counts as a step.
@@ -144,21 +141,21 @@ pub struct Run<'p> {
     /// The work apart from evaluating rules.
     pub work: usize,
     /// For local steps, the latest run that took them, as the number of all steps before that run.
-    pub taken: Cache<3, usize>,
+    pub taken: Cache<StepKey, usize>,
     /// For local steps, the number of their set of output facts.
-    pub outputs: Cache<3, u32>,
+    pub outputs: Cache<StepKey, u32>,
     /// For steps with one message, whether they are like the idle step, and whether they send the message again.
-    pub voids: Cache<3, [bool; 2]>,
+    pub voids: Cache<(NodeId, LocalId, FactId), [bool; 2]>,
     /// The lengths of the log after the steps that have led to a new snapshot, or without observers to a new
     /// local state.
     pub news: Vec<usize>,
     /// The nodes with the local states that steps have led to.
-    reached: FxHashSet<[u32; 2]>,
+    reached: FxHashSet<(NodeId, LocalId)>,
     roles: Vec<Role>,
     /// The sets of several delivered facts.
-    batches: Slices,
+    batches: Lists<FactId>,
     /// The facts that the next step receives.
-    delivered: Vec<u32>,
+    delivered: Vec<FactId>,
     next: Vec<u32>,
 }
 
@@ -190,7 +187,7 @@ impl<'p> Run<'p> {
             taken: Cache::default(),
             outputs: Cache::default(),
             roles: (0..program.relations.len() as u32).map(RelationId).map(role).collect(),
-            batches: Slices::default(),
+            batches: Lists::default(),
             delivered: Vec::new(),
             next: Vec::new(),
         }
@@ -218,11 +215,15 @@ impl<'p> Run<'p> {
         self.crashed.len() as u32
     }
 
-    pub fn fact(&self, fact: u32) -> &Fact {
-        self.system.steps.fact(FactId(fact))
+    pub fn node_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+        self.system.program.node_ids()
     }
 
-    pub fn role(&self, fact: u32) -> Role {
+    pub fn fact(&self, fact: FactId) -> &Fact {
+        self.system.steps.fact(fact)
+    }
+
+    pub fn role(&self, fact: FactId) -> Role {
         self.roles[self.fact(fact).relation.0 as usize]
     }
 
@@ -231,45 +232,45 @@ impl<'p> Run<'p> {
     }
 
     /// The addressees and facts of a set of sent facts.
-    pub fn sent(&self, sent: u32) -> &[[u32; 2]] {
-        self.system.steps.sent(sent).as_chunks().0
+    pub fn sent(&self, sent: u32) -> &[Addressed] {
+        self.system.steps.sent(sent)
     }
 
     /// Whether a node has not crashed, and is not too far ahead of another one.
-    pub fn may_step(&self, node: u32) -> bool {
+    pub fn may_step(&self, node: NodeId) -> bool {
         match (&self.system.ledger, self.state.last(), self.system.program.delivery.drift) {
             (Some(ledger), Some(&entry), Some(_)) => ledger.may_step(entry, node),
-            _ => !self.crashed[node as usize],
+            _ => !self.crashed[node],
         }
     }
 
     /// Returns the next step of a node if it receives only this fact, or nothing. The step is not taken.
-    pub fn preview(&mut self, node: u32, fact: Option<u32>) -> Result<(Key, Moved), Stop> {
-        let key @ [_, local, inbox] = [node, local(&self.state, node), fact.map_or(0, |fact| 2 * fact + 1)];
-        Ok((key, self.system.steps.moved(node, local, inbox, fact.as_slice())?))
+    pub fn preview(&mut self, node: NodeId, fact: Option<FactId>) -> Result<(StepKey, Moved), Stop> {
+        let key = StepKey { node, local: local(&self.state, node), inbox: fact.map_or(0, |fact| 2 * fact.0 + 1) };
+        Ok((key, self.system.steps.moved(node, key.local, key.inbox, fact.as_slice())?))
     }
 
     /// Returns the facts that a local step receives.
-    pub fn inbox(&self, [_, _, inbox]: Key) -> Vec<u32> {
+    pub fn inbox(&self, StepKey { inbox, .. }: StepKey) -> Vec<FactId> {
         match inbox {
             0 => Vec::new(),
-            _ if inbox % 2 == 1 => vec![inbox / 2],
-            _ => self.batches.get(inbox / 2 - 1).to_vec(),
+            _ if inbox % 2 == 1 => vec![FactId(inbox / 2)],
+            _ => self.batches.get(inbox / 2).to_vec(),
         }
     }
 
     /// Returns the inputs that a node can take in its next step.
-    pub fn offers(&mut self, node: u32) -> Result<Vec<u32>, Stop> {
+    pub fn offers(&mut self, node: NodeId) -> Result<Vec<FactId>, Stop> {
         let (_, idle) = self.preview(node, None)?;
-        let is_allowed = |&fact: &u32| match (self.role(fact), &self.system.ledger, self.state.last()) {
+        let is_allowed = |&fact: &FactId| match (self.role(fact), &self.system.ledger, self.state.last()) {
             (Role::Offer { rule }, Some(ledger), Some(&entry)) => ledger.allows_input(entry, rule),
             _ => false,
         };
-        Ok(self.sent(idle.sent).iter().map(|&[_, fact]| fact).filter(is_allowed).collect())
+        Ok(self.sent(idle.sent).iter().map(|&Addressed { fact, .. }| fact).filter(is_allowed).collect())
     }
 
     /// Gives one of [`Self::offers`] to the next step, which must receive nothing else.
-    pub fn accept(&mut self, offer: u32) {
+    pub fn accept(&mut self, offer: FactId) {
         self.delivered.push(offer);
         self.log.push(Event::Input { offer });
     }
@@ -295,19 +296,19 @@ impl<'p> Run<'p> {
     }
 
     /// Evaluates the next step of a node with what it was given. [`Self::complete`] must follow.
-    pub fn evaluate(&mut self, node: u32) -> Result<(Key, Moved), Stop> {
+    pub fn evaluate(&mut self, node: NodeId) -> Result<(StepKey, Moved), Stop> {
         self.delivered.sort_unstable();
         self.delivered.dedup();
         if self.delivered.len() < 2 {
             return self.preview(node, self.delivered.first().copied());
         }
-        let key @ [_, local, inbox] = [node, local(&self.state, node), 2 * self.batches.intern(&self.delivered) + 2];
-        Ok((key, self.system.steps.moved(node, local, inbox, &self.delivered)?))
+        let key = StepKey { node, local: local(&self.state, node), inbox: 2 * self.batches.intern(&self.delivered) };
+        Ok((key, self.system.steps.moved(node, key.local, key.inbox, &self.delivered)?))
     }
 
     /// Takes a step with these faults. Omissions and duplications that affect no message are left out.
-    pub fn complete(&mut self, (key, moved): (Key, Moved), faults: &[Event]) -> Result<(), Stop> {
-        let node = key[0];
+    pub fn complete(&mut self, (key, moved): (StepKey, Moved), faults: &[Event]) -> Result<(), Stop> {
+        let node = key.node;
         if self.clock >= self.max_clock || self.letters.len() + self.sent(moved.sent).len() > MAX_LETTERS {
             return Err(Stop::Bound(Bound::Transitions));
         }
@@ -317,7 +318,7 @@ impl<'p> Run<'p> {
         let incidents = self.incidents(faults);
         for &fault in faults {
             if matches!(fault, Event::Restart | Event::Crash { .. })
-                || self.exposed(node, moved.sent).any(|(index, [to, _])| fault.affects(index, to))
+                || self.exposed(node, moved.sent).any(|(index, Addressed { to, .. })| fault.affects(index, to))
             {
                 self.log.push(fault);
             }
@@ -325,7 +326,7 @@ impl<'p> Run<'p> {
         self.log.push(Event::Step { key, sent: moved.sent });
         self.send(node, moved.sent, faults);
         if faults.iter().any(|fault| matches!(fault, Event::Crash { .. })) {
-            self.crashed[node as usize] = true;
+            self.crashed[node] = true;
             self.letters.retain(|letter| letter.to != node);
         } else if faults.contains(&Event::Restart) {
             let (roles, program) = (&self.roles, self.system.program);
@@ -339,7 +340,7 @@ impl<'p> Run<'p> {
         std::mem::swap(&mut self.state, &mut self.next);
         let is_new = match self.system.observers {
             true => self.system.observing > observing,
-            false => moved.next != key[1] && self.reached.insert([node, moved.next]),
+            false => moved.next != key.local && self.reached.insert((node, moved.next)),
         };
         if is_new {
             self.news.push(self.log.len());
@@ -353,7 +354,7 @@ impl<'p> Run<'p> {
     }
 
     /// Takes a step without faults.
-    pub fn step(&mut self, node: u32) -> Result<(), Stop> {
+    pub fn step(&mut self, node: NodeId) -> Result<(), Stop> {
         let step = self.evaluate(node)?;
         self.complete(step, &[])
     }
@@ -367,7 +368,7 @@ impl<'p> Run<'p> {
         let input = offer.and_then(|offer| {
             let Role::Offer { rule } = self.role(offer) else { return None };
             let input = self.system.program.input_of(self.fact(offer));
-            Some([rule as u32, offer, self.system.steps.fact_id(&input).0])
+            Some(Input { rule: rule as u32, offer, fact: self.system.steps.fact_id(&input) })
         });
         let crashes = faults.iter().any(|fault| matches!(fault, Event::Crash { .. }));
         let incidents =
@@ -376,20 +377,20 @@ impl<'p> Run<'p> {
     }
 
     /// Iterates over the sent facts that faults can affect, each with its index.
-    pub fn exposed(&self, node: u32, sent: u32) -> impl Iterator<Item = (usize, [u32; 2])> {
-        self.sent(sent).iter().copied().enumerate().filter(move |&(_, [to, _])| to != node)
+    pub fn exposed(&self, node: NodeId, sent: u32) -> impl Iterator<Item = (usize, Addressed)> {
+        self.sent(sent).iter().copied().enumerate().filter(move |&(_, Addressed { to, .. })| to != node)
     }
 
-    fn send(&mut self, from: u32, sent: u32, faults: &[Event]) {
+    fn send(&mut self, from: NodeId, sent: u32, faults: &[Event]) {
         let count = self.sent(sent).len();
         let mut cancels = false;
         for index in 0..count {
-            let [to, fact] = self.sent(sent)[index];
+            let Addressed { to, fact } = self.sent(sent)[index];
             let relation = self.fact(fact).relation;
             let role = self.roles[relation.0 as usize];
             cancels |= role == Role::Cancellation;
             let connection = match role {
-                Role::Message { connection } if !self.crashed[to as usize] => connection,
+                Role::Message { connection } if !self.crashed[to] => connection,
                 Role::Timer if !self.is_in_flight(to, fact) => None,
                 _ => continue,
             };
@@ -424,19 +425,21 @@ impl<'p> Run<'p> {
         }
     }
 
-    pub fn is_in_flight(&self, to: u32, fact: u32) -> bool {
+    pub fn is_in_flight(&self, to: NodeId, fact: FactId) -> bool {
         self.letters.iter().any(|letter| (letter.to, letter.fact) == (to, fact))
     }
 
     /// Whether a step that sends these facts cancels a timer.
-    fn cancels(&self, sent: u32, timer: u32) -> bool {
-        self.sent(sent).iter().any(|&[_, helper]| self.system.program.cancels(self.fact(helper), self.fact(timer)))
+    fn cancels(&self, sent: u32, timer: FactId) -> bool {
+        self.sent(sent)
+            .iter()
+            .any(|&Addressed { fact: helper, .. }| self.system.program.cancels(self.fact(helper), self.fact(timer)))
     }
 
     /// Whether the idle step of a node sends no message, and changes neither its local state nor its timers.
-    pub fn rests(&mut self, node: u32) -> Result<bool, Stop> {
-        let ([_, local, _], idle) = self.preview(node, None)?;
-        let changes = |&[_, fact]: &[u32; 2]| match self.role(fact) {
+    pub fn rests(&mut self, node: NodeId) -> Result<bool, Stop> {
+        let (StepKey { local, .. }, idle) = self.preview(node, None)?;
+        let changes = |&Addressed { fact, .. }: &Addressed| match self.role(fact) {
             Role::Message { .. } => true,
             Role::Timer => !self.is_in_flight(node, fact) && !self.cancels(idle.sent, fact),
             Role::Cancellation => {
@@ -448,7 +451,7 @@ impl<'p> Run<'p> {
     }
 
     #[cold]
-    fn note_violations(&mut self, key @ [node, local, _]: Key, moved: Moved) -> Result<(), Stop> {
+    fn note_violations(&mut self, key @ StepKey { node, local, .. }: StepKey, moved: Moved) -> Result<(), Stop> {
         let is_new = !self.violations.contains_key(&key);
         if is_new {
             let own =
@@ -478,12 +481,16 @@ impl<'p> Run<'p> {
     }
 
     fn scheduled_step(&self, events: &[Event]) -> Option<ScheduledStep> {
-        let &Event::Step { key: [node, ..], sent } = events.last()? else { return None };
-        let affected = |fault: &Event, addressee: Option<u32>| {
-            let exposed = self.exposed(node, sent).filter(|(_, [to, _])| addressee.is_none_or(|only| only == *to));
-            let (hit, spared): (Vec<_>, Vec<_>) = exposed.partition(|&(index, [to, _])| fault.affects(index, to));
-            let located =
-                |(_, [to, fact]): (usize, [u32; 2])| LocatedFact { node: NodeId(to), fact: self.fact(fact).clone() };
+        let &Event::Step { key: StepKey { node, .. }, sent } = events.last()? else { return None };
+        let affected = |fault: &Event, addressee: Option<NodeId>| {
+            let exposed =
+                self.exposed(node, sent).filter(|(_, Addressed { to, .. })| addressee.is_none_or(|only| only == *to));
+            let (hit, spared): (Vec<_>, Vec<_>) =
+                exposed.partition(|&(index, Addressed { to, .. })| fault.affects(index, to));
+            let located = |(_, Addressed { to, fact }): (usize, Addressed)| LocatedFact {
+                node: to,
+                fact: self.fact(fact).clone(),
+            };
             let mut only: Vec<LocatedFact> = hit.into_iter().map(located).collect();
             only.shared_sort();
             if spared.is_empty() { Affected::All } else { Affected::Only(only) }
@@ -492,21 +499,17 @@ impl<'p> Run<'p> {
         for event in events {
             match *event {
                 Event::Receive { fact, from, copies } => {
-                    deliver.push(Delivered {
-                        fact: self.fact(fact).clone(),
-                        from: from.map(NodeId),
-                        copies: copies.into(),
-                    });
+                    deliver.push(Delivered { fact: self.fact(fact).clone(), from: from, copies: copies.into() });
                 }
                 Event::Input { offer } => input = Some(self.fact(offer).clone()),
-                Event::Omission { to, .. } => faults.push(Fault::Omission(NodeId(to), affected(event, Some(to)))),
-                Event::Duplication { to, .. } => faults.push(Fault::Duplication(NodeId(to), affected(event, Some(to)))),
+                Event::Omission { to, .. } => faults.push(Fault::Omission(to, affected(event, Some(to)))),
+                Event::Duplication { to, .. } => faults.push(Fault::Duplication(to, affected(event, Some(to)))),
                 Event::Restart => faults.push(Fault::Restart),
                 Event::Crash { .. } => faults.push(Fault::Crash(affected(event, None))),
                 Event::Waited { .. } | Event::Step { .. } => {}
             }
         }
         faults.shared_sort();
-        Some(ScheduledStep::of(NodeId(node), deliver).with_input(input).with_faults(faults))
+        Some(ScheduledStep::of(node, deliver).with_input(input).with_faults(faults))
     }
 }

@@ -4,6 +4,7 @@
 
 use super::rounds::Loop;
 use super::run::{Event, Run};
+use crate::system::local::StepKey;
 use dedalus::schedule::Schedule;
 use search::system::Stop;
 
@@ -15,7 +16,7 @@ impl Run<'_> {
     pub fn replay(&mut self, log: &[Event], until: Option<usize>) -> Result<(), Stop> {
         self.reset();
         for events in log.split_inclusive(Event::is_step) {
-            let Some(&Event::Step { key: [node, ..], .. }) = events.last() else { continue };
+            let Some(&Event::Step { key: StepKey { node, .. }, .. }) = events.last() else { continue };
             if !self.may_step(node) {
                 continue;
             }

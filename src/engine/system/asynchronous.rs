@@ -16,10 +16,10 @@ mod timers;
 mod transitions;
 pub mod variety;
 
-use super::local::{LocalSteps, Moved};
+use super::local::{LocalId, LocalSteps, Moved};
 use crate::eval::store::FactId;
 use crate::network::fifo::FifoBuffers;
-use crate::network::traffic::{Lanes, Traffic};
+use crate::network::traffic::{Lanes, Link, Traffic};
 use crate::network::{Buffers, Delivery, EMPTY, MAX_DELIVERIES, Pairs};
 use dedalus::program::{Fact, LocatedFact, NodeId, Order, Program, PropertyKind};
 use history::Histories;
@@ -28,7 +28,7 @@ pub use pumping::Counting;
 use rustc_hash::FxHashSet;
 use search::checkpoint::{Reader, Writer};
 use search::sorting::SharedSort;
-use search::system::{Choice, Explorable, Message, MessageKey, Output, OutputSet, Stop, Stored, System};
+use search::system::{BufferId, Choice, Explorable, Message, MessageKey, Output, OutputSet, Stop, Stored, System};
 use semantics::budget::Budget;
 use snapshots::Contradictions;
 use std::io;
@@ -40,10 +40,10 @@ pub struct Asynchronous<'p> {
     pub(crate) program: &'p Program,
     pub(crate) steps: LocalSteps,
     traffic: Traffic,
-    messages: Pairs,
-    outputs: Pairs,
+    messages: Pairs<Link>,
+    outputs: Pairs<NodeId>,
     shown: Vec<FactId>,
-    pumped: FxHashSet<(u32, u32)>,
+    pumped: FxHashSet<MessageKey>,
     /// Whether states contain snapshots.
     pub(crate) observers: bool,
     /// Whether every snapshot is tested, and not only those in fair components.
@@ -67,9 +67,9 @@ impl<'p> Asynchronous<'p> {
         let lanes = Lanes::new(program);
         let mut numbered = Vec::new();
         for (sender, message) in &counting.pumped {
-            let fact = steps.fact_id(&message.fact).0;
-            let lane = lanes.of(sender.map_or(0, |node| node.0), message.fact.relation, fact);
-            numbered.push((lane, message.node.0, fact));
+            let fact = steps.fact_id(&message.fact);
+            let lane = lanes.of(sender.unwrap_or_default(), message.fact.relation, fact);
+            numbered.push((lane, message.node, fact));
         }
         let serial = program.delivery.serial.clone();
         let traffic = match program.order {
@@ -109,14 +109,14 @@ impl<'p> Asynchronous<'p> {
     /// Returns a message, and its sender if messages of different senders have different keys.
     pub fn sent_message(&self, (link, fact): MessageKey) -> (Option<NodeId>, LocatedFact) {
         let (sender, addressee) = self.traffic.ends(self.nodes(), link);
-        let fact = self.steps.fact(FactId(fact)).clone();
-        (sender.map(NodeId), LocatedFact { node: NodeId(addressee), fact })
+        let fact = self.steps.fact(fact).clone();
+        (sender, LocatedFact { node: addressee, fact })
     }
 
     /// Returns the output fact with this number.
     pub fn output(&self, output: Output) -> LocatedFact {
         let (node, fact) = self.outputs.get(output);
-        LocatedFact { node: NodeId(node), fact: self.steps.fact(FactId(fact)).clone() }
+        LocatedFact { node, fact: self.steps.fact(fact).clone() }
     }
 
     /// Returns the copies that `choice` delivers in `state`, for a schedule: each fact, its sender on ordered
@@ -124,19 +124,19 @@ impl<'p> Asynchronous<'p> {
     pub fn delivered_copies(&self, state: &[u32], choice: Choice) -> Vec<(Fact, Option<NodeId>, u64)> {
         let delivery = Delivery { inbox: choice.inbox, rest: choice.rest };
         let taken = self.traffic.taken(buffer(state, choice.node), delivery);
-        let fact = |fact| self.steps.fact(FactId(fact)).clone();
+        let fact = |fact| self.steps.fact(fact).clone();
         let copies = taken.into_iter();
-        copies.map(|(sender, id, copies)| (fact(id), sender.map(NodeId), u64::from(copies))).collect()
+        copies.map(|(sender, id, copies)| (fact(id), sender, u64::from(copies))).collect()
     }
 
     /// Whether a state has no choices because an ordered channel has too many entries ([`crate::network::fifo`]).
     pub fn overflows(&self, state: &[u32]) -> bool {
-        self.program.node_ids().any(|node| self.traffic.is_overflow(buffer(state, node.0)))
+        self.program.node_ids().any(|node| self.traffic.is_overflow(buffer(state, node)))
     }
 
     /// Appends the choices of one node. Returns `false` if its buffer overflows.
     #[inline(always)]
-    pub(crate) fn add_choices(&mut self, state: &[u32], node: u32, choices: &mut Vec<Choice>) -> Result<bool, Stop> {
+    pub(crate) fn add_choices(&mut self, state: &[u32], node: NodeId, choices: &mut Vec<Choice>) -> Result<bool, Stop> {
         if let (Some(ledger), Some(&entry)) = (&self.ledger, state.last())
             && !ledger.may_step(entry, node)
         {
@@ -160,9 +160,9 @@ impl<'p> Asynchronous<'p> {
     /// Returns the `never` relations of a node that hold in a step, as indices.
     pub(crate) fn own_violated_invariants(
         &mut self,
-        node: u32,
-        local: u32,
-        delivered: &[u32],
+        node: NodeId,
+        local: LocalId,
+        delivered: &[FactId],
     ) -> Result<Vec<u32>, Stop> {
         let derived = self.steps.derived(node, local, delivered)?;
         let holds = |relation| derived.iter().any(|&id| self.steps.fact(id).relation == relation);
@@ -175,7 +175,7 @@ impl<'p> Asynchronous<'p> {
     }
 
     /// Returns the number of a node's local state.
-    pub fn local_state(&self, state: &[u32], node: u32) -> u32 {
+    pub fn local_state(&self, state: &[u32], node: NodeId) -> LocalId {
         local(state, node)
     }
 
@@ -183,7 +183,7 @@ impl<'p> Asynchronous<'p> {
     ///
     /// # Errors
     /// Returns an error if the step fails.
-    pub fn idle_outputs(&mut self, node: u32, local: u32) -> Result<OutputSet, Stop> {
+    pub fn idle_outputs(&mut self, node: NodeId, local: LocalId) -> Result<OutputSet, Stop> {
         self.steps.outputs(node, local, &[])
     }
 
@@ -193,12 +193,22 @@ impl<'p> Asynchronous<'p> {
     }
 }
 
-pub(crate) fn local(state: &[u32], node: u32) -> u32 {
-    state[2 * node as usize]
+/// Reads the local state of a node from the words of a state.
+pub(crate) fn local(state: &[u32], node: NodeId) -> LocalId {
+    LocalId(state[2 * node.index()])
 }
 
-fn buffer(state: &[u32], node: u32) -> u32 {
-    state[2 * node as usize + 1]
+/// Reads the buffer of a node from the words of a state.
+pub(crate) fn buffer(state: &[u32], node: NodeId) -> BufferId {
+    BufferId(state[2 * node.index() + 1])
+}
+
+pub(crate) fn set_local(state: &mut [u32], node: NodeId, local: LocalId) {
+    state[2 * node.index()] = local.0;
+}
+
+pub(crate) fn set_buffer(state: &mut [u32], node: NodeId, buffer: BufferId) {
+    state[2 * node.index() + 1] = buffer.0;
 }
 
 impl System for Asynchronous<'_> {
@@ -215,9 +225,9 @@ impl System for Asynchronous<'_> {
     fn initial(&mut self, state: &mut Vec<u32>) {
         state.clear();
         for node in self.program.node_ids() {
-            state.extend([self.steps.initial(node.0), EMPTY]);
+            state.extend([self.steps.initial(node).0, EMPTY.0]);
         }
-        for node in (0..self.nodes() as u32).filter(|_| self.observers) {
+        for node in NodeId::range(self.nodes()).filter(|_| self.observers) {
             // This fails only if the budget is exhausted, and then the search ends at its first step.
             state.push(self.steps.idle_snapshot(node, local(state, node)).unwrap_or(0));
         }
@@ -227,7 +237,7 @@ impl System for Asynchronous<'_> {
     fn enabled(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<(), Stop> {
         choices.clear();
         for node in self.program.node_ids() {
-            if !self.add_choices(state, node.0, choices)? {
+            if !self.add_choices(state, node, choices)? {
                 // Nothing is known about what follows an overflow.
                 choices.clear();
                 break;

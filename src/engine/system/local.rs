@@ -14,22 +14,38 @@ mod shown;
 
 use super::cache::Cache;
 use crate::eval::store::FactId;
+use crate::network::Addressed;
+use bytemuck::cast_slice;
 use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId};
 use relational::RelationalSteps;
 use rustc_hash::FxHashMap;
 use search::checkpoint::{Reader, Writer};
 use search::system::{OutputBounds, OutputSet, Stop};
-use search::words::Slices;
+use search::words::Lists;
 use semantics::budget::Budget;
 use semantics::eval::RuntimeError;
 pub(crate) use shown::Observation;
 use std::io;
 
+dedalus::define_id! {
+    /// Identifies a local state. Each node has its own numbering.
+    pub struct LocalId;
+}
+
+/// What determines a local step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct StepKey {
+    pub node: NodeId,
+    pub local: LocalId,
+    /// The number of the set of delivered facts.
+    pub inbox: u32,
+}
+
 /// The effects of a local step on the rest of the system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Moved {
     /// The number of the node's next local state.
-    pub next: u32,
+    pub next: LocalId,
     /// The number of the set of sent facts. 0 is the empty set. See [`LocalSteps::sent`].
     pub sent: u32,
     /// What snapshots show of the node after the step, as a snapshot word ([`shown`]). 0 if there are no observers.
@@ -57,30 +73,30 @@ fn boot_facts(program: &Program, node: NodeId) -> Vec<Fact> {
 /// The result of a step, as an evaluator reports it.
 #[derive(Debug, Default)]
 struct Taken {
-    next: u32,
-    /// The facts sent, as alternating addressees and facts, sorted.
-    sent: Vec<u32>,
+    next: LocalId,
+    /// The facts sent, with their addressees, sorted.
+    sent: Vec<Addressed>,
     violates_invariant: bool,
     /// The facts that observers read, sorted. Empty if there are no observers.
-    observed: Vec<u32>,
+    observed: Vec<FactId>,
     /// The output facts, sorted.
-    outputs: Vec<u32>,
+    outputs: Vec<FactId>,
 }
 
 /// The local steps of one program. They are evaluated when they are needed.
 #[derive(Debug)]
 pub struct LocalSteps {
     steps: RelationalSteps,
-    sends: Slices,
-    snapshots: Slices,
+    sends: Lists<Addressed>,
+    snapshots: Lists<FactId>,
     observes: bool,
     observation: Observation,
     /// The results of [`Self::idle_snapshot`].
-    idle_snapshots: Cache<2, u32>,
+    idle_snapshots: Cache<(NodeId, LocalId), u32>,
     /// Recent idle steps that were evaluated for a snapshot, by node and local state. A search is about to take them.
-    idle_steps: FxHashMap<[u32; 2], Taken>,
+    idle_steps: FxHashMap<(NodeId, LocalId), Taken>,
     /// The results of [`Self::moved`].
-    memo: Cache<3, Moved>,
+    memo: Cache<StepKey, Moved>,
     /// The timers that a rule may set at another node, each with this rule.
     misplaced: Vec<(RelationId, RuleId)>,
     taken: Taken,
@@ -106,13 +122,10 @@ impl LocalSteps {
         };
         let observes = !watched.observed.is_empty();
         let steps = RelationalSteps::new(program, budget, watched);
-        let mut sends = Slices::default();
-        sends.intern(&[]);
-        let snapshots = Slices::starting_with(&[]);
         LocalSteps {
             steps,
-            sends,
-            snapshots,
+            sends: Lists::default(),
+            snapshots: Lists::default(),
             observes,
             observation,
             idle_snapshots: Cache::default(),
@@ -128,19 +141,19 @@ impl LocalSteps {
 
     /// Returns the number of the local state in which a node starts: it carries no facts, and takes its first step
     /// next.
-    pub fn initial(&mut self, node: u32) -> u32 {
+    pub fn initial(&mut self, node: NodeId) -> LocalId {
         self.steps.initial(node)
     }
 
     /// Returns the local state in which a node takes its next step if it restarts after a step that led to `local`
     /// (semantics §5). The node keeps only durable facts. In the next step, its `@1` facts of derived relations hold
     /// again, except those of durable relations.
-    pub fn restarted(&mut self, node: u32, local: u32) -> u32 {
+    pub fn restarted(&mut self, node: NodeId, local: LocalId) -> LocalId {
         self.steps.restarted(node, local)
     }
 
     /// Returns the number of the snapshot with these facts, which must be sorted.
-    pub fn snapshot_of(&mut self, facts: &[u32]) -> u32 {
+    pub fn snapshot_of(&mut self, facts: &[FactId]) -> u32 {
         self.snapshots.intern(facts)
     }
 
@@ -165,27 +178,27 @@ impl LocalSteps {
     }
 
     /// Returns the clock of a local state.
-    pub(crate) fn clock(&self, node: u32, local: u32) -> u32 {
+    pub(crate) fn clock(&self, node: NodeId, local: LocalId) -> u32 {
         self.steps.clock(node, local)
     }
 
     /// Returns the clock and the facts of a local state.
-    pub(crate) fn carried(&self, node: u32, local: u32) -> (u32, Vec<FactId>) {
+    pub(crate) fn carried(&self, node: NodeId, local: LocalId) -> (u32, Vec<FactId>) {
         self.steps.contents(node, local)
     }
 
     /// Returns the number of the local state with this clock and these facts.
-    pub(crate) fn local_with(&mut self, node: u32, clock: u32, facts: &[FactId]) -> u32 {
+    pub(crate) fn local_with(&mut self, node: NodeId, clock: u32, facts: &[FactId]) -> LocalId {
         self.steps.local_with(node, clock, facts)
     }
 
-    /// Returns the facts in a set of sent facts, as alternating addressees and facts, sorted.
-    pub fn sent(&self, sent: u32) -> &[u32] {
+    /// Returns the facts in a set of sent facts, with their addressees, sorted.
+    pub fn sent(&self, sent: u32) -> &[Addressed] {
         self.sends.get(sent)
     }
 
     /// The facts of a snapshot, sorted.
-    pub fn snapshot(&self, snapshot: u32) -> &[u32] {
+    pub fn snapshot(&self, snapshot: u32) -> &[FactId] {
         self.snapshots.get(snapshot)
     }
 
@@ -195,13 +208,13 @@ impl LocalSteps {
     /// # Errors
     /// Returns an error if the step fails.
     #[inline(always)]
-    pub fn moved(&mut self, node: u32, local: u32, inbox: u32, delivered: &[u32]) -> Result<Moved, Stop> {
-        if let Some(moved) = self.memo.get([node, local, inbox]) {
+    pub fn moved(&mut self, node: NodeId, local: LocalId, inbox: u32, delivered: &[FactId]) -> Result<Moved, Stop> {
+        if let Some(moved) = self.memo.get(StepKey { node, local, inbox }) {
             return Ok(moved);
         }
         self.evaluated += 1;
         let moved = self.moved_anew(node, local, delivered)?;
-        Ok(self.memo.put([node, local, inbox], moved))
+        Ok(self.memo.put(StepKey { node, local, inbox }, moved))
     }
 
     /// Like [`Self::moved`], but always evaluates the step. The step is neither remembered nor counted in the
@@ -210,8 +223,8 @@ impl LocalSteps {
     /// # Errors
     /// Returns an error if the step fails.
     #[inline(always)]
-    pub fn moved_anew(&mut self, node: u32, local: u32, delivered: &[u32]) -> Result<Moved, Stop> {
-        match delivered.is_empty().then(|| self.idle_steps.remove(&[node, local])).flatten() {
+    pub fn moved_anew(&mut self, node: NodeId, local: LocalId, delivered: &[FactId]) -> Result<Moved, Stop> {
+        match delivered.is_empty().then(|| self.idle_steps.remove(&(node, local))).flatten() {
             Some(idle) => self.taken = idle,
             None => self.steps.take(node, local, delivered, &mut self.taken)?,
         }
@@ -227,15 +240,15 @@ impl LocalSteps {
     }
 
     /// Fails if the step in `self.taken` sets a timer at another node.
-    fn check_timers(&self, node: u32) -> Result<(), Stop> {
-        let to_others = self.taken.sent.as_chunks().0.iter().filter(|&&[to, _]| to != node);
-        let mut relations = to_others.map(|&[_, fact]| self.fact(FactId(fact)).relation);
+    fn check_timers(&self, node: NodeId) -> Result<(), Stop> {
+        let to_others = self.taken.sent.iter().filter(|&&Addressed { to, .. }| to != node);
+        let mut relations = to_others.map(|&Addressed { fact, .. }| self.fact(fact).relation);
         let found = relations.find_map(|relation| self.misplaced.iter().find(|(timer, _)| *timer == relation));
         found.map_or(Ok(()), |&(_, rule)| Err(Stop::RuntimeError { rule, error: RuntimeError::TimerElsewhere }))
     }
 
     /// Returns the number of a set of sent facts. They must be as [`Self::sent`] returns them.
-    pub fn number_sent(&mut self, sent: &[u32]) -> u32 {
+    pub fn number_sent(&mut self, sent: &[Addressed]) -> u32 {
         self.sends.intern(sent)
     }
 
@@ -250,7 +263,7 @@ impl LocalSteps {
     ///
     /// # Errors
     /// Returns an error if the step fails.
-    pub fn derived(&mut self, node: u32, local: u32, delivered: &[u32]) -> Result<Vec<FactId>, Stop> {
+    pub fn derived(&mut self, node: NodeId, local: LocalId, delivered: &[FactId]) -> Result<Vec<FactId>, Stop> {
         let mut facts = Vec::new();
         self.steps.derived(node, local, delivered, &mut facts)?;
         Ok(facts)
@@ -261,35 +274,36 @@ impl LocalSteps {
     ///
     /// # Errors
     /// Returns an error if the step fails.
-    pub fn outputs(&mut self, node: u32, local: u32, delivered: &[u32]) -> Result<OutputSet, Stop> {
+    pub fn outputs(&mut self, node: NodeId, local: LocalId, delivered: &[FactId]) -> Result<OutputSet, Stop> {
         self.steps.outputs(node, local, delivered)
     }
 
     /// Writes the facts of a set of output facts into `facts`, sorted. `facts` is cleared first.
-    pub fn members(&self, node: u32, set: OutputSet, facts: &mut Vec<FactId>) {
+    pub fn members(&self, node: NodeId, set: OutputSet, facts: &mut Vec<FactId>) {
         self.steps.members(node, set, facts);
     }
 
     /// Returns the intersection and the union of sets of output facts. There must be at least one set.
-    pub fn output_bounds(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
+    pub fn output_bounds(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
         self.steps.output_bounds(node, sets)
     }
 
     /// See [`search::system::Outcomes::common_outputs`].
-    pub fn common_outputs(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
+    pub fn common_outputs(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
         self.steps.common_outputs(node, sets)
     }
 
     /// The output facts of the step that [`Self::moved_anew`] has just taken, sorted.
-    pub(crate) fn latest_outputs(&self) -> &[u32] {
+    pub(crate) fn latest_outputs(&self) -> &[FactId] {
         &self.taken.outputs
     }
 
     /// Like [`Self::common_outputs`], with sorted facts instead of numbers. Returns the intersection and the union.
-    pub(crate) fn common_facts(&mut self, node: u32, sets: &[Vec<u32>]) -> [Vec<u32>; 2] {
-        let sets: Vec<OutputSet> = sets.iter().map(|facts| self.steps.output_sets(node).intern(facts)).collect();
+    pub(crate) fn common_facts(&mut self, node: NodeId, sets: &[Vec<FactId>]) -> [Vec<FactId>; 2] {
+        let sets: Vec<OutputSet> =
+            sets.iter().map(|facts| self.steps.output_sets(node).intern(cast_slice(facts))).collect();
         let OutputBounds { intersection, union } = self.common_outputs(node, &sets);
-        [intersection, union].map(|set| self.steps.output_sets(node).members(set))
+        [intersection, union].map(|set| self.steps.output_sets(node).members(set).into_iter().map(FactId).collect())
     }
 
     /// Saves the tables whose numbers occur in states.

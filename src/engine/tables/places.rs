@@ -26,20 +26,21 @@
 //! each end of one.
 
 use super::renaming::Renaming;
-use crate::eval::store::FactId;
 use crate::network::EMPTY;
 use crate::network::traffic::Traffic;
 use crate::reduce::Mutation;
 use crate::reduce::dead::DeadMessages;
 use crate::reduce::observed::{Reading, is_seen_early, readings};
-use crate::system::asynchronous::Asynchronous;
 use crate::system::asynchronous::parts::{Part, Parts as _};
+use crate::system::asynchronous::{Asynchronous, buffer, local, set_buffer, set_local};
+use crate::system::local::LocalId;
+use bytemuck::{Pod, Zeroable, cast_slice};
 use dedalus::mutation::is_planted;
-use dedalus::program::Rule;
+use dedalus::program::{NodeId, Rule};
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::checkpoint::{Reader, Writer};
 use search::sorting::SharedSort;
-use search::system::{Choice, Outcomes as _, Stop, Stored as _, System as _};
+use search::system::{BufferId, Choice, Outcomes as _, Stop, Stored as _, System as _};
 use search::words::{Slices, growth_of, map_growth, number};
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
@@ -64,8 +65,28 @@ const MAX_BATCHES: usize = 1 << 12;
 /// Stands for a runtime error among the goals that a step or a snapshot violates.
 pub const FAILURE: u32 = u32::MAX;
 
-/// A node, its local state, its buffer, the history and the entry of the ledger. What a program lacks is 0.
-pub type Place = [u32; 5];
+/// All that the steps of a node depend on. What a program lacks is 0.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Place {
+    pub node: NodeId,
+    pub local: LocalId,
+    pub buffer: BufferId,
+    pub history: u32,
+    pub ledger: u32,
+}
+
+dedalus::define_id! {
+    /// Identifies a [`Place`].
+    pub struct PlaceId;
+}
+
+/// What a step sends to one other node.
+#[derive(Debug, Clone, Copy, Pod, Zeroable)]
+#[repr(C)]
+pub struct Sent {
+    pub to: NodeId,
+    pub messages: BufferId,
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Kind {
@@ -79,11 +100,11 @@ pub enum Kind {
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Step {
     /// The numbers of the places before and after it.
-    pub from: u32,
-    pub to: u32,
+    pub from: PlaceId,
+    pub to: PlaceId,
     /// The word for its snapshot, or 0.
     pub snapshot: u32,
-    /// The number of what it sends to other nodes: alternating addressees and buffers.
+    /// The number of what it sends to other nodes, for [`Places::sent`].
     pub sent: u32,
     /// Its index among the choices of the node.
     pub choice: u32,
@@ -139,7 +160,7 @@ pub struct Places<'p> {
     readings: Option<Vec<Reading>>,
     /// For sets of snapshots, the set of those that no other one stands for.
     greatest: FxHashMap<u32, u32>,
-    numbers: FxHashMap<Place, u32>,
+    numbers: FxHashMap<Place, PlaceId>,
     entries: Vec<Entry>,
     steps: Vec<Step>,
     moves: Vec<Step>,
@@ -172,7 +193,7 @@ impl<'p> Places<'p> {
             renaming: None,
             lists,
             shared: [index(Part::History), index(Part::Ledger)],
-            snapshots: index(Part::Snapshot(0)),
+            snapshots: index(Part::Snapshot(NodeId(0))),
             mutation,
             budget: budget.clone(),
             work: 0,
@@ -230,38 +251,39 @@ impl<'p> Places<'p> {
         self.system.restore(from)?;
         (self.dead, self.lists, self.work, self.entries, self.steps, self.moves) = from.get()?;
         self.set_budget(&self.budget.clone());
-        self.numbers = self.entries.iter().map(|entry| entry.place).zip(0..).collect();
+        self.numbers = PlaceId::enumerate(&self.entries).map(|(id, entry)| (entry.place, id)).collect();
         Ok(())
     }
 
     /// Returns the place of a node in a state.
     #[inline]
-    pub fn of(&self, state: &[u32], node: u32) -> Place {
+    pub fn of(&self, state: &[u32], node: NodeId) -> Place {
         let [history, ledger] = self.shared.map(|at| at.map_or(0, |at| state[at]));
-        [node, state[2 * node as usize], state[2 * node as usize + 1], history, ledger]
+        Place { node, local: local(state, node), buffer: buffer(state, node), history, ledger }
     }
 
     /// Writes a place into a state.
     #[inline]
-    pub fn write(&self, place: u32, state: &mut [u32]) {
-        let [node, local, buffer, history, ledger] = self.entries[place as usize].place;
-        (state[2 * node as usize], state[2 * node as usize + 1]) = (local, buffer);
+    pub fn write(&self, place: PlaceId, state: &mut [u32]) {
+        let Place { node, local, buffer, history, ledger } = self.entries[place].place;
+        set_local(state, node, local);
+        set_buffer(state, node, buffer);
         for (at, word) in self.shared.into_iter().zip([history, ledger]) {
             at.into_iter().for_each(|at| state[at] = word);
         }
     }
 
-    pub fn number(&mut self, place: Place) -> u32 {
+    pub fn number(&mut self, place: Place) -> PlaceId {
         *self.numbers.entry(place).or_insert_with(|| {
             self.entries.push(Entry { place, ..Entry::default() });
-            number(self.entries.len() - 1)
+            PlaceId::new(self.entries.len() - 1)
         })
     }
 
     /// The summary of a place, if [`Self::summarize`] has computed it.
     #[inline]
     pub fn summary(&self, place: &Place) -> Option<&Summary> {
-        self.entries[*self.numbers.get(place)? as usize].summary.as_ref()
+        self.entries[*self.numbers.get(place)?].summary.as_ref()
     }
 
     /// The last steps of the moves from a place. Their snapshots are those that states need.
@@ -271,21 +293,27 @@ impl<'p> Places<'p> {
     }
 
     /// The steps from a place that a walk has visited.
-    pub fn steps(&self, place: u32) -> &[Step] {
-        let range = self.entries[place as usize].steps.clone().unwrap_or_default();
+    pub fn steps(&self, place: PlaceId) -> &[Step] {
+        let range = self.entries[place].steps.clone().unwrap_or_default();
         &self.steps[range.start as usize..range.end as usize]
     }
 
+    /// What a step sends to other nodes.
+    #[inline]
+    pub fn sent(&self, step: &Step) -> &[Sent] {
+        cast_slice(self.lists.get(step.sent))
+    }
+
     /// The goals that the steps from a visited place violate.
-    pub fn violated(&self, place: u32) -> &[u32] {
-        self.lists.get(self.entries[place as usize].violated)
+    pub fn violated(&self, place: PlaceId) -> &[u32] {
+        self.lists.get(self.entries[place].violated)
     }
 
     /// Returns a state with only this place, and the choices of its node.
-    pub fn choices(&mut self, place: u32) -> Result<(Vec<u32>, Vec<Choice>), Stop> {
+    pub fn choices(&mut self, place: PlaceId) -> Result<(Vec<u32>, Vec<Choice>), Stop> {
         let (mut state, mut choices) = (vec![0; self.system.width()], Vec::new());
         self.write(place, &mut state);
-        match self.system.add_choices(&state, self.entries[place as usize].place[0], &mut choices) {
+        match self.system.add_choices(&state, self.entries[place].place.node, &mut choices) {
             Err(Stop::Bound(Bound::Transitions)) => Err(Bound::Copies.into()),
             listed => listed.map(|_| (state, choices)),
         }
@@ -302,9 +330,9 @@ impl<'p> Places<'p> {
     }
 
     /// Returns a buffer without the messages that are dead in a local state.
-    pub fn prune(&mut self, node: u32, local: u32, buffer: u32) -> Result<u32, Stop> {
+    pub fn prune(&mut self, node: NodeId, local: LocalId, buffer: BufferId) -> Result<BufferId, Stop> {
         let buffer = match &mut self.dead {
-            Some(dead) => dead.prune(self.system.tables_mut(), [node, local, buffer])?,
+            Some(dead) => dead.prune(self.system.tables_mut(), node, local, buffer)?,
             None => buffer,
         };
         let piles_up = self.system.is_ordered() && self.system.traffic().most(buffer) > MAX_ORDERED_COPIES;
@@ -319,15 +347,15 @@ impl<'p> Places<'p> {
     }
 
     /// Notes a step for [`DeadMessages`], with all its images. A run of the program may take any of them.
-    fn note_step(&mut self, node: u32, from: u32, to: u32) -> Result<(), Stop> {
+    fn note_step(&mut self, node: NodeId, from: LocalId, to: LocalId) -> Result<(), Stop> {
         let max_steps = self.max_steps();
         let Places { dead: Some(dead), renaming, system, .. } = self else { return Ok(()) };
-        let mut open = vec![[node, from, to]];
-        while let Some([node, from, to]) = open.pop() {
+        let mut open = vec![(node, from, to)];
+        while let Some((node, from, to)) = open.pop() {
             if dead.note_step(node, from, to)
                 && let Some(renaming) = renaming.as_mut().filter(|_| !is_planted(self.mutation, Mutation::DeadImages))
             {
-                open.extend(renaming.swapped_steps(system, [node, from, to]));
+                open.extend(renaming.swapped_steps(system, node, from, to));
                 if dead.known_steps() > max_steps {
                     break;
                 }
@@ -337,8 +365,8 @@ impl<'p> Places<'p> {
     }
 
     /// Takes the steps from a place.
-    fn list_steps(&mut self, from: u32) -> Result<(), Stop> {
-        let before @ [node, local, buffer, ..] = self.entries[from as usize].place;
+    fn list_steps(&mut self, from: PlaceId) -> Result<(), Stop> {
+        let before @ Place { node, local, .. } = self.entries[from].place;
         let (state, choices) = self.choices(from)?;
         let (start, mut violated, mut next, mut sent) = (self.steps.len(), Vec::new(), Vec::new(), Vec::new());
         for (index, &choice) in (0..).zip(&choices) {
@@ -357,16 +385,17 @@ impl<'p> Places<'p> {
             let mut after = self.of(&next, node);
             let is_hidden = is_planted(self.mutation, Mutation::DeadAfterRestart) && choice.incidents != 0;
             if !self.system.has_stopped(&next, node) && !is_hidden {
-                self.note_step(node, local, after[1])?;
+                self.note_step(node, local, after.local)?;
             }
-            after[2] = self.prune(node, after[1], after[2])?;
+            after.buffer = self.prune(node, after.local, after.buffer)?;
             sent.clear();
-            let others = (0..self.system.nodes() as u32).filter(|&to| to != node && next[2 * to as usize + 1] != EMPTY);
-            sent.extend(others.flat_map(|to| [to, next[2 * to as usize + 1]]));
+            let others = NodeId::range(self.system.nodes()).filter(|&to| to != node && buffer(&next, to) != EMPTY);
+            sent.extend(others.map(|to| Sent { to, messages: buffer(&next, to) }));
             let most = |buffer| self.system.traffic().most(buffer);
-            let grows = after[2] != buffer && most(after[2]) > most(buffer).max(1);
+            let grows = after.buffer != before.buffer && most(after.buffer) > most(before.buffer).max(1);
             let is_loud = !sent.is_empty()
-                || after[3..] != before[3..]
+                || after.history != before.history
+                || after.ledger != before.ledger
                 || !is_planted(self.mutation, Mutation::SilentHistory)
                     && self.system.may_record_later(&state, choice)?;
             let kind = if is_loud {
@@ -376,13 +405,13 @@ impl<'p> Places<'p> {
             } else {
                 Kind::Silent
             };
-            let snapshot = self.snapshots.map_or(0, |first| next[first + node as usize]);
-            let (to, sent) = (self.number(after), self.lists.intern(&sent));
+            let snapshot = self.snapshots.map_or(0, |first| next[first + node.index()]);
+            let (to, sent) = (self.number(after), self.lists.intern(cast_slice(&sent)));
             self.steps.push(Step { from, to, snapshot, sent, choice: index, kind });
         }
         self.work += choices.len();
         let violated = self.set_of(violated);
-        let entry = &mut self.entries[from as usize];
+        let entry = &mut self.entries[from];
         (entry.steps, entry.violated) = (Some(number(start)..number(self.steps.len())), violated);
         Ok(())
     }
@@ -394,26 +423,26 @@ impl<'p> Places<'p> {
     }
 
     /// Returns the first places on the silent paths from `start`, breadth first, each with the step that leads to it.
-    pub fn walk(&mut self, start: u32) -> Result<Vec<(u32, Option<Step>)>, Stop> {
+    pub fn walk(&mut self, start: PlaceId) -> Result<Vec<(PlaceId, Option<Step>)>, Stop> {
         self.walks += 1;
         self.shown.clear();
-        self.entries[start as usize].walk = self.walks;
+        self.entries[start].walk = self.walks;
         let (mut places, mut at) = (vec![(start, None)], 0);
         while let Some(&(place, _)) = places.get(at) {
-            if self.entries[place as usize].steps.is_none() {
-                if place.is_multiple_of(16) {
+            if self.entries[place].steps.is_none() {
+                if place.index().is_multiple_of(16) {
                     self.check_limits(0)?;
                 }
                 self.list_steps(place)?;
             }
-            let range = self.entries[place as usize].steps.clone().unwrap_or_default();
+            let range = self.entries[place].steps.clone().unwrap_or_default();
             for step in &self.steps[range.start as usize..range.end as usize] {
                 let is_known = self.shown.contains(&step.snapshot);
                 if !step.is_silent() || !is_known && self.shown.len() == self.max_shown {
                     continue;
                 }
                 self.shown.extend((!is_known).then_some(step.snapshot));
-                let target = &mut self.entries[step.to as usize];
+                let target = &mut self.entries[step.to];
                 if target.walk != self.walks && places.len() < MAX_PLACES {
                     target.walk = self.walks;
                     places.push((step.to, Some(*step)));
@@ -424,8 +453,8 @@ impl<'p> Places<'p> {
         Ok(places)
     }
 
-    fn was_walked(&self, place: u32) -> bool {
-        self.entries[place as usize].walk == self.walks
+    fn was_walked(&self, place: PlaceId) -> bool {
+        self.entries[place].walk == self.walks
     }
 
     /// Whether observers find with one snapshot of a node all that they find with another. With 0, they find nothing.
@@ -435,7 +464,7 @@ impl<'p> Places<'p> {
             let (more, less) = (steps.snapshot(snapshot - 1), steps.snapshot(other - 1));
             let ignores_negation =
                 is_planted(mutation, Mutation::ShowsMore) && less.iter().all(|fact| more.contains(fact));
-            ignores_negation || !is_seen_early(readings, less, more, |fact| steps.fact(FactId(fact)).relation)
+            ignores_negation || !is_seen_early(readings, less, more, |fact| steps.fact(fact).relation)
         };
         other == 0 || snapshot == other || snapshot != 0 && self.readings.as_ref().is_some_and(shows_more)
     }
@@ -473,7 +502,7 @@ impl<'p> Places<'p> {
         let (mut moves, mut loud, mut seen) = (Vec::new(), Vec::new(), FxHashSet::default());
         for step in places.iter().flat_map(|&(place, _)| self.steps(place)) {
             let is_move = !(step.is_silent() && self.was_walked(step.to) && self.shown.contains(&step.snapshot));
-            if is_move && seen.insert([step.to, step.snapshot, step.sent, u32::from(step.kind == Kind::Loud)]) {
+            if is_move && seen.insert((step.to, step.snapshot, step.sent, step.kind == Kind::Loud)) {
                 if step.kind == Kind::Loud { loud.push(*step) } else { moves.push(*step) }
             }
         }
@@ -484,7 +513,7 @@ impl<'p> Places<'p> {
         let range = number(self.moves.len())..number(self.moves.len() + moves.len());
         self.moves.extend(moves);
         let summary = Summary { snapshots, violated: self.set_of(violated), moves: range };
-        self.entries[start as usize].summary = Some(summary);
+        self.entries[start].summary = Some(summary);
         Ok(())
     }
 

@@ -11,7 +11,8 @@ use super::Inline;
 use super::symmetry::renamed;
 use crate::reduce::names::{Colors, Palette};
 use crate::system::asynchronous::parts::{Part, Parts};
-use dedalus::program::{Fact, Program, Value};
+use crate::system::local::LocalId;
+use dedalus::program::{Fact, NodeId, Program, Value};
 use rustc_hash::FxHashMap;
 use search::sorting::SharedSort;
 use search::words::{growth_of, map_growth, number};
@@ -35,7 +36,7 @@ pub enum Missing {
 struct Permutation {
     /// The image of each value, as indices into [`Renaming::values`].
     values: Box<[u32]>,
-    nodes: Box<[u32]>,
+    nodes: Box<[NodeId]>,
     /// For each word of a state, its index in the image.
     words: Box<[u32]>,
 }
@@ -105,9 +106,9 @@ impl Renaming {
         let image = |&node: &Value| {
             let index = self.indices.0.get(&node).map(|&(index, _)| values[index as usize]);
             let image = program.node_of(index.map_or(node, |index| self.values[index as usize]));
-            image.expect("internal error: a symmetry takes a node to none").0
+            image.expect("internal error: a symmetry takes a node to none")
         };
-        let nodes: Box<[u32]> = program.nodes.iter().map(image).collect();
+        let nodes: Box<[NodeId]> = program.nodes.iter().map(image).collect();
         let words = self.parts.iter().enumerate().map(|(at, part)| part.moved(at, &nodes) as u32).collect();
         self.numbers.insert(values.clone(), number(self.permutations.len()));
         self.permutations.push(Permutation { values, nodes, words });
@@ -130,7 +131,7 @@ impl Renaming {
     }
 
     /// The image of each node under the permutation with this number.
-    pub fn nodes(&self, permutation: u32) -> &[u32] {
+    pub fn nodes(&self, permutation: u32) -> &[NodeId] {
         &self.permutations[permutation as usize].nodes
     }
 
@@ -150,11 +151,17 @@ impl Renaming {
     }
 
     /// Returns the images of a node and two of its local states under the swaps that generate all permutations.
-    pub fn swapped_steps(&mut self, system: &mut dyn Parts, [node, from, to]: [u32; 3]) -> Vec<[u32; 3]> {
+    pub fn swapped_steps(
+        &mut self,
+        system: &mut dyn Parts,
+        node: NodeId,
+        from: LocalId,
+        to: LocalId,
+    ) -> Vec<(NodeId, LocalId, LocalId)> {
         let swaps = self.swaps();
         let swapped = |swap: u32| {
-            let [from, to] = [from, to].map(|local| self.image(system, [swap, 2 * node, local]));
-            [self.permutations[swap as usize].nodes[node as usize], from, to]
+            let [from, to] = [from, to].map(|local| LocalId(self.image(system, [swap, 2 * node.0, local.0])));
+            (self.nodes(swap)[node], from, to)
         };
         swaps.map(swapped).collect()
     }

@@ -6,11 +6,11 @@
 //! A state with ω stands for enough copies. Going backward shows how many the rest of the run needs, and the loop that was
 //! accelerated is repeated until there are as many.
 
-use super::places::{FAILURE, Step};
+use super::places::{FAILURE, PlaceId, Step};
 use super::renaming::Scratch;
 use super::system::Tables;
-use crate::eval::store::FactId;
 use crate::reduce::names::Names;
+use crate::system::asynchronous::buffer;
 use dedalus::program::{LocatedFact, NodeId, Value};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use search::cover::{Cover, Monotone as _};
@@ -63,8 +63,8 @@ struct Builder<'b, 'p> {
 impl Builder<'_, '_> {
     /// Adds the silent paths from a state that violate a goal.
     fn add_ending(&mut self, state: &[u32], goal: u32) -> Result<(), Stop> {
-        let nodes = self.tables.places.system.nodes() as u32;
-        for node in 0..nodes {
+        let nodes = self.tables.places.system.nodes();
+        for node in NodeId::range(nodes) {
             let places = &mut self.tables.places;
             let start = places.number(places.of(state, node));
             let Some(&(place, _)) =
@@ -84,12 +84,12 @@ impl Builder<'_, '_> {
             shown = shown.take().or_else(|| goals.contains(&goal).then(|| snapshots.to_vec()));
         })?;
         let shown = shown.expect("internal error: no snapshot violates the goal");
-        for node in (0..nodes).rev().filter(|&node| shown[node as usize] != view[(nodes + node) as usize]) {
+        for node in NodeId::range(nodes).rev().filter(|&node| shown[node] != view[nodes + node.index()]) {
             let places = &mut self.tables.places;
             let start = places.number(places.of(state, node));
             let walked = places.walk(start)?;
             let mut steps = walked.iter().flat_map(|&(place, _)| places.steps(place));
-            let last = steps.find(|step| step.is_silent() && step.snapshot == shown[node as usize]);
+            let last = steps.find(|step| step.is_silent() && step.snapshot == shown[node]);
             let Step { from, choice, .. } = *last.expect("internal error: no silent step has the snapshot");
             self.add_step(from, choice, false)?;
             self.add_silent_path(start, from)?;
@@ -104,7 +104,7 @@ impl Builder<'_, '_> {
             let before = &self.words[&arrival.parent];
             let (node, last) = self.tables.retry(|tables| {
                 let mut moves = Vec::new();
-                for node in 0..tables.places.system.nodes() as u32 {
+                for node in NodeId::range(tables.places.system.nodes()) {
                     moves.extend(tables.places.moves(tables.summary(before, node)?).iter().map(|&last| (node, last)));
                 }
                 Ok(moves[arrival.successor as usize])
@@ -150,21 +150,21 @@ impl Builder<'_, '_> {
         for node in self.names.program.node_ids() {
             let [before, after] = [before, after].map(|state| {
                 let mut counts = BTreeMap::new();
-                system.traffic().messages(state[2 * node.0 as usize + 1], node.0, |_, fact, copies| {
+                system.traffic().messages(buffer(state, node), node, |_, fact, copies| {
                     counts.insert(fact, copies);
                 });
                 counts
             });
             for (fact, _) in after.into_iter().filter(|&(_, copies)| copies == OMEGA) {
-                let message = self.names.located(node, system.local_steps().fact(FactId(fact)));
+                let message = self.names.located(node, system.local_steps().fact(fact));
                 lacks |= self.needed.get(&message) > before.get(&fact);
             }
         }
         lacks
     }
 
-    fn add_silent_path(&mut self, start: u32, mut place: u32) -> Result<(), Stop> {
-        let arrivals: BTreeMap<u32, Option<Step>> = self.tables.places.walk(start)?.into_iter().insert_all();
+    fn add_silent_path(&mut self, start: PlaceId, mut place: PlaceId) -> Result<(), Stop> {
+        let arrivals: BTreeMap<PlaceId, Option<Step>> = self.tables.places.walk(start)?.into_iter().insert_all();
         while let Some(step) = arrivals[&place] {
             self.add_step(step.from, step.choice, false)?;
             place = step.from;
@@ -173,7 +173,7 @@ impl Builder<'_, '_> {
     }
 
     /// Adds the step with this index among the choices at a place.
-    fn add_step(&mut self, place: u32, choice: u32, fails: bool) -> Result<(), Stop> {
+    fn add_step(&mut self, place: PlaceId, choice: u32, fails: bool) -> Result<(), Stop> {
         self.tables.places.budget.check()?;
         let (state, choices) = self.tables.places.choices(place)?;
         let (system, names, choice) = (&mut self.tables.places.system, &self.names, choices[choice as usize]);
@@ -183,7 +183,7 @@ impl Builder<'_, '_> {
         let (input, faults) = system.incidents(&state, choice);
         let delivered = system.delivered_copies(&state, choice).into_iter().filter(|_| input.is_none());
         let deliver: Vec<Delivered> = delivered.map(|(fact, from, copies)| Delivered { fact, from, copies }).collect();
-        let step = names.step(ScheduledStep::of(NodeId(choice.node), deliver).with_input(input).with_faults(faults));
+        let step = names.step(ScheduledStep::of(choice.node, deliver).with_input(input).with_faults(faults));
         for Delivered { fact, copies, .. } in &step.deliver {
             *self.needed.entry(LocatedFact { node: step.node, fact: fact.clone() }).or_default() += *copies as u32;
         }

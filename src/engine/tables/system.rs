@@ -10,17 +10,20 @@
 //! **Acceleration.** A loop that adds copies of a message adds them each time. If it also renames the state, a multiple
 //! of it does not, and adds these copies and their images. A timer has one copy at most, and is never accelerated.
 
-use super::places::{FAILURE, Place, Places, Step, Summary};
+use super::places::{FAILURE, Place, Places, Sent, Step, Summary};
 use super::renaming::{Missing, Scratch};
 use crate::eval::store::FactId;
 use crate::network::traffic::Traffic;
 use crate::reduce::Mutation;
 use crate::system::asynchronous::parts::{Part, Parts as _};
+use crate::system::asynchronous::{buffer, local, set_buffer};
+use crate::system::local::LocalId;
 use dedalus::mutation::is_planted;
+use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
 use search::checkpoint::{Reader, Writer};
 use search::cover::{Cover, Expansion, Monotone, Word};
-use search::system::{OMEGA, Stop, System as _};
+use search::system::{BufferId, OMEGA, Stop, System as _};
 use search::words::map_growth;
 use semantics::budget::Bound;
 use std::io;
@@ -33,14 +36,23 @@ const BUFFER: u32 = 0;
 const SNAPSHOT: u32 = 1;
 const LEDGER: u32 = 2;
 
+/// A node in a local state, whose buffer gets the messages of another buffer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct Reception {
+    node: NodeId,
+    local: LocalId,
+    buffer: BufferId,
+    sent: BufferId,
+}
+
 /// A result that [`Tables::compute`] must add first.
 #[derive(Debug)]
 pub enum Need {
     Summary(Place),
     /// What observers find in these snapshots ([`Tables::view`]).
     Verdict(Box<[u32]>),
-    /// The buffer of a node in a local state after it gets the messages of another buffer.
-    Reception([u32; 4]),
+    /// The buffer after a reception.
+    Reception(Reception),
     Renaming(Missing),
 }
 
@@ -48,8 +60,8 @@ pub enum Need {
 #[derive(Debug)]
 pub struct Tables<'p> {
     pub places: Places<'p>,
-    nodes: u32,
-    receptions: FxHashMap<[u32; 4], u32>,
+    nodes: usize,
+    receptions: FxHashMap<Reception, BufferId>,
     /// For each view, the number of the set of goals that it violates.
     verdicts: FxHashMap<Box<[u32]>, u32>,
     scratch: Scratch,
@@ -58,7 +70,7 @@ pub struct Tables<'p> {
 impl<'p> Tables<'p> {
     pub fn new(places: Places<'p>) -> Self {
         Tables {
-            nodes: places.system.nodes() as u32,
+            nodes: places.system.nodes(),
             places,
             receptions: FxHashMap::default(),
             verdicts: FxHashMap::default(),
@@ -111,7 +123,7 @@ impl<'p> Tables<'p> {
                 self.places.work += count;
                 self.verdicts.insert(view, self.places.set_of(violated));
             }
-            Need::Reception(key @ [node, local, buffer, sent]) => {
+            Need::Reception(key @ Reception { node, local, buffer, sent }) => {
                 let all = places.system.tables_mut().1.append(buffer, sent);
                 self.receptions.insert(key, places.prune(node, local, all)?);
             }
@@ -123,7 +135,7 @@ impl<'p> Tables<'p> {
     }
 
     #[inline]
-    pub fn summary(&self, state: &[u32], node: u32) -> Result<&Summary, Need> {
+    pub fn summary(&self, state: &[u32], node: NodeId) -> Result<&Summary, Need> {
         let place = self.places.of(state, node);
         self.places.summary(&place).ok_or(Need::Summary(place))
     }
@@ -132,17 +144,17 @@ impl<'p> Tables<'p> {
     /// state from its snapshots on.
     pub fn view(&self, state: &[u32]) -> Result<Vec<u32>, Need> {
         let mut view = Vec::with_capacity(state.len());
-        for node in 0..self.nodes {
+        for node in NodeId::range(self.nodes) {
             view.push(self.summary(state, node)?.snapshots);
         }
-        view.extend_from_slice(&state[2 * self.nodes as usize..]);
+        view.extend_from_slice(&state[2 * self.nodes..]);
         Ok(view)
     }
 
     /// Calls `found` with each combination of snapshots in a view that violates goals. Returns the number of all
     /// combinations.
     pub fn observe(&mut self, view: &[u32], mut found: impl FnMut(&[u32], Vec<u32>)) -> Result<usize, Stop> {
-        let (places, nodes) = (&mut self.places, self.nodes as usize);
+        let (places, nodes) = (&mut self.places, self.nodes);
         let shown = |node: usize| {
             let silent = places.lists.get(view[node]);
             let is_needed = |&own: &u32| !silent.iter().any(|&other| places.stands_for(other, own));
@@ -179,7 +191,7 @@ impl<'p> Tables<'p> {
     /// Writes the goals that a state violates.
     fn judge(&self, state: &[u32], violated: &mut Vec<u32>) -> Result<(), Need> {
         violated.clear();
-        for node in 0..self.nodes {
+        for node in NodeId::range(self.nodes) {
             violated.extend(self.places.lists.get(self.summary(state, node)?.violated));
         }
         if self.places.snapshots.is_some() {
@@ -195,18 +207,18 @@ impl<'p> Tables<'p> {
     pub fn follow(
         &self,
         state: &[u32],
-        (node, last): (u32, &Step),
+        (node, last): (NodeId, &Step),
         next: &mut [u32],
         scratch: &mut Scratch,
     ) -> Result<u32, Need> {
         next.copy_from_slice(state);
         self.places.write(last.to, next);
         if let Some(first) = self.places.snapshots {
-            next[first + node as usize] = last.snapshot;
+            next[first + node.index()] = last.snapshot;
         }
-        for &[to, sent] in self.places.lists.get(last.sent).as_chunks().0 {
-            let key = [to, next[2 * to as usize], next[2 * to as usize + 1], sent];
-            next[2 * to as usize + 1] = *self.receptions.get(&key).ok_or(Need::Reception(key))?;
+        for &Sent { to, messages } in self.places.sent(last) {
+            let key = Reception { node: to, local: local(next, to), buffer: buffer(next, to), sent: messages };
+            set_buffer(next, to, *self.receptions.get(&key).ok_or(Need::Reception(key))?);
         }
         self.places
             .renaming
@@ -217,7 +229,7 @@ impl<'p> Tables<'p> {
     /// Appends the successors of a state that are not in `successors` yet.
     fn add_successors(&self, state: &[u32], successors: &mut Vec<u32>, scratch: &mut Scratch) -> Result<(), Need> {
         let mut known = successors.len() / state.len();
-        for node in 0..self.nodes {
+        for node in NodeId::range(self.nodes) {
             let moves = self.places.moves(self.summary(state, node)?);
             for last in moves.iter().skip(known) {
                 let start = successors.len();
@@ -260,16 +272,16 @@ impl Monotone for Tables<'_> {
         match (kind, system.traffic(), &system.ledger) {
             (BUFFER, Traffic::Any(buffers), _) => {
                 let max_copies = if is(Mutation::CoverCopies) { 1 } else { OMEGA };
-                buffers.contents(word).map(|(fact, copies)| [fact, copies.min(max_copies)]).collect()
+                buffers.contents(BufferId(word)).map(|(fact, copies)| [fact.0, copies.min(max_copies)]).collect()
             }
             (SNAPSHOT, ..) if word != 0 && !is(Mutation::CoverUnseen) => vec![[word, 1]],
             (LEDGER, _, Some(ledger)) => {
                 // A number and its complement are both at least those of another number only if the two are equal.
                 let standing = |node| (0..2).map(move |half| (node, half, ledger.standing(word, node)));
-                let standings = (0..self.nodes)
+                let standings = NodeId::range(self.nodes)
                     .flat_map(standing)
-                    .map(|(node, half, standing)| [2 * node + half, if half == 0 { standing } else { !standing }]);
-                let left = (2 * self.nodes..).zip(ledger.left(word)).filter(|_| !is(Mutation::CoverLedger));
+                    .map(|(node, half, standing)| [2 * node.0 + half, if half == 0 { standing } else { !standing }]);
+                let left = (2 * self.nodes as u32..).zip(ledger.left(word)).filter(|_| !is(Mutation::CoverLedger));
                 standings.chain(left.map(<[u32; 2]>::from)).filter(|&[_, count]| count > 0).collect()
             }
             _ => Vec::new(),
@@ -281,14 +293,15 @@ impl Monotone for Tables<'_> {
             (self.places.system.program(), is_planted(self.places.mutation, Mutation::Accelerated));
         let (steps, Traffic::Any(buffers)) = self.places.system.tables_mut() else { return false };
         let mut is_changed = false;
-        for at in (0..self.nodes as usize).map(|node| 2 * node + 1) {
-            let grown = buffers.covered(earlier[at], later[at]).unwrap_or_default();
-            let is_pumped = |fact: u32| {
-                (grown.contains(&fact) || is_careless) && !program.is_timer(steps.fact(FactId(fact)).relation)
-            };
-            let limit = |(fact, copies)| [fact, if is_pumped(fact) { OMEGA } else { copies }];
-            let buffer = buffers.number_of(&buffers.contents(later[at]).flat_map(limit).collect::<Vec<u32>>());
-            is_changed |= std::mem::replace(&mut later[at], buffer) != buffer;
+        for node in program.node_ids() {
+            let exact = buffer(later, node);
+            let grown = buffers.covered(buffer(earlier, node), exact).unwrap_or_default();
+            let is_pumped =
+                |fact: FactId| (grown.contains(&fact) || is_careless) && !program.is_timer(steps.fact(fact).relation);
+            let limit = |(fact, copies)| (fact, if is_pumped(fact) { OMEGA } else { copies });
+            let accelerated = buffers.number_of(buffers.contents(exact).map(limit).collect());
+            set_buffer(later, node, accelerated);
+            is_changed |= accelerated != exact;
         }
         is_changed
     }

@@ -7,7 +7,7 @@ use dedalus::program::{Fact, NodeId, Program, RelationId};
 use engine::system::asynchronous::{Asynchronous, Counting};
 use search::explore::Stopped;
 use search::explore::explore;
-use search::system::{Outcomes as _, System as _};
+use search::system::Outcomes as _;
 use search::ultimate::fairness::Region;
 use semantics::budget::Budget;
 use std::collections::btree_map::Entry;
@@ -86,12 +86,11 @@ fn explored(program: &Program, stored: &[RelationId], budget: &Budget) -> Option
         let whole = region.component(states).ok()?;
         forever.extend(region.fair_parts(whole).ok()?.into_iter().flat_map(|part| part.states));
     }
-    let mut known: BTreeMap<(u32, u32), Counts> = BTreeMap::new();
+    let mut known: BTreeMap<_, Counts> = BTreeMap::new();
     let mut most = Stored { is_exact: true, ..Stored::default() };
     for state in 0..found.graph.states.len() as u32 {
         let words = found.graph.states.get(state);
-        let nodes: Vec<(u32, u32)> =
-            (0..system.nodes() as u32).map(|node| (node, system.local_state(words, node))).collect();
+        let nodes: Vec<_> = program.node_ids().map(|node| (node, system.local_state(words, node))).collect();
         for &(node, local) in &nodes {
             if let Entry::Vacant(new) = known.entry((node, local)) {
                 let outputs = system.idle_outputs(node, local).ok()?;

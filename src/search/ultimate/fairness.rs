@@ -26,6 +26,7 @@ use crate::sorting::SharedSort;
 use crate::system::{Choice, Copies, Effect, Explorable, Message, OMEGA, OutputSet, Stop};
 use crate::words::Sets;
 use bitvec::vec::BitVec;
+use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
 use semantics::budget::Budget;
 use std::rc::Rc;
@@ -258,10 +259,10 @@ impl<'a> Region<'a> {
     fn is_just(&self, part: &Component, in_flight: &[(Message, InFlight)]) -> bool {
         let state = self.graph.states.get(part.states[0]);
         let mut steps: Vec<bool> =
-            (0..self.system.nodes() as u32).map(|node| self.system.has_stopped(state, node)).collect();
+            NodeId::range(self.system.nodes()).map(|node| self.system.has_stopped(state, node)).collect();
         let mut delivered: Vec<u32> = Vec::new();
         for edge in &part.edges {
-            steps[edge.choice.node as usize] = true;
+            steps[edge.choice.node] = true;
             delivered.push(edge.delivered);
         }
         delivered.sort_unstable();

@@ -16,6 +16,7 @@ use super::has;
 use crate::explore::Graph;
 use crate::system::{Choice, Explorable, Message, Output};
 use bitvec::vec::BitVec;
+use dedalus::program::NodeId;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A path: transitions in order, each as its source state and the choice.
@@ -168,7 +169,7 @@ impl<'c> Walk<'c> {
         messages.sort_unstable();
         messages.dedup();
         let first = region.graph.states.get(component.states[0]);
-        let mut sets: BTreeMap<(u32, u32), u32> = BTreeMap::new();
+        let mut sets: BTreeMap<(NodeId, u32), u32> = BTreeMap::new();
         let shows: Vec<Option<u32>> = match claim {
             Claim::Holds => vec![None; component.edges.len()],
             Claim::Lacks(fact) => {
@@ -189,7 +190,7 @@ impl<'c> Walk<'c> {
         Walk {
             component,
             starts,
-            nodes: (0..region.system.nodes() as u32).map(|node| !region.system.has_stopped(first, node)).collect(),
+            nodes: NodeId::range(region.system.nodes()).map(|node| !region.system.has_stopped(first, node)).collect(),
             messages,
             unshown: shows.iter().copied().flatten().collect(),
             shows,
@@ -208,7 +209,7 @@ impl<'c> Walk<'c> {
     fn serves(&self, edge: usize) -> bool {
         let Some(step) = self.component.edges.get(edge) else { return false };
         let target = &self.in_flight[step.to as usize];
-        self.nodes[step.choice.node as usize]
+        self.nodes[step.choice.node]
             || self.shows[edge].is_some_and(|shown| self.unshown.contains(&shown))
             || self
                 .messages
@@ -218,7 +219,7 @@ impl<'c> Walk<'c> {
 
     fn take(&mut self, edge: usize) {
         let step = &self.component.edges[edge];
-        self.nodes[step.choice.node as usize] = false;
+        self.nodes[step.choice.node] = false;
         let delivered = &self.delivered[edge];
         self.messages.retain(|message| delivered.binary_search(message).is_err());
         if let Some(shown) = self.shows[edge] {

@@ -6,7 +6,7 @@ use crate::instance::target::Target;
 use crate::knowledge::{Divergence, Ending, Knowledge, Model, Status, StopReason};
 use crate::methods::LARGE;
 use bitvec::vec::BitVec;
-use dedalus::program::{LocatedFact, NodeId, Property, PropertyKind};
+use dedalus::program::{LocatedFact, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use engine::system::asynchronous::Asynchronous;
 use engine::system::asynchronous::variety::Variety;
@@ -122,7 +122,7 @@ impl Judge<'_> {
     /// Returns how the runs with a model end.
     fn ending(&mut self, models: &Models, model: usize) -> Ending {
         Ending {
-            crashed: self.target.program.node_ids().filter(|node| models.has_stopped(model, node.0)).collect(),
+            crashed: self.target.program.node_ids().filter(|&node| models.has_stopped(model, node)).collect(),
             inputs: models.inputs(model).map(|number| self.system.inputs_of(number)).unwrap_or_default(),
             model: models.facts(&mut self.system, model).into_iter().map(|output| self.system.output(output)).collect(),
         }
@@ -438,7 +438,7 @@ impl Judge<'_> {
             let (input, faults) = self.system.incidents(words, choice);
             let copies = self.system.delivered_copies(words, choice).into_iter();
             let deliver = copies.map(|(fact, from, copies)| Delivered { fact, from, copies });
-            ScheduledStep::of(NodeId(choice.node), deliver).with_input(input).with_faults(faults)
+            ScheduledStep::of(choice.node, deliver).with_input(input).with_faults(faults)
         };
         path.iter().map(step).collect()
     }

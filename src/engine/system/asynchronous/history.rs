@@ -1,7 +1,6 @@
 //! History (semantics §3). If a program has history, a state has the number of its facts after the snapshots.
 
 use super::{Asynchronous, Stop};
-use crate::eval::store::FactId;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Rule, Term, Value};
 use search::sorting::InsertAll;
 use search::words::Slices;
@@ -46,9 +45,9 @@ impl Histories {
 
 impl Asynchronous<'_> {
     /// Applies the history rules to the step of `node` that led to `next`, and has the facts `shown`.
-    pub(super) fn record(&mut self, node: u32, shown: u32, next: &mut [u32]) -> Result<(), Stop> {
+    pub(super) fn record(&mut self, node: NodeId, shown: u32, next: &mut [u32]) -> Result<(), Stop> {
         let nodes = self.program.nodes.len();
-        let key = [node, shown, next[3 * nodes], self.crash_word(next)];
+        let key = (node, shown, next[3 * nodes], self.crash_word(next));
         next[3 * nodes] = match self.caches.recorded.get(key) {
             Some(known) => known,
             None => {
@@ -61,15 +60,15 @@ impl Asynchronous<'_> {
 
     /// Returns the history after a step.
     #[cold]
-    pub(crate) fn record_anew(&mut self, node: u32, shown: u32, next: &[u32]) -> Result<u32, Stop> {
+    pub(crate) fn record_anew(&mut self, node: NodeId, shown: u32, next: &[u32]) -> Result<u32, Stop> {
         let (program, mut history) = (self.program, next[3 * self.program.nodes.len()]);
         let ids = self.steps.snapshot(shown).to_vec();
         if let Some(histories) = self.histories.as_ref().filter(|_| self.may_record(node, shown)) {
-            let facts: BTreeSet<Fact> = ids.iter().map(|&id| self.steps.fact(FactId(id)).clone()).insert_all();
-            let latest = program.node_ids().map(|other| (other.0 == node).then_some(&facts)).collect();
+            let facts: BTreeSet<Fact> = ids.iter().map(|&id| self.steps.fact(id).clone()).insert_all();
+            let latest = program.node_ids().map(|other| (other == node).then_some(&facts)).collect();
             let snapshot = Snapshot { latest, crashed: self.crashed(next), history: &histories.facts(history) };
             let evaluator = &mut Naive::within(program, self.budget.clone());
-            let after = snapshot.history_after(evaluator, NodeId(node))?;
+            let after = snapshot.history_after(evaluator, node)?;
             history = self.histories.as_mut().map_or(history, |histories| histories.number(&after));
             self.observing += program.observers.len() + ids.len() + snapshot.history.len();
         }
@@ -78,13 +77,11 @@ impl Asynchronous<'_> {
 
     /// Whether a step of `node` with the facts `shown` adds to some history. If not, no history rule can notice when it is
     /// taken: each of them is about another node, or needs a relation of which the step has no fact.
-    pub(crate) fn may_record(&self, node: u32, shown: u32) -> bool {
+    pub(crate) fn may_record(&self, node: NodeId, shown: u32) -> bool {
         let program = self.program;
-        let has = |relation| {
-            self.steps.snapshot(shown).iter().any(|&fact| self.steps.fact(FactId(fact)).relation == relation)
-        };
+        let has = |relation| self.steps.snapshot(shown).iter().any(|&fact| self.steps.fact(fact).relation == relation);
         let may_apply = |rule: &Rule| {
-            !matches!(rule.location, Some(Term::Constant(at)) if at != program.node_value(NodeId(node)))
+            !matches!(rule.location, Some(Term::Constant(at)) if at != program.node_value(node))
                 && rule.positive.iter().all(|atom| program.relation(atom.relation).observer || has(atom.relation))
         };
         self.histories.is_some() && program.history_rules().any(may_apply)

@@ -4,13 +4,22 @@
 //! twice. A restart changes what the node carries, and cancels its timers. After a crash, the node takes no further step,
 //! and messages to it vanish.
 
-use super::ledger::{Addressed, Incidents, Ledger};
+use super::ledger::{Incidents, Input, Ledger};
 use super::transitions::Caches;
-use super::{Asynchronous, Choice, Moved, Stop, buffer, local};
-use crate::eval::store::FactId;
-use crate::network::EMPTY;
+use super::{Asynchronous, Choice, Moved, Stop, buffer, local, set_buffer, set_local};
+use crate::network::{Addressed, EMPTY};
+use bytemuck::cast_slice;
 use dedalus::program::{Affected, Fact, Fault, LocatedFact, NodeId};
 use search::sorting::SharedSort;
+
+/// What the possible faults of a step depend on, and their [`Consequences`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct FaultKey {
+    entry: u32,
+    node: NodeId,
+    sent: u32,
+    incidents: u32,
+}
 
 /// What incidents make of a step.
 #[derive(Debug, Clone, Copy, Default)]
@@ -41,7 +50,7 @@ impl Asynchronous<'_> {
             let choice = choices[at];
             // If the step fails, the search finds the error by itself.
             let Ok(moved) = self.moved(state, choice) else { continue };
-            let key = [entry, node, moved.sent, choice.incidents];
+            let key = FaultKey { entry, node, sent: moved.sent, incidents: choice.incidents };
             let list = match self.caches.possible.get(key) {
                 Some(list) => list,
                 None => self.list_faults(key)?,
@@ -51,7 +60,7 @@ impl Asynchronous<'_> {
                 // If no property sees a crashed node, all crashes without an effect on others lead to the same state.
                 let is_repeated = at > first && !self.tests_snapshots && {
                     let Consequences { crashes, is_silent, .. } =
-                        self.consequences([entry, node, moved.sent, incidents]);
+                        self.consequences(FaultKey { entry, node, sent: moved.sent, incidents });
                     crashes && is_silent
                 };
                 if !is_repeated {
@@ -63,9 +72,9 @@ impl Asynchronous<'_> {
     }
 
     /// Adds a choice for each input that the idle step of a node offers.
-    fn add_inputs(&mut self, state: &[u32], node: u32, choices: &mut Vec<Choice>) {
+    fn add_inputs(&mut self, state: &[u32], node: NodeId, choices: &mut Vec<Choice>) {
         let Ok(idle) = self.steps.moved(node, local(state, node), 0, &[]) else { return };
-        let list = self.caches.offers.get([idle.sent]).unwrap_or_else(|| self.list_offers(idle.sent));
+        let list = self.caches.offers.get(idle.sent).unwrap_or_else(|| self.list_offers(idle.sent));
         for &[rule, inbox, incidents] in self.caches.lists.get(list).as_chunks().0 {
             if self.ledger.as_ref().is_some_and(|ledger| ledger.allows_input(state[state.len() - 1], rule as usize)) {
                 choices.push(Choice { node, inbox, rest: buffer(state, node), incidents });
@@ -77,19 +86,21 @@ impl Asynchronous<'_> {
     #[cold]
     fn list_offers(&mut self, sent: u32) -> u32 {
         let mut words = Vec::new();
-        for [_, offer] in self.steps.sent(sent).as_chunks().0.to_vec() {
-            let fact = self.steps.fact(FactId(offer));
+        for Addressed { fact: offer, .. } in self.steps.sent(sent).to_vec() {
+            let fact = self.steps.fact(offer);
             let Some(rule) = self.program.input_rule(fact.relation) else { continue };
-            let input = self.steps.fact_id(&self.program.input_of(fact)).0;
-            let incidents = Incidents { input: Some([rule as u32, offer, input]), ..Incidents::default() };
+            let input = self.steps.fact_id(&self.program.input_of(fact));
+            let incidents =
+                Incidents { input: Some(Input { rule: rule as u32, offer, fact: input }), ..Incidents::default() };
             words.extend([rule as u32, self.traffic.inbox_with(offer), self.ledger().number(&incidents)]);
         }
-        self.caches.offers.put([sent], self.caches.lists.intern(&words))
+        self.caches.offers.put(sent, self.caches.lists.intern(&words))
     }
 
     /// Lists the incidents with faults that a step can have, and returns the number of the list.
     #[cold]
-    fn list_faults(&mut self, key @ [entry, node, sent, base]: [u32; 4]) -> Result<u32, Stop> {
+    fn list_faults(&mut self, key: FaultKey) -> Result<u32, Stop> {
+        let FaultKey { entry, node, sent, incidents: base } = key;
         let exposed = self.exposed(entry, node, sent);
         let ledger = self.ledger();
         let all = ledger.with_faults(entry, node, &ledger.incidents(base), &exposed)?;
@@ -99,42 +110,45 @@ impl Asynchronous<'_> {
     }
 
     /// Returns the messages that faults can affect: those that a step sends to other running nodes.
-    fn exposed(&self, entry: u32, node: u32, sent: u32) -> Vec<Addressed> {
+    fn exposed(&self, entry: u32, node: NodeId, sent: u32) -> Vec<Addressed> {
         let is_running = |to| self.ledger.as_ref().is_none_or(|ledger| !ledger.has_crashed(entry, to));
-        self.steps.sent(sent).as_chunks().0.iter().filter(|&&[to, _]| to != node && is_running(to)).copied().collect()
+        self.steps.sent(sent).iter().filter(|&&Addressed { to, .. }| to != node && is_running(to)).copied().collect()
     }
 
-    fn consequences(&mut self, key @ [entry, node, sent, number]: [u32; 4]) -> Consequences {
+    fn consequences(&mut self, key: FaultKey) -> Consequences {
+        let FaultKey { entry, node, sent, incidents: number } = key;
         if let Some(known) = self.caches.consequences.get(key) {
             return known;
         }
         let Incidents { input, lost, doubled, restarts, crashes } = self.ledger().incidents(number);
-        let mut arriving: Vec<Addressed> = self.steps.sent(sent).as_chunks().0.to_vec();
-        arriving.retain(|message @ &[to, _]| {
+        let mut arriving: Vec<Addressed> = self.steps.sent(sent).to_vec();
+        arriving.retain(|message @ &Addressed { to, .. }| {
             !(lost.contains(message) || crashes && to == node || self.ledger().has_crashed(entry, to))
         });
-        let sent = [&arriving, &doubled].map(|messages| self.steps.number_sent(messages.as_flattened()));
+        let sent = [&arriving, &doubled].map(|messages| self.steps.number_sent(messages));
         let is_silent = input.is_none() && arriving.is_empty();
         self.caches.consequences.put(key, Consequences { sent, restarts, crashes, is_silent })
     }
 
     /// Finishes [`Self::write_successor`] for a system with a ledger. Returns whether the node restarts.
-    pub(super) fn lead_with_incidents(&mut self, node: u32, moved: Moved, incidents: u32, next: &mut [u32]) -> bool {
+    pub(super) fn lead_with_incidents(&mut self, node: NodeId, moved: Moved, incidents: u32, next: &mut [u32]) -> bool {
         let entry = next[next.len() - 1];
         next[next.len() - 1] = self.ledger().after(entry, node, incidents);
         if (moved.sent, incidents) == (0, 0) {
             return false;
         }
-        let Consequences { sent, restarts, crashes, .. } = self.consequences([entry, node, moved.sent, incidents]);
+        let Consequences { sent, restarts, crashes, .. } =
+            self.consequences(FaultKey { entry, node, sent: moved.sent, incidents });
         sent.into_iter().for_each(|sent| self.send(node, sent, next));
-        let at = 2 * node as usize;
+
         if restarts {
-            next[at] = self.steps.restarted(node, moved.next);
-            next[at + 1] = self.without_volatile_timers(next[at + 1]);
+            set_local(next, node, self.steps.restarted(node, moved.next));
+            set_buffer(next, node, self.without_volatile_timers(buffer(next, node)));
         }
         if crashes {
             // What a crashed node carries no longer matters.
-            (next[at], next[at + 1]) = (self.steps.initial(node), EMPTY);
+            set_local(next, node, self.steps.initial(node));
+            set_buffer(next, node, EMPTY);
         }
         restarts
     }
@@ -147,13 +161,13 @@ impl Asynchronous<'_> {
         let Incidents { input, lost, doubled, restarts, crashes } = self.ledger().incidents(choice.incidents);
         let sent = self.moved(state, choice).map_or(0, |moved| moved.sent);
         let exposed = self.exposed(state[state.len() - 1], choice.node, sent);
-        let fact = |fact| self.steps.fact(FactId(fact)).clone();
-        let affected = |messages: &[Addressed], to: Option<u32>| {
-            if exposed.iter().filter(|message| to.is_none_or(|to| message[0] == to)).eq(messages) {
+        let fact = |fact| self.steps.fact(fact).clone();
+        let affected = |messages: &[Addressed], to: Option<NodeId>| {
+            if exposed.iter().filter(|message| to.is_none_or(|to| message.to == to)).eq(messages) {
                 return Affected::All;
             }
             let mut only: Vec<LocatedFact> =
-                messages.iter().map(|&[to, id]| LocatedFact { node: NodeId(to), fact: fact(id) }).collect();
+                messages.iter().map(|&Addressed { to, fact: id }| LocatedFact { node: to, fact: fact(id) }).collect();
             only.shared_sort();
             Affected::Only(only)
         };
@@ -162,19 +176,18 @@ impl Asynchronous<'_> {
             faults.push(Fault::Crash(affected(&lost, None)));
         } else {
             for (messages, fault) in [(&lost, Fault::Omission as fn(_, _) -> _), (&doubled, Fault::Duplication)] {
-                let parts = messages.chunk_by(|a, b| a[0] == b[0]);
-                faults.extend(parts.map(|part| fault(NodeId(part[0][0]), affected(part, Some(part[0][0])))));
+                let parts = messages.chunk_by(|a, b| a.to == b.to);
+                faults.extend(parts.map(|part| fault(part[0].to, affected(part, Some(part[0].to)))));
             }
         }
         faults.shared_sort();
-        (input.map(|[_, offer, _]| fact(offer)), faults)
+        (input.map(|input| fact(input.offer)), faults)
     }
 
     /// Returns the inputs for which [`search::system::Outcomes::inputs`] has returned a number.
     pub fn inputs_of(&mut self, number: u32) -> Vec<LocatedFact> {
         let words = self.ledger().entries.get(number).to_vec();
-        let input =
-            |&[node, fact]: &[u32; 2]| LocatedFact { node: NodeId(node), fact: self.steps.fact(FactId(fact)).clone() };
-        words.as_chunks().0.iter().map(input).collect()
+        let input = |&Addressed { to: node, fact }| LocatedFact { node, fact: self.steps.fact(fact).clone() };
+        cast_slice(&words).iter().map(input).collect()
     }
 }

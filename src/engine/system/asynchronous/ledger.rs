@@ -5,22 +5,31 @@
 //! If a program has neither faults nor `may` nor `drift`, there is no ledger. Otherwise, the last word of a state is the
 //! number of an entry. Crashed nodes do not count for `drift`.
 
-use crate::network::MAX_DELIVERIES;
+use crate::eval::store::FactId;
+use crate::network::{Addressed, MAX_DELIVERIES};
 use crate::system::cache::Cache;
+use bytemuck::{Pod, Zeroable, cast, cast_slice, cast_slice_mut};
 use dedalus::program::{FaultLimits, NodeId, Program};
 use search::sorting::SharedSort;
 use search::system::Stop;
 use search::words::Slices;
 use semantics::budget::Bound;
 
-/// A message as its addressee and its fact.
-pub type Addressed = [u32; 2];
+/// An application of a `may` or `must` rule.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Pod, Zeroable)]
+#[repr(C)]
+pub struct Input {
+    /// The index of the rule.
+    pub rule: u32,
+    pub offer: FactId,
+    /// The fact that the node gets.
+    pub fact: FactId,
+}
 
 /// What happens in a step, although a fair run need not have it: an input, and faults.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Incidents {
-    /// The number of a `may` rule, its offer, and the fact that the node gets.
-    pub input: Option<[u32; 3]>,
+    pub input: Option<Input>,
     /// The messages that omissions or the crash lose, sorted.
     pub lost: Vec<Addressed>,
     /// The messages that are doubled, sorted.
@@ -32,14 +41,14 @@ pub struct Incidents {
 impl Incidents {
     fn words(&self) -> Vec<u32> {
         let flags = u32::from(self.restarts) | u32::from(self.crashes) << 1 | u32::from(self.input.is_some()) << 2;
-        let lists = self.lost.iter().chain(&self.doubled).flatten();
-        [flags, self.lost.len() as u32].iter().chain(self.input.iter().flatten()).chain(lists).copied().collect()
+        let header = [flags, self.lost.len() as u32];
+        [&header, cast_slice(self.input.as_slice()), cast_slice(&self.lost), cast_slice(&self.doubled)].concat()
     }
 
     fn from_words(words: &[u32]) -> Self {
         let (flags, lost) = (words[0], words[1] as usize);
-        let input = (flags & 4 != 0).then(|| [words[2], words[3], words[4]]);
-        let (lost, doubled) = words[if input.is_some() { 5 } else { 2 }..].as_chunks().0.split_at(lost);
+        let input = (flags & 4 != 0).then(|| cast([words[2], words[3], words[4]]));
+        let (lost, doubled) = cast_slice(&words[if input.is_some() { 5 } else { 2 }..]).split_at(lost);
         Incidents {
             input,
             lost: lost.to_vec(),
@@ -51,7 +60,7 @@ impl Incidents {
 
     /// Returns how many faults of each kind these are, in the order of an entry.
     fn counts(&self) -> [u32; FAULTS] {
-        let addressees = |messages: &[Addressed]| messages.chunk_by(|a, b| a[0] == b[0]).count() as u32;
+        let addressees = |messages: &[Addressed]| messages.chunk_by(|a, b| a.to == b.to).count() as u32;
         let omissions = if self.crashes { 0 } else { addressees(&self.lost) };
         [omissions, addressees(&self.doubled), u32::from(self.restarts), u32::from(self.crashes)]
     }
@@ -67,7 +76,7 @@ pub struct Ledger {
     /// Number 0 stands for no incident.
     incidents: Slices,
     /// The results of [`Self::after`].
-    later: Cache<3, u32>,
+    later: Cache<(u32, NodeId, u32), u32>,
     drift: Option<u32>,
     /// The nodes and channels that can fail.
     limits: FaultLimits,
@@ -112,13 +121,13 @@ impl Ledger {
     }
 
     /// Whether a node has crashed.
-    pub fn has_crashed(&self, entry: u32, node: u32) -> bool {
-        self.entries.get(entry)[FAULTS + 2 * node as usize] > 0
+    pub fn has_crashed(&self, entry: u32, node: NodeId) -> bool {
+        self.entries.get(entry)[FAULTS + 2 * node.index()] > 0
     }
 
     /// Whether a node can take a step: it has not crashed, and it is not too far ahead of another node.
-    pub fn may_step(&self, entry: u32, node: u32) -> bool {
-        let lead = self.entries.get(entry)[FAULTS + 2 * node as usize + 1];
+    pub fn may_step(&self, entry: u32, node: NodeId) -> bool {
+        let lead = self.entries.get(entry)[FAULTS + 2 * node.index() + 1];
         !self.has_crashed(entry, node) && self.drift.is_none_or(|drift| lead < drift)
     }
 
@@ -157,17 +166,17 @@ impl Ledger {
     pub fn with_faults(
         &self,
         entry: u32,
-        node: u32,
+        node: NodeId,
         base: &Incidents,
         sent: &[Addressed],
     ) -> Result<Vec<Incidents>, Stop> {
-        if !self.limits.allow(NodeId(node)) {
+        if !self.limits.allow(node) {
             return Ok(Vec::new());
         }
         let left = &self.entries.get(entry)[..FAULTS];
         let mut all = vec![base.clone()];
-        for to_one in sent.chunk_by(|a, b| a[0] == b[0]) {
-            if self.limits.can_lose(NodeId(node), NodeId(to_one[0][0])) {
+        for to_one in sent.chunk_by(|a, b| a.to == b.to) {
+            if self.limits.can_lose(node, to_one[0].to) {
                 extend(&mut all, |one| (one.counts()[0] < left[0]).then(|| to_one.to_vec()), |one| &mut one.lost)?;
             }
             let arriving =
@@ -188,39 +197,39 @@ impl Ledger {
     }
 
     /// Returns the entry after a step of `node` with these incidents.
-    pub fn after(&mut self, entry: u32, node: u32, number: u32) -> u32 {
-        if let Some(after) = self.later.get([entry, node, number]) {
+    pub fn after(&mut self, entry: u32, node: NodeId, number: u32) -> u32 {
+        if let Some(after) = self.later.get((entry, node, number)) {
             return after;
         }
         let incidents = self.incidents(number);
         let mut words = self.entries.get(entry).to_vec();
         words.iter_mut().zip(incidents.counts()).for_each(|(left, used)| *left -= used);
-        if let Some([rule, _, fact]) = incidents.input {
+        if let Some(Input { rule, fact, .. }) = incidents.input {
             let left = &mut words[self.inputs[0] + rule as usize];
             *left -= u32::from(*left != UNLIMITED);
             // If inputs are recorded, only `must` rules have no limit, and their steps are no inputs.
             if self.records_inputs && *left != UNLIMITED {
-                let at = self.inputs[1]
-                    + 2 * words[self.inputs[1]..].as_chunks::<2>().0.partition_point(|input| input[0] <= node);
-                words.splice(at..at, [node, fact]);
+                let taken: &[Addressed] = cast_slice(&words[self.inputs[1]..]);
+                let at = self.inputs[1] + 2 * taken.partition_point(|input| input.to <= node);
+                words.splice(at..at, [node.0, fact.0]);
             }
         }
         let nodes = &mut words[FAULTS..self.inputs[0]];
-        nodes[2 * node as usize] |= u32::from(incidents.crashes);
+        nodes[2 * node.index()] |= u32::from(incidents.crashes);
         if self.drift.is_some() {
-            nodes[2 * node as usize + 1] += 1;
+            nodes[2 * node.index() + 1] += 1;
             let live = nodes.chunks_exact(2).filter(|node| node[0] == 0).map(|node| node[1]);
             let least = live.min().unwrap_or(0);
             for node in nodes.chunks_exact_mut(2) {
                 node[1] = if node[0] == 0 { node[1] - least } else { 0 };
             }
         }
-        self.later.put([entry, node, number], self.entries.intern(&words))
+        self.later.put((entry, node, number), self.entries.intern(&words))
     }
 
     /// Returns a number for what an entry says about one node.
-    pub fn standing(&self, entry: u32, node: u32) -> u32 {
-        let words = &self.entries.get(entry)[FAULTS + 2 * node as usize..];
+    pub fn standing(&self, entry: u32, node: NodeId) -> u32 {
+        let words = &self.entries.get(entry)[FAULTS + 2 * node.index()..];
         words[0] + 2 * words[1]
     }
 
@@ -231,14 +240,14 @@ impl Ledger {
     }
 
     /// Returns the entry in which each node has its image in `nodes` as its name. `image` renames the facts of inputs.
-    pub fn renamed(&mut self, entry: u32, nodes: &[u32], image: &mut dyn FnMut(u32) -> u32) -> u32 {
+    pub fn renamed(&mut self, entry: u32, nodes: &[NodeId], image: &mut dyn FnMut(FactId) -> FactId) -> u32 {
         let (old, mut words) = (self.entries.get(entry), self.entries.get(entry).to_vec());
         for (from, &to) in nodes.iter().enumerate() {
-            words[FAULTS + 2 * to as usize..][..2].copy_from_slice(&old[FAULTS + 2 * from..][..2]);
+            words[FAULTS + 2 * to.index()..][..2].copy_from_slice(&old[FAULTS + 2 * from..][..2]);
         }
-        let inputs = words[self.inputs[1]..].as_chunks_mut::<2>().0;
-        inputs.iter_mut().for_each(|input| *input = [nodes[input[0] as usize], image(input[1])]);
-        inputs.shared_sort_by_key(|input| input[0]);
+        let inputs: &mut [Addressed] = cast_slice_mut(&mut words[self.inputs[1]..]);
+        inputs.iter_mut().for_each(|input| *input = Addressed { to: nodes[input.to], fact: image(input.fact) });
+        inputs.shared_sort_by_key(|input| input.to);
         self.entries.intern(&words)
     }
 
@@ -247,9 +256,9 @@ impl Ledger {
         self.entries.get(entry).as_chunks().0[0]
     }
 
-    /// The inputs so far as alternating nodes and facts. Empty if they are not recorded.
-    pub fn inputs_taken(&self, entry: u32) -> &[u32] {
-        &self.entries.get(entry)[self.inputs[1]..]
+    /// The inputs so far. Empty if they are not recorded.
+    pub fn inputs_taken(&self, entry: u32) -> &[Addressed] {
+        cast_slice(&self.entries.get(entry)[self.inputs[1]..])
     }
 }
 

@@ -1,15 +1,16 @@
 //! What a search for fair runs asks about states and steps: output facts, and the messages in flight.
 
 use super::{Asynchronous, buffer, local};
-use crate::eval::store::FactId;
+use crate::network::Addressed;
 use crate::network::traffic::Lanes;
-use dedalus::program::Feature;
+use crate::system::local::StepKey;
+use dedalus::program::{Feature, NodeId};
 use search::system::{
     Choice, Copies, Counted, Effect, Message, MessageKey, Outcomes, Output, OutputBounds, OutputSet, Stop,
 };
 
 impl Outcomes for Asynchronous<'_> {
-    fn has_stopped(&self, state: &[u32], node: u32) -> bool {
+    fn has_stopped(&self, state: &[u32], node: NodeId) -> bool {
         match (&self.ledger, state.last()) {
             (Some(ledger), Some(&entry)) => ledger.has_crashed(entry, node),
             _ => false,
@@ -18,12 +19,12 @@ impl Outcomes for Asynchronous<'_> {
 
     fn obligations(&mut self, state: &[u32]) -> Result<Vec<Message>, Stop> {
         let mut obligations = Vec::new();
-        for node in 0..self.program.nodes.len() as u32 {
+        for node in self.program.node_ids() {
             if self.program.has(Feature::Must) && !self.has_stopped(state, node) {
                 let idle = self.steps.moved(node, local(state, node), 0, &[])?;
-                for &[_, offer] in self.steps.sent(idle.sent).as_chunks().0 {
+                for &Addressed { fact: offer, .. } in self.steps.sent(idle.sent) {
                     if self.program.is_obligation(self.relation_of(offer)) {
-                        obligations.push(self.messages.intern((node, offer)));
+                        obligations.push(self.messages.intern((node.0, offer)));
                     }
                 }
             }
@@ -63,14 +64,13 @@ impl Outcomes for Asynchronous<'_> {
         effect.delivered.clear();
         let Asynchronous { traffic, steps, messages, .. } = self;
         // An obligation comes from no channel.
-        let is_obligation = |fact| self.program.is_obligation(steps.fact(FactId(fact)).relation);
+        let is_obligation = |fact| self.program.is_obligation(steps.fact(fact).relation);
         let note = |link, fact| effect.delivered.push(messages.intern((link, fact)));
         traffic.delivered(inbox, node, is_obligation, note);
         effect.delivered.sort_unstable();
         effect.sent.clear();
-        effect.sent.extend(steps.sent(moved.sent).chunks_exact(2).map(|pair| {
-            let (to, fact) = (pair[0], pair[1]);
-            let lane = |lanes: &Lanes| lanes.of(node, steps.fact(FactId(fact)).relation, fact);
+        effect.sent.extend(steps.sent(moved.sent).iter().map(|&Addressed { to, fact }| {
+            let lane = |lanes: &Lanes| lanes.of(node, steps.fact(fact).relation, fact);
             let link = traffic.link(to, lane);
             messages.intern((link, fact))
         }));
@@ -81,23 +81,23 @@ impl Outcomes for Asynchronous<'_> {
 
     fn outputs(&mut self, state: &[u32], choice: Choice) -> Result<OutputSet, Stop> {
         let Choice { node, inbox, .. } = choice;
-        let key = [node, local(state, node), inbox];
+        let key = StepKey { node, local: local(state, node), inbox };
         match self.caches.outputs.get(key) {
             Some(known) => Ok(known),
-            None => Ok(self.caches.outputs.put(key, self.steps.outputs(node, key[1], self.traffic.inbox(inbox))?)),
+            None => Ok(self.caches.outputs.put(key, self.steps.outputs(node, key.local, self.traffic.inbox(inbox))?)),
         }
     }
 
-    fn members(&mut self, node: u32, set: OutputSet, outputs: &mut Vec<Output>) {
+    fn members(&mut self, node: NodeId, set: OutputSet, outputs: &mut Vec<Output>) {
         self.steps.members(node, set, &mut self.shown);
-        outputs.extend(self.shown.iter().map(|id| self.outputs.intern((node, id.0))));
+        outputs.extend(self.shown.iter().map(|&id| self.outputs.intern((node, id))));
     }
 
-    fn output_bounds(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
+    fn output_bounds(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
         self.steps.output_bounds(node, sets)
     }
 
-    fn common_outputs(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
+    fn common_outputs(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
         self.steps.common_outputs(node, sets)
     }
 
@@ -106,10 +106,10 @@ impl Outcomes for Asynchronous<'_> {
             return true;
         }
         let ((node, fact), (at, greater)) = (self.outputs.get(output), self.outputs.get(other));
-        node == at && self.program.is_below(self.steps.fact(FactId(fact)), self.steps.fact(FactId(greater)))
+        node == at && self.program.is_below(self.steps.fact(fact), self.steps.fact(greater))
     }
 
-    fn output_node(&self, output: Output) -> u32 {
+    fn output_node(&self, output: Output) -> NodeId {
         self.outputs.get(output).0
     }
 }
@@ -118,7 +118,7 @@ impl Counted for Asynchronous<'_> {
     fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(Message, Copies)>) {
         messages.clear();
         for node in self.program.node_ids() {
-            self.traffic.messages(buffer(state, node.0), node.0, |link, fact, copies| {
+            self.traffic.messages(buffer(state, node), node, |link, fact, copies| {
                 messages.push((self.messages.intern((link, fact)), copies));
             });
         }
@@ -126,11 +126,11 @@ impl Counted for Asynchronous<'_> {
     }
 
     fn at_rest(&self, state: &[u32]) -> bool {
-        self.program.node_ids().all(|node| buffer(state, node.0) == crate::network::EMPTY)
+        self.program.node_ids().all(|node| buffer(state, node) == crate::network::EMPTY)
     }
 
     fn saturated(&self, state: &[u32]) -> bool {
-        self.program.node_ids().any(|node| self.traffic.saturated(buffer(state, node.0)))
+        self.program.node_ids().any(|node| self.traffic.saturated(buffer(state, node)))
     }
 
     fn grew(&self, state: &[u32], next: &[u32]) -> bool {

@@ -1,31 +1,32 @@
 //! The parts of a state, for a search that takes states apart ([`crate::tables`]).
 
-use super::{Asynchronous, Choice, Stop, buffer, local};
+use super::{Asynchronous, Choice, Stop, buffer, local, set_buffer};
 use crate::eval::store::FactId;
+use crate::network::EMPTY;
 use crate::network::traffic::Traffic;
-use crate::system::local::LocalSteps;
+use crate::system::local::{LocalId, LocalSteps};
 use dedalus::program::{Fact, NodeId, Program, Rule};
-use search::system::{Copies, System as _};
+use search::system::{BufferId, Copies, System as _};
 
 /// What a word of a state stands for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Part {
     /// The local state of this node.
-    Local(u32),
+    Local(NodeId),
     /// The messages in flight to this node, and its timers.
-    Buffer(u32),
+    Buffer(NodeId),
     /// What observers see of this node.
-    Snapshot(u32),
+    Snapshot(NodeId),
     History,
     Ledger,
 }
 
 impl Part {
     /// Returns the index in a renamed state for this part at the index `at`. `nodes` has the image of each node.
-    pub fn moved(self, at: usize, nodes: &[u32]) -> usize {
+    pub fn moved(self, at: usize, nodes: &[NodeId]) -> usize {
         match self {
-            Part::Local(node) | Part::Buffer(node) => at - 2 * node as usize + 2 * nodes[node as usize] as usize,
-            Part::Snapshot(node) => at - node as usize + nodes[node as usize] as usize,
+            Part::Local(node) | Part::Buffer(node) => at - 2 * node.index() + 2 * nodes[node].index(),
+            Part::Snapshot(node) => at - node.index() + nodes[node].index(),
             Part::History | Part::Ledger => at,
         }
     }
@@ -35,9 +36,9 @@ impl Part {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Item<'f> {
     /// The node at which it is.
-    pub node: Option<u32>,
+    pub node: Option<NodeId>,
     /// The sender, on an ordered channel.
-    pub sender: Option<u32>,
+    pub sender: Option<NodeId>,
     pub fact: Option<&'f Fact>,
     /// The number of copies, a clock or the like.
     pub amount: u32,
@@ -54,7 +55,7 @@ pub(crate) trait Parts {
     fn visit(&self, part: Part, word: u32, each: &mut dyn FnMut(Item<'_>));
 
     /// Returns the word for the image of a part under a symmetry. `nodes` has the image of each node.
-    fn renamed(&mut self, part: Part, word: u32, nodes: &[u32], image: &dyn Fn(&Fact) -> Fact) -> u32;
+    fn renamed(&mut self, part: Part, word: u32, nodes: &[NodeId], image: &dyn Fn(&Fact) -> Fact) -> u32;
 }
 
 impl Parts for Asynchronous<'_> {
@@ -63,22 +64,22 @@ impl Parts for Asynchronous<'_> {
     }
 
     fn parts(&self) -> Vec<Part> {
-        let nodes = || 0..self.nodes() as u32;
+        let nodes = || NodeId::range(self.nodes());
         let own = nodes().flat_map(|node| [Part::Local(node), Part::Buffer(node)]);
         let shared = [self.histories.as_ref().map(|_| Part::History), self.ledger.as_ref().map(|_| Part::Ledger)];
         own.chain(nodes().filter(|_| self.observers).map(Part::Snapshot)).chain(shared.into_iter().flatten()).collect()
     }
 
     fn visit(&self, part: Part, word: u32, each: &mut dyn FnMut(Item<'_>)) {
-        let fact = |id: u32| Some(self.steps.fact(FactId(id)));
+        let fact = |id: FactId| Some(self.steps.fact(id));
         let at = |node| Item { node: Some(node), sender: None, fact: None, amount: 0 };
         match (part, &self.histories, &self.ledger) {
             (Part::Local(node), ..) => {
-                let (clock, carried) = self.steps.carried(node, word);
+                let (clock, carried) = self.steps.carried(node, LocalId(word));
                 each(Item { amount: clock, ..at(node) });
-                carried.into_iter().for_each(|id| each(Item { fact: fact(id.0), ..at(node) }));
+                carried.into_iter().for_each(|id| each(Item { fact: fact(id), ..at(node) }));
             }
-            (Part::Buffer(node), ..) => self.traffic.messages(word, node, |link, id, amount| {
+            (Part::Buffer(node), ..) => self.traffic.messages(BufferId(word), node, |link, id, amount| {
                 each(Item { sender: self.traffic.ends(self.nodes(), link).0, fact: fact(id), amount, ..at(node) });
             }),
             (Part::Snapshot(node), ..) if word > 0 => {
@@ -86,29 +87,32 @@ impl Parts for Asynchronous<'_> {
                 self.steps.snapshot(word - 1).iter().for_each(|&id| each(Item { fact: fact(id), ..at(node) }));
             }
             (Part::History, Some(histories), _) => {
-                histories.facts(word).iter().for_each(|fact| each(Item { node: None, fact: Some(fact), ..at(0) }));
+                histories
+                    .facts(word)
+                    .iter()
+                    .for_each(|fact| each(Item { node: None, sender: None, fact: Some(fact), amount: 0 }));
             }
             (Part::Ledger, _, Some(ledger)) => {
-                (0..self.nodes() as u32)
+                NodeId::range(self.nodes())
                     .for_each(|node| each(Item { amount: ledger.standing(word, node), ..at(node) }));
             }
             _ => {}
         }
     }
 
-    fn renamed(&mut self, part: Part, word: u32, nodes: &[u32], image: &dyn Fn(&Fact) -> Fact) -> u32 {
+    fn renamed(&mut self, part: Part, word: u32, nodes: &[NodeId], image: &dyn Fn(&Fact) -> Fact) -> u32 {
         let steps = &mut self.steps;
-        let rename = |steps: &mut LocalSteps, id: u32| {
-            let fact = image(steps.fact(FactId(id)));
-            steps.fact_id(&fact).0
+        let rename = |steps: &mut LocalSteps, id: FactId| {
+            let fact = image(steps.fact(id));
+            steps.fact_id(&fact)
         };
         match (part, &mut self.histories, &mut self.ledger) {
             (Part::Local(node), ..) => {
-                let (clock, carried) = steps.carried(node, word);
-                let carried: Vec<FactId> = carried.into_iter().map(|id| FactId(rename(steps, id.0))).collect();
-                steps.local_with(nodes[node as usize], clock, &carried)
+                let (clock, carried) = steps.carried(node, LocalId(word));
+                let carried: Vec<FactId> = carried.into_iter().map(|id| rename(steps, id)).collect();
+                steps.local_with(nodes[node], clock, &carried).0
             }
-            (Part::Buffer(_), ..) => self.traffic.renamed(word, nodes, |id| rename(steps, id)),
+            (Part::Buffer(_), ..) => self.traffic.renamed(BufferId(word), nodes, |id| rename(steps, id)).0,
             (Part::Snapshot(_), ..) if word > 0 => {
                 let mut facts = steps.snapshot(word - 1).to_vec();
                 facts.iter_mut().for_each(|id| *id = rename(steps, *id));
@@ -153,7 +157,9 @@ impl<'p> Asynchronous<'p> {
     /// Returns the messages that a step puts in flight, each with its addressee and once for each copy.
     pub(crate) fn posted(&mut self, state: &[u32], choice: Choice) -> Result<Vec<(NodeId, Fact)>, Stop> {
         let mut alone = state.to_vec();
-        (0..self.nodes()).for_each(|node| alone[2 * node + 1] = 0);
+        for node in self.program.node_ids() {
+            set_buffer(&mut alone, node, EMPTY);
+        }
         let mut next = alone.clone();
         let moved = self.moved(state, choice)?;
         if self.ledger.is_some() {
@@ -163,8 +169,8 @@ impl<'p> Asynchronous<'p> {
         }
         let mut posted = Vec::new();
         for node in self.program.node_ids() {
-            self.traffic.messages(buffer(&next, node.0), node.0, |_, fact, copies: Copies| {
-                posted.extend((0..copies).map(|_| (node, self.steps.fact(FactId(fact)).clone())));
+            self.traffic.messages(buffer(&next, node), node, |_, fact, copies: Copies| {
+                posted.extend((0..copies).map(|_| (node, self.steps.fact(fact).clone())));
             });
         }
         Ok(posted)

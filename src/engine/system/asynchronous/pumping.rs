@@ -36,10 +36,10 @@ impl Asynchronous<'_> {
 
     /// See [`search::system::Counted::grew`].
     pub(super) fn has_grown(&self, state: &[u32], next: &[u32]) -> bool {
-        self.program.node_ids().filter(|node| ![EMPTY, buffer(state, node.0)].contains(&buffer(next, node.0))).any(
+        self.program.node_ids().filter(|&node| ![EMPTY, buffer(state, node)].contains(&buffer(next, node))).any(
             |node| {
-                let most = self.traffic.most(buffer(next, node.0));
-                most >= 2 && most.is_power_of_two() && most > self.traffic.most(buffer(state, node.0))
+                let most = self.traffic.most(buffer(next, node));
+                most >= 2 && most.is_power_of_two() && most > self.traffic.most(buffer(state, node))
             },
         )
     }
@@ -50,12 +50,12 @@ impl Asynchronous<'_> {
         if self.ledger.is_some() && earlier.last() != later.last() {
             return None;
         }
-        if self.program.node_ids().any(|node| local(earlier, node.0) != local(later, node.0)) {
+        if self.program.node_ids().any(|node| local(earlier, node) != local(later, node)) {
             return None;
         }
         for node in self.program.node_ids() {
-            let (before, after) = (buffer(earlier, node.0), buffer(later, node.0));
-            let grown = self.traffic.covered(before, after, node.0)?;
+            let (before, after) = (buffer(earlier, node), buffer(later, node));
+            let grown = self.traffic.covered(before, after, node)?;
             more.extend(grown.into_iter().filter(|&pair| !self.is_pumped(pair) && !self.is_timer(pair.1)));
         }
         (!more.is_empty()).then_some(more)

@@ -1,8 +1,7 @@
 //! Global snapshots: what each node shows after its latest step, and the properties that this contradicts.
 
 use super::Asynchronous;
-use crate::eval::store::FactId;
-use dedalus::program::{Fact, Feature, Program, PropertyKind};
+use dedalus::program::{Fact, Feature, NodeId, Program, PropertyKind};
 use rustc_hash::FxHashMap;
 use search::sorting::InsertAll;
 use search::system::{Outcomes as _, Stop, System as _};
@@ -47,7 +46,7 @@ impl Asynchronous<'_> {
 
     /// Returns for each node whether it has crashed.
     pub(super) fn crashed(&self, state: &[u32]) -> Vec<bool> {
-        self.program.node_ids().map(|node| self.has_stopped(state, node.0)).collect()
+        self.program.node_ids().map(|node| self.has_stopped(state, node)).collect()
     }
 
     /// Returns a word that determines the facts of `crashed` in a state.
@@ -56,11 +55,11 @@ impl Asynchronous<'_> {
     }
 
     /// Empties the snapshot of a node that has crashed, unless a `never` property may read it.
-    pub(super) fn forget_if_crashed(&self, node: u32, state: &mut [u32]) {
+    pub(super) fn forget_if_crashed(&self, node: NodeId, state: &mut [u32]) {
         let program = self.program;
         let is_read = program.nevers().any(|relation| program.relation(relation).observer);
         if !is_read && self.has_stopped(state, node) {
-            state[2 * program.nodes.len() + node as usize] = 1;
+            state[2 * program.nodes.len() + node.index()] = 1;
         }
     }
 
@@ -112,9 +111,8 @@ impl Asynchronous<'_> {
     /// Tests compare them between searches.
     pub fn tested_snapshots(&self) -> BTreeSet<Vec<BTreeSet<Fact>>> {
         let nodes = self.program.nodes.len();
-        let facts = |&shown: &u32| {
-            self.steps.snapshot(shown - 1).iter().map(|&id| self.steps.fact(FactId(id)).clone()).insert_all()
-        };
+        let facts =
+            |&shown: &u32| self.steps.snapshot(shown - 1).iter().map(|&id| self.steps.fact(id).clone()).insert_all();
         let history =
             |key: &[u32]| self.histories.as_ref().map(|histories| histories.facts(key[nodes])).unwrap_or_default();
         let keys = self.contradictions.numbers.keys().filter(|key| self.observers && !key[..nodes].contains(&0));
@@ -128,7 +126,7 @@ impl Asynchronous<'_> {
             return Ok(Vec::new());
         }
         let facts = |&shown: &u32| -> BTreeSet<Fact> {
-            self.steps.snapshot(shown - 1).iter().map(|&id| self.steps.fact(FactId(id)).clone()).insert_all()
+            self.steps.snapshot(shown - 1).iter().map(|&id| self.steps.fact(id).clone()).insert_all()
         };
         let latest: Vec<BTreeSet<Fact>> = snapshots.iter().map(facts).collect();
         let history =

@@ -2,37 +2,38 @@
 
 use super::{Asynchronous, Choice, Stop, buffer, local};
 use crate::eval::store::FactId;
-use dedalus::program::RelationId;
-use search::system::{Outcomes as _, System as _};
+use crate::network::Addressed;
+use dedalus::program::{NodeId, RelationId};
+use search::system::{BufferId, Outcomes as _, System as _};
 
 impl Asynchronous<'_> {
-    pub(super) fn relation_of(&self, fact: u32) -> RelationId {
-        self.steps.fact(FactId(fact)).relation
+    pub(super) fn relation_of(&self, fact: FactId) -> RelationId {
+        self.steps.fact(fact).relation
     }
 
-    pub(super) fn is_timer(&self, fact: u32) -> bool {
+    pub(super) fn is_timer(&self, fact: FactId) -> bool {
         self.program.is_timer(self.relation_of(fact))
     }
 
     /// Interprets what a node sends to itself. Returns its buffer without the timers that are cancelled or set again, and
     /// leaves in `facts` what must be added to this buffer.
-    pub(super) fn set_timers(&mut self, buffer: u32, facts: &mut Vec<u32>) -> u32 {
+    pub(super) fn set_timers(&mut self, buffer: BufferId, facts: &mut Vec<FactId>) -> BufferId {
         let (program, steps, sent) = (self.program, &self.steps, facts.clone());
-        let fact = |id: u32| steps.fact(FactId(id));
-        let is_cancelled = |timer: u32| sent.iter().any(|&helper| program.cancels(fact(helper), fact(timer)));
-        let is_timer = |id: u32| program.is_timer(fact(id).relation);
+        let fact = |id: FactId| steps.fact(id);
+        let is_cancelled = |timer: FactId| sent.iter().any(|&helper| program.cancels(fact(helper), fact(timer)));
+        let is_timer = |id: FactId| program.is_timer(fact(id).relation);
         facts.retain(|&id| program.is_message(fact(id).relation) || is_timer(id) && !is_cancelled(id));
         self.traffic.retain(buffer, |id| !(is_timer(id) && (sent.contains(&id) || is_cancelled(id))))
     }
 
     /// Returns a buffer after a restart of its node.
-    pub(super) fn without_volatile_timers(&mut self, buffer: u32) -> u32 {
+    pub(super) fn without_volatile_timers(&mut self, buffer: BufferId) -> BufferId {
         let (program, steps) = (self.program, &self.steps);
         if program.environment.timers.is_empty() {
             return buffer;
         }
         let is_volatile = |relation| program.is_timer(relation) && !program.is_durable(relation);
-        self.traffic.retain(buffer, |fact| !is_volatile(steps.fact(FactId(fact)).relation))
+        self.traffic.retain(buffer, |fact| !is_volatile(steps.fact(fact).relation))
     }
 
     /// Whether a choice fires a timer although the system is not quiet.
@@ -40,13 +41,13 @@ impl Asynchronous<'_> {
         if !self.traffic.inbox(choice.inbox).iter().any(|&fact| self.is_timer(fact)) {
             return Ok(false);
         }
-        for node in (0..self.nodes() as u32).filter(|&node| !self.has_stopped(state, node)).collect::<Vec<_>>() {
+        for node in NodeId::range(self.nodes()).filter(|&node| !self.has_stopped(state, node)).collect::<Vec<_>>() {
             let (before, timers) = (local(state, node), buffer(state, node));
             if !self.traffic.facts(timers).into_iter().all(|fact| self.is_timer(fact)) {
                 return Ok(true);
             }
             let idle = self.steps.moved(node, before, 0, &[])?;
-            let mut sent = self.steps.sent(idle.sent).as_chunks().0.iter().map(|&[_, fact]| self.relation_of(fact));
+            let mut sent = self.steps.sent(idle.sent).iter().map(|&Addressed { fact, .. }| self.relation_of(fact));
             if idle.next != before || sent.any(|sent| self.program.is_message(sent) || self.program.is_obligation(sent))
             {
                 return Ok(true);

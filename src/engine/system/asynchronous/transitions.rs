@@ -1,29 +1,31 @@
 //! The state after a step.
 
-use super::incidents::Consequences;
-use super::{Asynchronous, Choice, Moved, Stop, local};
+use super::incidents::{Consequences, FaultKey};
+use super::{Asynchronous, Choice, Moved, Stop, buffer, local, set_buffer, set_local};
 use crate::eval::store::FactId;
 use crate::system::cache::Cache;
-use dedalus::program::{Program, PropertyKind};
+use crate::system::local::StepKey;
+use dedalus::program::{NodeId, Program, PropertyKind};
+use search::system::BufferId;
 use search::words::Slices;
 
 /// Results that many transitions have in common. With them, a transition allocates nothing.
 #[derive(Debug, Default)]
 pub struct Caches {
-    /// The results of [`Asynchronous::receive`].
-    received: Cache<4, u32>,
+    /// The results of [`Asynchronous::receive`], by its arguments.
+    received: Cache<(NodeId, u32, NodeId, BufferId), BufferId>,
     /// The number in `lists` of the incidents with faults that a step can have, by ledger entry, node, sent facts and its
     /// other incidents.
-    pub possible: Cache<4, u32>,
+    pub possible: Cache<FaultKey, u32>,
     /// The number in `lists` of the offers among sent facts.
-    pub offers: Cache<1, u32>,
+    pub offers: Cache<u32, u32>,
     pub lists: Slices,
     /// What incidents make of a step, with the same key as `possible`.
-    pub consequences: Cache<4, Consequences>,
+    pub consequences: Cache<FaultKey, Consequences>,
     /// The results of [`Asynchronous::record`].
-    pub recorded: Cache<4, u32>,
+    pub recorded: Cache<(NodeId, u32, u32, u32), u32>,
     /// The output facts of a step, by node, local state and inbox.
-    pub outputs: Cache<3, u32>,
+    pub outputs: Cache<StepKey, u32>,
 }
 
 impl Asynchronous<'_> {
@@ -40,8 +42,8 @@ impl Asynchronous<'_> {
         let Choice { node, rest, incidents, .. } = choice;
         next.clear();
         next.extend_from_slice(state);
-        next[2 * node as usize] = moved.next;
-        next[2 * node as usize + 1] = rest;
+        set_local(next, node, moved.next);
+        set_buffer(next, node, rest);
         let mut restarts = false;
         if self.ledger.is_some() {
             restarts = self.lead_with_incidents(node, moved, incidents, next);
@@ -49,7 +51,7 @@ impl Asynchronous<'_> {
             self.send(node, moved.sent, next);
         }
         if self.observers {
-            next[2 * self.program.nodes.len() + node as usize] =
+            next[2 * self.program.nodes.len() + node.index()] =
                 if restarts { self.steps.idle_snapshot(node, local(next, node))? } else { moved.snapshot };
             if self.histories.is_some() {
                 self.record(node, moved.recorded, next)?;
@@ -73,28 +75,29 @@ impl Asynchronous<'_> {
     }
 
     /// Adds what a step of `node` sends to the buffers in `next`.
-    pub(super) fn send(&mut self, node: u32, sent: u32, next: &mut [u32]) {
+    pub(super) fn send(&mut self, node: NodeId, sent: u32, next: &mut [u32]) {
         let mut previous = None;
-        for at in 0..self.steps.sent(sent).len() / 2 {
-            let to = self.steps.sent(sent)[2 * at];
+        for at in 0..self.steps.sent(sent).len() {
+            let to = self.steps.sent(sent)[at].to;
             if previous.replace(to) == Some(to) {
                 continue;
             }
-            let buffer = &mut next[2 * to as usize + 1];
-            let key = [node, sent, to, *buffer];
-            *buffer = self.caches.received.get(key).unwrap_or_else(|| self.receive(key));
+            let before = buffer(next, to);
+            let known = self.caches.received.get((node, sent, to, before));
+            set_buffer(next, to, known.unwrap_or_else(|| self.receive(node, sent, to, before)));
         }
     }
 
     /// Returns the buffer of node `to` with one more copy of what `node` has sent to it.
     #[cold]
-    fn receive(&mut self, key @ [node, sent, to, buffer]: [u32; 4]) -> u32 {
-        let addressed = self.steps.sent(sent).chunks_exact(2).filter(|pair| pair[0] == to);
-        let mut facts: Vec<u32> = addressed.map(|pair| pair[1]).collect();
+    fn receive(&mut self, node: NodeId, sent: u32, to: NodeId, buffer: BufferId) -> BufferId {
+        let key = (node, sent, to, buffer);
+        let addressed = self.steps.sent(sent).iter().filter(|message| message.to == to);
+        let mut facts: Vec<FactId> = addressed.map(|message| message.fact).collect();
         let is_plain = facts.iter().all(|&fact| self.program.is_message(self.relation_of(fact)));
         let buffer = if is_plain { buffer } else { self.set_timers(buffer, &mut facts) };
-        let relation = |fact| self.steps.fact(FactId(fact)).relation;
-        let is_pumped = |fact| self.pumped.contains(&(to, fact));
+        let relation = |fact| self.steps.fact(fact).relation;
+        let is_pumped = |fact| self.pumped.contains(&(to.0, fact));
         let after =
             self.traffic.send(buffer, to, &facts, is_pumped, |lanes, fact| lanes.of(node, relation(fact), fact));
         self.caches.received.put(key, after)

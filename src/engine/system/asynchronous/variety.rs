@@ -2,6 +2,7 @@
 
 use super::{Asynchronous, buffer, local};
 use crate::eval::store::FactId;
+use crate::system::local::LocalId;
 use dedalus::program::{NodeId, RelationId, RuleKind, Value};
 use search::sorting::{InsertAll, SharedSort};
 use std::cmp::Reverse;
@@ -32,17 +33,26 @@ pub struct Variety {
     pub growing: BTreeSet<(RelationId, usize)>,
 }
 
+/// A fact in a local state or in flight.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Occurrence {
+    /// A number for the route of a message, or 0.
+    pub route: u32,
+    pub fact: FactId,
+    /// A number for its copies.
+    pub amount: u32,
+}
+
 /// What is examined of one state.
 #[derive(Debug, Default)]
 pub(crate) struct Sample {
     /// The local state of each node that has one.
-    pub locals: Vec<Option<u32>>,
-    /// Each message in flight, as a number for its route, its fact, and a number for its copies.
-    pub in_flight: Vec<[u32; 3]>,
+    pub locals: Vec<Option<LocalId>>,
+    pub in_flight: Vec<Occurrence>,
 }
 
 /// For each thing, its distinct contents, each with the number of samples that have it.
-type Contents<K> = BTreeMap<K, BTreeMap<Vec<[u32; 3]>, usize>>;
+type Contents<K> = BTreeMap<K, BTreeMap<Vec<Occurrence>, usize>>;
 
 /// For each column, its values, each with the first sample that has it.
 type Columns = BTreeMap<(RelationId, usize), BTreeMap<Value, usize>>;
@@ -60,10 +70,10 @@ impl Asynchronous<'_> {
     pub fn variety<'s>(&mut self, count: usize, state: &dyn Fn(usize) -> &'s [u32]) -> Variety {
         let sample = |state: &[u32]| {
             let mut sample = Sample::default();
-            for node in 0..self.program.nodes.len() as u32 {
+            for node in self.program.node_ids() {
                 sample.locals.push(Some(local(state, node)));
                 self.traffic.messages(buffer(state, node), node, |link, fact, copies| {
-                    sample.in_flight.push([link, fact, copies])
+                    sample.in_flight.push(Occurrence { route: link, fact, amount: copies })
                 });
             }
             sample
@@ -85,20 +95,20 @@ impl Asynchronous<'_> {
         let (mut relations, mut messages, mut columns) = (Contents::new(), Contents::new(), Columns::new());
         let mut facts_left = MAX_FACTS;
         for (sample, state) in samples.iter().enumerate() {
-            let mut in_flight: BTreeMap<RelationId, Vec<[u32; 3]>> = BTreeMap::new();
-            for &message @ [_, fact, _] in &state.in_flight {
-                in_flight.entry(self.note_values(FactId(fact), sample, &mut columns)).or_default().push(message);
+            let mut in_flight: BTreeMap<RelationId, Vec<Occurrence>> = BTreeMap::new();
+            for &message @ Occurrence { fact, .. } in &state.in_flight {
+                in_flight.entry(self.note_values(fact, sample, &mut columns)).or_default().push(message);
             }
-            for (node, local) in (0u32..).zip(&state.locals) {
-                let Some(local) = local.filter(|&local| locals[node as usize].insert(local) && facts_left > 0) else {
+            for (node, local) in NodeId::enumerate(&state.locals) {
+                let Some(local) = local.filter(|&local| locals[node].insert(local) && facts_left > 0) else {
                     continue;
                 };
                 let facts = self.steps.derived(node, local, &[]).unwrap_or_default();
                 facts_left = facts_left.saturating_sub(facts.len());
-                let mut held: BTreeMap<(RelationId, u32), Vec<[u32; 3]>> = BTreeMap::new();
+                let mut held: BTreeMap<(RelationId, NodeId), Vec<Occurrence>> = BTreeMap::new();
                 for fact in facts {
                     let relation = self.note_values(fact, sample, &mut columns);
-                    held.entry((relation, node)).or_default().push([node, fact.0, 1]);
+                    held.entry((relation, node)).or_default().push(Occurrence { route: 0, fact, amount: 1 });
                 }
                 held.retain(|(relation, _), _| carried.contains(relation));
                 add(&mut relations, held);
@@ -108,7 +118,7 @@ impl Asynchronous<'_> {
         let mut most: BTreeMap<RelationId, usize> = BTreeMap::new();
         for (&(relation, node), contents) in &relations {
             let most = most.entry(relation).or_default();
-            *most = variants(contents, locals[node as usize].len()).max(*most);
+            *most = variants(contents, locals[node].len()).max(*most);
         }
         let grows = |values: &BTreeMap<Value, usize>| {
             let mut extremes = values.first_key_value().into_iter().chain(values.last_key_value());
@@ -128,7 +138,7 @@ impl Asynchronous<'_> {
     pub fn crowd(&self, state: &[u32]) -> Option<(NodeId, usize)> {
         let count = |node: NodeId| {
             let mut count = 0;
-            self.traffic.messages(buffer(state, node.0), node.0, |_, _, _| count += 1);
+            self.traffic.messages(buffer(state, node), node, |_, _, _| count += 1);
             count
         };
         let counted = self.program.node_ids().map(|node| (node, count(node))).filter(|&(_, count)| count > 0);
@@ -145,7 +155,7 @@ impl Asynchronous<'_> {
     }
 }
 
-fn add<K: Ord>(all: &mut Contents<K>, sample: BTreeMap<K, Vec<[u32; 3]>>) {
+fn add<K: Ord>(all: &mut Contents<K>, sample: BTreeMap<K, Vec<Occurrence>>) {
     for (thing, mut content) in sample {
         content.shared_sort();
         *all.entry(thing).or_default().entry(content).or_default() += 1;
@@ -153,7 +163,7 @@ fn add<K: Ord>(all: &mut Contents<K>, sample: BTreeMap<K, Vec<[u32; 3]>>) {
 }
 
 /// Returns the number of contents in `samples` samples. The empty content is not listed.
-fn variants(contents: &BTreeMap<Vec<[u32; 3]>, usize>, samples: usize) -> usize {
+fn variants(contents: &BTreeMap<Vec<Occurrence>, usize>, samples: usize) -> usize {
     contents.len() + usize::from(contents.values().sum::<usize>() < samples)
 }
 

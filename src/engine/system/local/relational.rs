@@ -1,8 +1,9 @@
 //! Evaluates local steps with semi-naive joins.
 
-use super::{Taken, Watched, boot_facts};
+use super::{LocalId, Taken, Watched, boot_facts};
 use crate::eval::seminaive::{SemiNaive, StepIds};
 use crate::eval::store::FactId;
+use crate::network::Addressed;
 use dedalus::lattice::Lattice;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Value, When};
 use rustc_hash::FxHashMap;
@@ -50,7 +51,7 @@ const MAX_CLOCK: u64 = (1 << 31) - 1;
 
 impl Node {
     /// Returns the number of a local state. `numbers` is a buffer.
-    fn intern(&mut self, clock: u32, carried: &[FactId], numbers: &mut Vec<u32>) -> u32 {
+    fn intern(&mut self, clock: u32, carried: &[FactId], numbers: &mut Vec<u32>) -> LocalId {
         numbers.clear();
         for &fact in carried {
             numbers.push(*self.dense.entry(fact).or_insert_with(|| {
@@ -59,7 +60,7 @@ impl Node {
             }));
         }
         numbers.sort_unstable();
-        self.states.intern_marked(clock, numbers)
+        LocalId(self.states.intern_marked(clock, numbers))
     }
 }
 
@@ -69,7 +70,7 @@ impl RelationalSteps {
         let mut nodes: Vec<Node> = program.nodes.iter().map(|_| Node::default()).collect();
         for given in &program.facts {
             let id = engine.facts_mut().intern(&given.fact);
-            let node = &mut nodes[given.node.0 as usize];
+            let node = &mut nodes[given.node];
             match given.when {
                 When::Always => node.always.push(id),
                 When::Step(k) => {
@@ -99,9 +100,9 @@ impl RelationalSteps {
     }
 
     /// Takes a step. Writes the result into `self.outcome`, and returns the clock.
-    fn step(&mut self, node: u32, local: u32, delivered: &[u32]) -> Result<u64, Stop> {
-        let table = &self.nodes[node as usize];
-        let mut clock = u64::from(table.states.mark(local));
+    fn step(&mut self, node: NodeId, local: LocalId, delivered: &[FactId]) -> Result<u64, Stop> {
+        let table = &self.nodes[node];
+        let mut clock = u64::from(table.states.mark(local.0));
         self.input.clear();
         if clock > table.last_event + 1 {
             clock -= table.last_event + 1;
@@ -112,38 +113,44 @@ impl RelationalSteps {
             self.input.extend_from_slice(due);
         }
         self.numbers.clear();
-        table.states.read(local, &mut self.numbers);
+        table.states.read(local.0, &mut self.numbers);
         self.input.extend(self.numbers.iter().map(|&dense| table.facts[dense as usize]));
-        self.input.extend(delivered.iter().map(|&fact| FactId(fact)));
-        self.engine.step_into(NodeId(node), &self.input, &mut self.outcome)?;
+        self.input.extend_from_slice(delivered);
+        self.engine.step_into(node, &self.input, &mut self.outcome)?;
         self.work += self.rules + self.outcome.derived.len() + self.outcome.sent.len();
         Ok(clock)
     }
 
-    pub fn output_sets(&mut self, node: u32) -> &mut Sets {
-        &mut self.nodes[node as usize].output_sets
+    pub fn output_sets(&mut self, node: NodeId) -> &mut Sets {
+        &mut self.nodes[node].output_sets
     }
 
-    pub(super) fn initial(&mut self, node: u32) -> u32 {
-        let table = &mut self.nodes[node as usize];
-        table.states.intern_marked(u32::from(table.last_event > 0), &[])
+    pub(super) fn initial(&mut self, node: NodeId) -> LocalId {
+        let table = &mut self.nodes[node];
+        LocalId(table.states.intern_marked(u32::from(table.last_event > 0), &[]))
     }
 
-    pub(super) fn restarted(&mut self, node: u32, local: u32) -> u32 {
-        let table = &mut self.nodes[node as usize];
+    pub(super) fn restarted(&mut self, node: NodeId, local: LocalId) -> LocalId {
+        let table = &mut self.nodes[node];
         let (facts, durable) = (self.engine.facts(), &self.watched.durable);
         self.numbers.clear();
-        table.states.read(local, &mut self.numbers);
+        table.states.read(local.0, &mut self.numbers);
         let survives = |&dense: &u32| durable[facts.get(table.facts[dense as usize]).relation.0 as usize];
         self.numbers.retain(survives);
-        let (clock, last) = (u64::from(table.states.mark(local)), table.last_event + 1);
+        let (clock, last) = (u64::from(table.states.mark(local.0)), table.last_event + 1);
         let clock = if table.boot.is_empty() || clock > last { clock } else { clock + last };
-        table.states.intern_marked(clock as u32, &self.numbers)
+        LocalId(table.states.intern_marked(clock as u32, &self.numbers))
     }
 
-    pub(super) fn take(&mut self, node: u32, local: u32, delivered: &[u32], taken: &mut Taken) -> Result<(), Stop> {
+    pub(super) fn take(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+        delivered: &[FactId],
+        taken: &mut Taken,
+    ) -> Result<(), Stop> {
         let clock = self.step(node, local, delivered)?;
-        let table = &mut self.nodes[node as usize];
+        let table = &mut self.nodes[node];
         let due = table.last_event > 0 && clock <= table.last_event;
         let next_clock = if due { clock + 1 } else { clock };
         if next_clock > MAX_CLOCK {
@@ -151,25 +158,25 @@ impl RelationalSteps {
         }
         taken.next = table.intern(next_clock as u32, &self.outcome.next, &mut self.numbers);
         taken.sent.clear();
-        taken.sent.extend(self.outcome.sent.iter().flat_map(|&(to, fact)| [to.0, fact.0]));
+        taken.sent.extend(self.outcome.sent.iter().map(|&(to, fact)| Addressed { to, fact }));
         let (facts, watched) = (self.engine.facts(), &self.watched);
         let marked = |marks: &[bool], id: FactId| marks[facts.get(id).relation.0 as usize];
         taken.violates_invariant = self.outcome.derived.iter().any(|&id| marked(&watched.nevers, id));
         taken.outputs.clear();
-        taken.outputs.extend(self.outcome.derived.iter().filter(|&&id| marked(&watched.outputs, id)).map(|id| id.0));
+        taken.outputs.extend(self.outcome.derived.iter().filter(|&&id| marked(&watched.outputs, id)));
         taken.observed.clear();
         if !watched.observed.is_empty() {
             let seen = self.outcome.derived.iter().filter(|&&id| marked(&watched.observed, id));
-            taken.observed.extend(seen.map(|id| id.0));
+            taken.observed.extend(seen);
         }
         Ok(())
     }
 
     pub(super) fn derived(
         &mut self,
-        node: u32,
-        local: u32,
-        delivered: &[u32],
+        node: NodeId,
+        local: LocalId,
+        delivered: &[FactId],
         facts: &mut Vec<FactId>,
     ) -> Result<(), Stop> {
         self.step(node, local, delivered)?;
@@ -182,21 +189,21 @@ impl RelationalSteps {
         self.work
     }
 
-    pub(super) fn outputs(&mut self, node: u32, local: u32, delivered: &[u32]) -> Result<OutputSet, Stop> {
+    pub(super) fn outputs(&mut self, node: NodeId, local: LocalId, delivered: &[FactId]) -> Result<OutputSet, Stop> {
         self.step(node, local, delivered)?;
         let shown = |id: &&FactId| self.watched.outputs[self.engine.facts().get(**id).relation.0 as usize];
         self.numbers.clear();
         self.numbers.extend(self.outcome.derived.iter().filter(shown).map(|id| id.0));
-        Ok(self.nodes[node as usize].output_sets.intern(&self.numbers))
+        Ok(self.nodes[node].output_sets.intern(&self.numbers))
     }
 
-    pub(super) fn members(&self, node: u32, set: OutputSet, facts: &mut Vec<FactId>) {
+    pub(super) fn members(&self, node: NodeId, set: OutputSet, facts: &mut Vec<FactId>) {
         facts.clear();
-        facts.extend(self.nodes[node as usize].output_sets.members(set).into_iter().map(FactId));
+        facts.extend(self.nodes[node].output_sets.members(set).into_iter().map(FactId));
     }
 
-    pub(super) fn output_bounds(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
-        let table = &mut self.nodes[node as usize].output_sets;
+    pub(super) fn output_bounds(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
+        let table = &mut self.nodes[node].output_sets;
         let mut held: FxHashMap<u32, usize> = FxHashMap::default();
         for &set in sets {
             self.numbers.clear();
@@ -209,7 +216,7 @@ impl RelationalSteps {
         OutputBounds { intersection: table.intern(&all), union: table.intern(&some) }
     }
 
-    pub(super) fn common_outputs(&mut self, node: u32, sets: &[OutputSet]) -> OutputBounds {
+    pub(super) fn common_outputs(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
         let bounds = self.output_bounds(node, sets);
         if self.lattices.is_empty() {
             return bounds;
@@ -246,23 +253,23 @@ impl RelationalSteps {
         let mut intern = |facts: &mut Vec<FactId>| {
             facts.sort_unstable();
             let numbers: Vec<u32> = facts.iter().map(|id| id.0).collect();
-            self.nodes[node as usize].output_sets.intern(&numbers)
+            self.nodes[node].output_sets.intern(&numbers)
         };
         OutputBounds { intersection: intern(&mut common), union: intern(&mut possible) }
     }
 
-    pub(super) fn clock(&self, node: u32, local: u32) -> u32 {
-        self.nodes[node as usize].states.mark(local)
+    pub(super) fn clock(&self, node: NodeId, local: LocalId) -> u32 {
+        self.nodes[node].states.mark(local.0)
     }
 
-    pub(super) fn contents(&self, node: u32, local: u32) -> (u32, Vec<FactId>) {
-        let table = &self.nodes[node as usize];
-        let facts = table.states.members(local).into_iter().map(|dense| table.facts[dense as usize]);
-        (table.states.mark(local), facts.collect())
+    pub(super) fn contents(&self, node: NodeId, local: LocalId) -> (u32, Vec<FactId>) {
+        let table = &self.nodes[node];
+        let facts = table.states.members(local.0).into_iter().map(|dense| table.facts[dense as usize]);
+        (table.states.mark(local.0), facts.collect())
     }
 
-    pub(super) fn local_with(&mut self, node: u32, clock: u32, facts: &[FactId]) -> u32 {
-        self.nodes[node as usize].intern(clock, facts, &mut self.numbers)
+    pub(super) fn local_with(&mut self, node: NodeId, clock: u32, facts: &[FactId]) -> LocalId {
+        self.nodes[node].intern(clock, facts, &mut self.numbers)
     }
 
     pub(super) fn fact_id(&mut self, fact: &Fact) -> FactId {
@@ -284,7 +291,7 @@ impl RelationalSteps {
         }
         for node in &self.nodes {
             to.put(&node.states)?;
-            to.put(&node.facts.iter().map(|fact| fact.0).collect::<Vec<u32>>())?;
+            to.put(&node.facts)?;
         }
         Ok(())
     }
@@ -301,7 +308,7 @@ impl RelationalSteps {
         }
         for node in &mut self.nodes {
             node.states = from.get()?;
-            node.facts = from.get::<Vec<u32>>()?.into_iter().map(FactId).collect();
+            node.facts = from.get()?;
             node.dense = node.facts.iter().copied().zip(0..).collect();
         }
         Ok(())

@@ -5,10 +5,10 @@
 //!
 //! If properties read only tables and their views, the word is a function of the node's local state, so it adds no states.
 
-use super::{LocalSteps, Taken};
+use super::{LocalId, LocalSteps, Taken};
 use crate::eval::store::FactId;
 use dedalus::lattice::Lattice;
-use dedalus::program::{Fact, Program, RelationId, RuleKind, Visibility};
+use dedalus::program::{Fact, NodeId, Program, RelationId, RuleKind, Visibility};
 use search::system::Stop;
 use semantics::budget::Bound;
 
@@ -54,11 +54,11 @@ impl Observation {
 }
 
 impl LocalSteps {
-    fn relation_index(&self, fact: u32) -> usize {
-        self.fact(FactId(fact)).relation.0 as usize
+    fn relation_index(&self, fact: FactId) -> usize {
+        self.fact(fact).relation.0 as usize
     }
 
-    fn visibility(&self, fact: u32) -> Option<Visibility> {
+    fn visibility(&self, fact: FactId) -> Option<Visibility> {
         self.observation.shown[self.relation_index(fact)]
     }
 
@@ -67,37 +67,37 @@ impl LocalSteps {
     ///
     /// # Errors
     /// Fails at a limit on time or memory, and at an interrupt.
-    pub fn idle_snapshot(&mut self, node: u32, local: u32) -> Result<u32, Stop> {
-        if let Some(word) = self.idle_snapshots.get([node, local]) {
+    pub fn idle_snapshot(&mut self, node: NodeId, local: LocalId) -> Result<u32, Stop> {
+        if let Some(word) = self.idle_snapshots.get((node, local)) {
             return Ok(word);
         }
         let mut idle = Taken::default();
         let word = match self.steps.take(node, local, &[], &mut idle) {
             Ok(()) => {
-                let shown: Vec<u32> =
+                let shown: Vec<FactId> =
                     idle.observed.iter().copied().filter(|&fact| self.visibility(fact).is_some()).collect();
                 if self.idle_steps.len() == MAX_IDLE_STEPS {
                     self.idle_steps.clear();
                 }
-                self.idle_steps.insert([node, local], idle);
+                self.idle_steps.insert((node, local), idle);
                 self.snapshot_of(&shown) + 1
             }
             Err(Stop::RuntimeError { .. } | Stop::Bound(Bound::Facts | Bound::Integer | Bound::Value)) => 0,
             Err(stop) => return Err(stop),
         };
-        Ok(self.idle_snapshots.put([node, local], word))
+        Ok(self.idle_snapshots.put((node, local), word))
     }
 
     /// Returns the number of the set of facts that history rules read in the step `self.taken`.
     pub(super) fn recorded_facts(&mut self) -> u32 {
-        let is_read = |&fact: &u32| self.observation.recorded[self.relation_index(fact)];
-        let facts: Vec<u32> = self.taken.observed.iter().copied().filter(is_read).collect();
+        let is_read = |&fact: &FactId| self.observation.recorded[self.relation_index(fact)];
+        let facts: Vec<FactId> = self.taken.observed.iter().copied().filter(is_read).collect();
         if facts.is_empty() { 0 } else { self.snapshot_of(&facts) }
     }
 
     /// Returns the snapshot word after the step `self.taken`, which started in `local`. This is
     /// [`semantics::snapshot::shown`] on numbered facts.
-    pub(super) fn snapshot_after(&mut self, node: u32, local: u32) -> Result<u32, Stop> {
+    pub(super) fn snapshot_after(&mut self, node: NodeId, local: LocalId) -> Result<u32, Stop> {
         let before = self.idle_snapshot(node, local)?;
         let after = self.idle_snapshot(node, self.taken.next)?;
         if before == 0 || after == 0 {
@@ -108,13 +108,13 @@ impl LocalSteps {
         }
         let [before, after] = [before, after].map(|word| self.snapshot(word - 1));
         let during = &self.taken.observed;
-        let has_happened = |fact: &u32| match self.visibility(*fact) {
+        let has_happened = |fact: &FactId| match self.visibility(*fact) {
             Some(Visibility::During) => true,
             Some(Visibility::Mixed) => before.binary_search(fact).is_ok() != during.binary_search(fact).is_ok(),
             Some(Visibility::After) | None => false,
         };
-        let happened: Vec<u32> = during.iter().copied().filter(has_happened).collect();
-        let mut shown: Vec<u32> = after.iter().copied().filter(|fact| !has_happened(fact)).collect();
+        let happened: Vec<FactId> = during.iter().copied().filter(has_happened).collect();
+        let mut shown: Vec<FactId> = after.iter().copied().filter(|fact| !has_happened(fact)).collect();
         for fact in happened {
             self.merge_into(&mut shown, fact);
         }
@@ -123,17 +123,17 @@ impl LocalSteps {
     }
 
     /// Adds a fact to others. If its last column merges, it is joined with the value that its cell has among them.
-    fn merge_into(&mut self, facts: &mut Vec<u32>, id: u32) {
+    fn merge_into(&mut self, facts: &mut Vec<FactId>, id: FactId) {
         let Some(lattice) = &self.observation.lattices[self.relation_index(id)] else { return facts.push(id) };
-        let fact = self.fact(FactId(id));
+        let fact = self.fact(id);
         let joined = facts.iter().enumerate().find_map(|(index, &other)| {
-            let other = Some(self.fact(FactId(other))).filter(|other| other.relation == fact.relation)?;
+            let other = Some(self.fact(other)).filter(|other| other.relation == fact.relation)?;
             let (&value, cell) = fact.values.split_last()?;
             let value = lattice.join(value, *other.values.strip_prefix(cell)?.first()?).ok()?;
             Some((index, Fact { relation: fact.relation, values: cell.iter().copied().chain([value]).collect() }))
         });
         match joined {
-            Some((index, joined)) => facts[index] = self.fact_id(&joined).0,
+            Some((index, joined)) => facts[index] = self.fact_id(&joined),
             None => facts.push(id),
         }
     }

@@ -2,8 +2,9 @@
 //! prices by Fourier-Motzkin elimination.
 
 use super::*;
-use crate::system::Choice;
+use crate::system::{BufferId, Choice};
 use crate::ultimate::fairness::split;
+use dedalus::program::NodeId;
 use proptest::prelude::*;
 use std::collections::BTreeSet;
 
@@ -23,7 +24,7 @@ fn part(states: u32, list: &[Plain], marks: &mut Marks) -> Component {
         .map(|(number, (from, to, delivered, sent))| Edge {
             from: *from,
             to: *to,
-            choice: Choice { node: 0, inbox: 0, rest: number, incidents: 0 },
+            choice: Choice { node: NodeId(0), inbox: 0, rest: BufferId(number), incidents: 0 },
             delivered: set(delivered),
             sent: set(sent),
             outputs: 0,
@@ -34,7 +35,7 @@ fn part(states: u32, list: &[Plain], marks: &mut Marks) -> Component {
 }
 
 fn names(edges: &[Edge]) -> BTreeSet<u32> {
-    edges.iter().map(|edge| edge.choice.rest).collect()
+    edges.iter().map(|edge| edge.choice.rest.0).collect()
 }
 
 /// Repeats [`usable`] as the search for fair components does. Returns the remaining transitions, and the greatest
@@ -69,7 +70,7 @@ fn by_definition(part: &Component, list: &[Plain], omega: &[bool; MESSAGES]) -> 
         let gain = |cycle: &Vec<usize>| -> Vec<i128> {
             let mut gain = vec![0; MESSAGES];
             for &edge in cycle {
-                let (_, _, delivered, sent) = list[part.edges[edge].choice.rest as usize];
+                let (_, _, delivered, sent) = list[part.edges[edge].choice.rest];
                 for m in (0..MESSAGES).filter(|&m| omega[m]) {
                     gain[m] += i128::from(sent[m]) - i128::from(delivered[m]);
                 }
@@ -183,7 +184,7 @@ proptest! {
         let used = by_definition(&part, &list, &[true; MESSAGES]);
         let certificate = Certificate { prices: (0u32..).zip(prices).collect(), heights: heights[..states as usize].to_vec() };
         if let Some(tight) = certificate.tight(&part, &marks) {
-            let kept = part.edges.iter().zip(&tight).filter(|&(_, &tight)| tight).map(|(edge, _)| edge.choice.rest);
+            let kept = part.edges.iter().zip(&tight).filter(|&(_, &tight)| tight).map(|(edge, _)| edge.choice.rest.0);
             prop_assert!(used.is_subset(&kept.collect()));
         }
     }

@@ -1,0 +1,40 @@
+//! A typed view of [`Slices`].
+
+use super::Slices;
+use bytemuck::{Pod, cast, cast_slice};
+use serde::{Deserialize, Serialize};
+use std::marker::PhantomData;
+
+/// A table of distinct lists of `T`, which are identified by an `Id`. Number 0 is the empty list.
+///
+/// `Id` must be one word, and `T` must consist of words.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Lists<T, Id = u32> {
+    slices: Slices,
+    types: PhantomData<(T, Id)>,
+}
+
+impl<T, Id> Default for Lists<T, Id> {
+    fn default() -> Self {
+        Lists { slices: Slices::starting_with(&[]), types: PhantomData }
+    }
+}
+
+impl<T: Pod, Id: Pod> Lists<T, Id> {
+    /// Returns the identifier of a list. A new list is stored.
+    #[inline]
+    pub fn intern(&mut self, list: &[T]) -> Id {
+        cast(self.slices.intern(cast_slice(list)))
+    }
+
+    /// The list with this identifier.
+    #[inline]
+    pub fn get(&self, id: Id) -> &[T] {
+        cast_slice(self.slices.get(cast(id)))
+    }
+
+    /// The number of bytes that the table may allocate at its next growth.
+    pub fn growth(&self) -> usize {
+        self.slices.growth()
+    }
+}
