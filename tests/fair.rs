@@ -182,7 +182,7 @@ const BUGS: [Mutation; 35] = {
         NeverLasting,
         LastingMustArrive,
         CoverDue,
-        CoverLedger,
+        CoverFaults,
         MovesAlike,
         StagedCopy,
         StagedVolatile,

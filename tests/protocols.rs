@@ -264,7 +264,7 @@ fn random_protocols_detect_deliberate_bugs() {
         (Mutation::ShowsMore, 11),
         (Mutation::MoveUnseen, 20),
         (Mutation::CoverUnseen, 15),
-        (Mutation::CoverLedger, 93),
+        (Mutation::CoverFaults, 93),
         (Mutation::CoverCopies, 31),
         (Mutation::NeverLasting, 107),
         (Mutation::Overlooked(Difference::Facts), 63),

@@ -54,7 +54,7 @@ pub use outcomes::Ending;
 pub use steps::FAILURE;
 
 use crate::reduce::Reductions;
-use crate::system::asynchronous::variety::{self, Occurrence, Sample, Variety};
+use crate::system::asynchronous::profile::{self, Occurrence, Sample, StateProfile};
 use crate::tables::renaming::Renaming;
 use crate::tables::{End, Savings, Search};
 use cycles::{Cycles, may_talk_forever};
@@ -170,7 +170,7 @@ struct Control {
     /// The states with a partial expansion, each with its note.
     reduced: Vec<(u32, List)>,
     /// The number of expanded states in which a message is due twice, since one was last found to be pumped.
-    crowded: usize,
+    with_duplicates: usize,
     searches: usize,
     reported: Option<Progress>,
 }
@@ -185,7 +185,7 @@ pub struct FairSearch<'p> {
     /// What it has found so far.
     pub findings: Findings,
     /// What varies most in its states, if it has reached a limit.
-    pub variety: Option<Variety>,
+    pub profile: Option<StateProfile>,
 }
 
 impl<'p> FairSearch<'p> {
@@ -196,7 +196,7 @@ impl<'p> FairSearch<'p> {
         }
         let stems = Stems { tables: Tables::new(program, budget, &options), observed: Default::default() };
         // We forget the last snapshot of a node that crashes, but `never` can still see it.
-        if stems.tables.is_watched && program.has(Feature::Crashes) {
+        if stems.tables.tests_snapshots && program.has(Feature::Crashes) {
             return None;
         }
         let control = Control {
@@ -211,7 +211,7 @@ impl<'p> FairSearch<'p> {
             options,
             control,
             findings: Findings::default(),
-            variety: None,
+            profile: None,
         })
     }
 
@@ -265,7 +265,7 @@ impl<'p> FairSearch<'p> {
         Access::Write(tables).pack(&initial, Move::default(), &mut words)?;
         self.cover = Cover::new(&self.stems, words);
         self.control.reduced.clear();
-        self.control.crowded = 0;
+        self.control.with_duplicates = 0;
         self.control.searches += 1;
         self.control.is_started = true;
         Ok(())
@@ -290,12 +290,12 @@ impl<'p> FairSearch<'p> {
                 self.control.reduced.push((state, self.stems.tables.steps.intern(&note)));
                 continue;
             }
-            self.control.crowded += 1;
-            if self.control.crowded.isqrt().pow(2) == self.control.crowded {
+            self.control.with_duplicates += 1;
+            if self.control.with_duplicates.isqrt().pow(2) == self.control.with_duplicates {
                 let path: Vec<_> =
                     Paths { cover: &self.cover, store }.to(state)?.into_iter().map(|step| step.0).collect();
                 if self.stems.tables.find_pumped(&path) {
-                    self.control.crowded = 0;
+                    self.control.with_duplicates = 0;
                 }
             }
         }
@@ -370,7 +370,7 @@ impl<'p> FairSearch<'p> {
     /// Returns whether symmetry is likely to save more than it costs to rename all steps.
     fn symmetry_pays(&self) -> bool {
         let tables = &self.stems.tables;
-        let is_possible = tables.reductions.symmetry && !tables.learned.is_hastened.contains(&true);
+        let is_possible = tables.reductions.symmetry && !tables.learned.has_early_facts.contains(&true);
         is_possible && self.cover.transitions > tables.steps.table.known.len() && self.symmetries().is_some()
     }
 
@@ -499,7 +499,7 @@ impl Search for FairSearch<'_> {
     }
 
     fn may_pause(&self) -> bool {
-        self.cover.is_between_turns() && (self.cover.frontier() > 0 || self.control.is_judging)
+        self.cover.is_between_rounds() && (self.cover.frontier() > 0 || self.control.is_judging)
     }
 
     fn advance(&mut self, store: &mut dyn Store) -> Result<Option<End>, Bound> {
@@ -511,7 +511,7 @@ impl Search for FairSearch<'_> {
             self.control.is_started = false;
             return self.start(store).map(|()| None);
         }
-        if !self.cover.is_between_turns() {
+        if !self.cover.is_between_rounds() {
             return self.expand(store).map(|()| None);
         }
         self.read_notes(store)?;
@@ -543,11 +543,11 @@ impl Search for FairSearch<'_> {
             if matches!(end, End::Bound(Bound::States | Bound::Transitions)) {
                 let _ = self.analyze().and_then(|()| self.judge_early(store));
             }
-            let states: Vec<u32> = variety::samples(self.cover.states()).map(|state| state as u32).collect();
+            let states: Vec<u32> = profile::samples(self.cover.states()).map(|state| state as u32).collect();
             if let Ok(fetched) = self.cover.fetch(store, &states) {
                 let rows = fetched.words.chunks_exact(fetched.words.len() / states.len());
                 let samples: Vec<Sample> = rows.map(|words| self.sample(words)).collect();
-                self.variety = Some(self.stems.tables.steps.system.variety_of(&samples));
+                self.profile = Some(self.stems.tables.steps.system.profile_of(&samples));
             }
         }
         end

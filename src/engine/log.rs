@@ -96,7 +96,7 @@ impl<'a> Search<'a> {
     }
 
     /// Returns the numbers of states, transitions and evaluated local steps so far.
-    pub fn figures(&self) -> (usize, usize, u64) {
+    pub fn statistics(&self) -> (usize, usize, u64) {
         (self.frontier.states().len(), self.guide.transitions, self.guide.system.evaluated())
     }
 

@@ -50,7 +50,7 @@ pub struct Buffers {
     pub(crate) max_deliveries: u64,
     /// Whether a delivery takes only one copy of each message, and leaves ω as it is. Other deliveries of the same facts
     /// leave fewer messages in flight.
-    pub(crate) is_sparing: bool,
+    pub(crate) takes_single_copies: bool,
 }
 
 /// One way to deliver messages from a buffer.
@@ -95,7 +95,7 @@ impl Buffers {
             cap,
             budget: budget.clone(),
             max_deliveries: MAX_DELIVERIES,
-            is_sparing: false,
+            takes_single_copies: false,
         }
     }
 
@@ -238,7 +238,7 @@ impl Buffers {
         for (at, &(fact, copies)) in contents.iter().enumerate() {
             // ω stands for more than the cap, so one copy less is ω or the cap.
             let mut lefts = if copies == OMEGA { vec![OMEGA, self.cap] } else { vec![copies - 1] };
-            lefts.truncate(if self.is_sparing { 1 } else { 2 });
+            lefts.truncate(if self.takes_single_copies { 1 } else { 2 });
             for left in lefts {
                 let mut rest = contents.clone();
                 rest[at].1 = left;
@@ -268,7 +268,7 @@ impl Buffers {
     /// delivers nothing, and each further way delivers more.
     fn options(&self, count: Copies) -> Vec<(bool, Copies)> {
         let delivered = |left| (true, left);
-        if self.is_sparing {
+        if self.takes_single_copies {
             vec![(false, count), delivered(if count == OMEGA { OMEGA } else { count - 1 })]
         } else if count == OMEGA {
             let fewer = std::iter::once(OMEGA).chain((0..=self.cap).rev());

@@ -59,7 +59,7 @@ pub enum Mutation {
     /// A state covers another one whatever their snapshots are.
     CoverUnseen,
     /// A state covers another one although it has fewer faults or inputs left.
-    CoverLedger,
+    CoverFaults,
     /// A state covers another one although it has fewer copies of a message.
     CoverCopies,
     /// A loop is accelerated in all messages in flight, and not only in those that it adds.

@@ -18,7 +18,7 @@ use crate::eval::store::FactId;
 use crate::system::local::StepKey;
 use dedalus::program::{Feature, LocatedFact, NodeId, Order, Program};
 use dedalus::schedule::Schedule;
-use draw::{Climate, Focus, Random, Walk};
+use draw::{Bias, Focus, Random, Walk};
 use run::{Event, Run};
 use rustc_hash::FxHashMap;
 use search::sorting::SharedSort;
@@ -186,9 +186,9 @@ impl<'p> Sampler<'p> {
         };
         let (before, is_first) = (self.work(), self.focuses.is_none());
         let is_fair = (self.compares || sought(true)) && !(sought(false) && self.fair_work > before / 2);
-        let climate = self.climate(is_fair);
+        let bias = self.bias(is_fair);
         let apart = self.random.one_in(2) && !is_first && program.order == Order::Any;
-        let walked = self.walk(climate);
+        let walked = self.walk(bias);
         if is_first && !is_fair {
             self.run.max_clock = self.run.max_clock.min(FIRST_STEPS * self.run.nodes());
         }
@@ -211,34 +211,34 @@ impl<'p> Sampler<'p> {
     }
 
     /// Starts a run, perhaps like an earlier one, and takes its random steps.
-    fn walk(&mut self, mut climate: Climate) -> Result<(), Stop> {
-        let (left, resumes) = (self.steps_left(), climate.focus.is_none() && !self.random.one_in(6));
+    fn walk(&mut self, mut bias: Bias) -> Result<(), Stop> {
+        let (left, resumes) = (self.steps_left(), bias.focus.is_none() && !self.random.one_in(6));
         let start = if resumes { self.starts.pick(&mut self.random) } else { &[] };
         self.run.replay(start, None)?;
         self.run.max_clock = left.min(run::MAX_STEPS as usize) as u32;
-        climate.follow(start, self.run.clock);
-        let walked = Walk::take(&mut self.run, &mut self.random, climate);
+        bias.follow(start, self.run.clock);
+        let walked = Walk::take(&mut self.run, &mut self.random, bias);
         (self.runs, self.length) = (self.runs + 1, self.run.clock);
         self.starts.add(&self.run.log, &self.run.news, &mut self.random);
         walked
     }
 
-    /// Draws the climate of the next run. The first run has only rounds, and some after it have a focus.
-    fn climate(&mut self, is_fair: bool) -> Climate {
+    /// Draws the bias of the next run. The first run has only rounds, and some after it have a focus.
+    fn bias(&mut self, is_fair: bool) -> Bias {
         let (random, nodes) = (&mut self.random, self.run.nodes());
-        let Some(focuses) = &mut self.focuses else { return Climate::default() };
+        let Some(focuses) = &mut self.focuses else { return Bias::default() };
         let focus = if self.runs % if self.compares { 2 } else { 8 } == 1 { focuses.pop() } else { None };
-        let mut climate = if focus.is_some() { Climate::default() } else { Climate::draw(random) };
-        climate.length =
+        let mut bias = if focus.is_some() { Bias::default() } else { Bias::draw(random) };
+        bias.length =
             nodes << if is_fair && focus.is_none() { random.below(8) as u32 } else { random.pick(&[3, 4, 5, 5, 6, 7]) };
-        climate.is_patient &= !is_fair || random.one_in(2);
+        bias.defers_no_ops &= !is_fair || random.one_in(2);
         let faults = &self.run.system.program.faults;
         // Outcomes are compared with those of runs without faults.
         if faults.allow_any() && focus.is_none() && !random.one_in(4) {
-            (climate.faults, climate.fault_odds) = (faults.clone(), 2 + random.below(self.length.into()) as u32);
+            (bias.faults, bias.fault_odds) = (faults.clone(), 2 + random.below(self.length.into()) as u32);
         }
-        climate.focus = focus;
-        climate
+        bias.focus = focus;
+        bias
     }
 
     /// Returns short runs for the wanted properties that the latest run violates.

@@ -6,7 +6,7 @@
 //! | File | What it leaves out |
 //! |---|---|
 //! | [`crate::reduce::dead`] | messages that can no longer have an effect |
-//! | `places` | the orders of steps that no other node notices |
+//! | `node_states` | the orders of steps that no other node notices |
 //! | `system`, with [`search::cover`] | states that have fewer messages or faults left than another one |
 //! | [`symmetry`] and `renaming` | states that differ only in names |
 //!
@@ -14,7 +14,7 @@
 //! the program, without its dead messages, is covered by what silent paths lead to from some expanded state. The local steps
 //! of the run are images of steps in the tables, and its snapshots are images of those that the search tests.
 
-mod places;
+mod node_states;
 pub(crate) mod renaming;
 mod runs;
 pub mod symmetry;
@@ -22,11 +22,11 @@ mod system;
 
 use crate::reduce::Reductions;
 use crate::reduce::dead::DeadMessages;
-use crate::system::asynchronous::variety::{self, Variety};
+use crate::system::asynchronous::profile::{self, StateProfile};
 use crate::system::asynchronous::{Asynchronous, Counting};
 use dedalus::program::{Feature, Program};
 use dedalus::schedule::Schedule;
-use places::{FAILURE, Places};
+use node_states::{FAILURE, NodeStates};
 use renaming::Renaming;
 use search::checkpoint::{Checkpoints, Reader, Writer};
 use search::cover::{Cover, Shards, Store};
@@ -45,9 +45,9 @@ pub fn supports(feature: Feature) -> bool {
         LocalNever | GlobalNever | Reachable | Lattices => true,
         // These are about fair runs.
         Outcome | Choice | Finally | Timely => false,
-        // The steps of a place are those of the program, with their restrictions, timers, inputs and faults.
+        // The steps of a node state are those of the program, with their restrictions, timers, inputs and faults.
         Serial | Fifo | Timers | Omissions | Duplications | Restarts => true,
-        // A step that changes the history or the ledger is not silent.
+        // A step that changes the history or the adversary is not silent.
         Drift | Crashes | SeenCrashes | Inputs | Must | History => true,
     }
 }
@@ -75,7 +75,7 @@ pub enum End {
 /// What the reductions of a search have left out.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Savings {
-    /// The number of stored states that were covered before their turn.
+    /// The number of stored states that were covered before they were expanded.
     pub covered: usize,
     /// The number of distinct messages that were dropped somewhere, because they are dead.
     pub dead: usize,
@@ -184,7 +184,7 @@ fn drive<S: Store>(
 pub struct TableSearch<'p> {
     tables: Tables<'p>,
     cover: Cover,
-    /// After the search, the words of the states on the paths to violations, and of those that show its variety.
+    /// After the search, the words of the states on the paths to violations, and of those that show its profile.
     words: BTreeMap<u32, Vec<u32>>,
     /// The number of states at which dead messages are confirmed next.
     confirm_at: usize,
@@ -200,14 +200,14 @@ impl<'p> TableSearch<'p> {
     pub fn new(program: &'p Program, budget: &Budget, reductions: Reductions) -> Self {
         let counting = Counting { cap: 1, ..Counting::default() };
         let system = Asynchronous::new(program, budget, &counting);
-        let mut places = Places::new(system, budget, reductions.mutation);
+        let mut node_states = NodeStates::new(system, budget, reductions.mutation);
         if reductions.eager {
-            places.dead = DeadMessages::new(program, budget, reductions.mutation);
+            node_states.dead = DeadMessages::new(program, budget, reductions.mutation);
         }
         if reductions.symmetry {
-            places.renaming = Renaming::new(&places.system, &symmetry::classes(program, reductions.mutation));
+            node_states.renaming = Renaming::new(&node_states.system, &symmetry::classes(program, reductions.mutation));
         }
-        let mut tables = Tables::new(places);
+        let mut tables = Tables::new(node_states);
         let cover = tables.start();
         let words = BTreeMap::new();
         TableSearch { cover, words, tables, confirm_at: FIRST_CONFIRMATION, earlier: 0, reported: None, searches: 1 }
@@ -222,8 +222,8 @@ impl<'p> TableSearch<'p> {
 
     /// Returns whether all dropped messages are dead.
     fn confirm(&mut self) -> Result<bool, Bound> {
-        let max_steps = self.tables.places.max_steps();
-        let Places { dead, system, .. } = &mut self.tables.places;
+        let max_steps = self.tables.node_states.max_steps();
+        let NodeStates { dead, system, .. } = &mut self.tables.node_states;
         match dead {
             Some(known) if known.known_steps() > max_steps => Ok(dead.take().is_some_and(|dead| !dead.has_dropped())),
             Some(dead) => dead.confirm(system.tables_mut().0),
@@ -239,15 +239,15 @@ impl<'p> TableSearch<'p> {
     }
 
     /// Returns what varies most in the states of a search that has reached a limit. `None` if they are lost.
-    pub fn variety(&mut self) -> Option<Variety> {
+    pub fn profile(&mut self) -> Option<StateProfile> {
         let (count, words) = (self.cover.states(), &self.words);
-        let is_kept = variety::samples(count).all(|state| words.contains_key(&(state as u32)));
-        is_kept.then(|| self.tables.places.system.variety(count, &|state| &words[&(state as u32)]))
+        let is_kept = profile::samples(count).all(|state| words.contains_key(&(state as u32)));
+        is_kept.then(|| self.tables.node_states.system.profile(count, &|state| &words[&(state as u32)]))
     }
 
     /// The transition system whose steps are in the tables.
     pub fn system(&self) -> &Asynchronous<'p> {
-        &self.tables.places.system
+        &self.tables.node_states.system
     }
 
     /// The number of moves that the last search has taken.
@@ -257,7 +257,7 @@ impl<'p> TableSearch<'p> {
 
     /// Returns what the reductions have left out.
     pub fn savings(&self) -> Savings {
-        let Places { dead, renaming, .. } = &self.tables.places;
+        let NodeStates { dead, renaming, .. } = &self.tables.node_states;
         Savings {
             covered: (self.cover.states() - self.cover.frontier()).saturating_sub(self.cover.expanded),
             dead: dead.as_ref().map_or(0, DeadMessages::dropped),
@@ -274,7 +274,7 @@ impl<'p> TableSearch<'p> {
     /// Returns an error if a limit is reached, or if the run needs too many copies of a message.
     pub fn run_to(&mut self, property: Option<usize>, budget: &Budget) -> Result<Option<Schedule>, Stop> {
         let goal = property.map_or(FAILURE, |index| index as u32);
-        self.tables.places.set_budget(budget);
+        self.tables.node_states.set_budget(budget);
         let state = self.cover.violations.get(&goal);
         state.map(|&state| runs::run_to(&mut self.tables, (&self.cover, &self.words), state, goal)).transpose()
     }
@@ -285,7 +285,7 @@ impl Search for TableSearch<'_> {
         Progress {
             states: self.cover.states(),
             expanded: self.cover.states() - self.cover.frontier(),
-            transitions: self.earlier + self.cover.transitions + self.tables.places.work,
+            transitions: self.earlier + self.cover.transitions + self.tables.node_states.work,
             violates_invariant: !self.cover.violations.is_empty(),
         }
     }
@@ -299,7 +299,7 @@ impl Search for TableSearch<'_> {
     }
 
     fn may_pause(&self) -> bool {
-        self.cover.is_between_turns() && self.cover.frontier() > 0 && self.early_end().is_none()
+        self.cover.is_between_rounds() && self.cover.frontier() > 0 && self.early_end().is_none()
     }
 
     fn advance(&mut self, store: &mut dyn Store) -> Result<Option<End>, Bound> {
@@ -308,7 +308,7 @@ impl Search for TableSearch<'_> {
         }
         let is_complete = self.cover.is_complete();
         // A violation is real even if the guess is wrong, and starting over would lose it.
-        let is_due = self.cover.states() >= self.confirm_at && self.cover.is_between_turns();
+        let is_due = self.cover.states() >= self.confirm_at && self.cover.is_between_rounds();
         if is_complete || is_due && self.cover.violations.is_empty() {
             let is_confirmed = self.confirm()?;
             self.confirm_at = 2 * self.cover.states();
@@ -319,7 +319,7 @@ impl Search for TableSearch<'_> {
                 return Ok(Some(End::Complete));
             }
         }
-        let budget = &self.tables.places.budget.clone();
+        let budget = &self.tables.node_states.budget.clone();
         match self.cover.advance(&mut self.tables, store, budget) {
             Err(Stop::Bound(bound)) => Err(bound),
             Err(Stop::RuntimeError { .. }) => unreachable!("internal error: a runtime error without its step"),
@@ -329,7 +329,7 @@ impl Search for TableSearch<'_> {
 
     fn finish(&mut self, store: &mut dyn Store, end: End) -> End {
         let paths = self.cover.violations.values().flat_map(|&state| self.cover.path(state));
-        let samples = variety::samples(self.cover.states()).filter(|_| matches!(end, End::Bound(_)));
+        let samples = profile::samples(self.cover.states()).filter(|_| matches!(end, End::Bound(_)));
         let states: Vec<u32> = paths.chain(samples.map(|state| state as u32)).collect();
         let fetched =
             if states.is_empty() { Ok(Vec::new()) } else { self.cover.fetch(store, &states).map(|all| all.words) };

@@ -16,7 +16,7 @@
 //! **States can be joined** if a system allows it. A new state is then replaced by one that also covers a stored state, which
 //! may add runs but loses none.
 //!
-//! **Turns.** A turn expands the next states, and then offers all their successors to a [`Store`]. States of different
+//! **Rounds.** A round expands the next states, and then offers all their successors to a [`Store`]. States of different
 //! classes do not affect each other, so threads or processes can each store some classes. All that changes the system
 //! happens on one thread, in the order of the states. So the result is the same for any number of threads and processes.
 
@@ -104,18 +104,18 @@ pub struct Arrival {
 /// The number of states that a thread expands at a time.
 const SHARE: usize = 1 << 5;
 
-/// The maximum number of states in a turn, and about the maximum number of their successors.
-const MAX_TURN: usize = 1 << 12;
+/// The maximum number of states in a round, and about the maximum number of their successors.
+const MAX_ROUND: usize = 1 << 12;
 const MAX_SUCCESSORS: usize = 1 << 15;
 
 /// A successor of a state often covers one of the next states, which then need not be expanded. So neighbors get different
-/// turns.
+/// rounds.
 const STRIDE: usize = 16;
 
-/// Once turns may have this many states, keeping all threads busy matters more, so a short queue gets a shorter stride.
-const MIN_SHARED_TURN: usize = 1 << 8;
+/// Once rounds may have this many states, keeping all threads busy matters more, so a short queue gets a shorter stride.
+const MIN_SHARED_ROUND: usize = 1 << 8;
 
-/// The expansion of a state of a turn, and the digests of its first successors.
+/// The expansion of a state of a round, and the digests of its first successors.
 #[derive(Debug, Default)]
 struct Prepared {
     is_complete: bool,
@@ -143,9 +143,9 @@ pub struct Cover {
     /// For each accelerated state, the ancestors at which its loops start, in the order of the accelerations.
     loops: FxHashMap<u32, Vec<u32>>,
     candidates: Candidates,
-    /// The states that wait for their turn, by priority.
+    /// The states that wait to be expanded, by priority.
     queues: BTreeMap<u32, VecDeque<u32>>,
-    /// The states of the current turns. This one takes one in `stride`, from the offset `phase` on.
+    /// The states of the current rounds. This one takes one in `stride`, from the offset `phase` on.
     block: Vec<u32>,
     stride: usize,
     phase: usize,
@@ -185,7 +185,7 @@ impl Cover {
         self.waiting += 1;
     }
 
-    /// Gives expanded states another turn, because the system now has more successors for them.
+    /// Queues expanded states again, because the system now has more successors for them.
     pub fn expand_again(&mut self, states: &[u32]) {
         states.iter().for_each(|&state| self.enqueue(state, 0));
     }
@@ -195,19 +195,19 @@ impl Cover {
         self.states.len()
     }
 
-    /// The number of stored states that have not had their turn.
+    /// The number of stored states that are still queued.
     pub fn frontier(&self) -> usize {
         self.waiting
     }
 
-    /// Whether the search has begun, and no limit has ended the latest turn.
-    pub fn is_between_turns(&self) -> bool {
+    /// Whether the search has begun, and no limit has ended the latest round.
+    pub fn is_between_rounds(&self) -> bool {
         self.candidates.arrivals.is_empty()
     }
 
     /// Whether each reachable state is covered by an expanded one.
     pub fn is_complete(&self) -> bool {
-        self.frontier() == 0 && self.is_between_turns()
+        self.frontier() == 0 && self.is_between_rounds()
     }
 
     /// How the search has reached a state other than the initial state 0.
@@ -233,28 +233,28 @@ impl Cover {
         store.fetch(&self.order, &states.iter().map(|&state| self.states[state as usize].1).collect::<Vec<_>>())
     }
 
-    /// Gives some of the next states their turn. Turns grow with the search.
+    /// Expands some of the next states in one round. Rounds grow with the search.
     ///
     /// # Errors
     /// Returns an error if a limit is reached.
     pub fn advance(&mut self, system: &mut dyn Monotone, store: &mut dyn Store, budget: &Budget) -> Result<(), Stop> {
         budget.check_growth(system.growth() + growth_of(&self.states) + self.order.growth())?;
-        if self.is_between_turns() {
+        if self.is_between_rounds() {
             let fitting = MAX_SUCCESSORS * (self.expanded + 1) / (self.transitions + 1);
-            let size = (self.states() / 128).min(fitting).clamp(1, MAX_TURN);
+            let size = (self.states() / 128).min(fitting).clamp(1, MAX_ROUND);
             if self.urgent.is_empty() {
                 if self.block.is_empty()
                     && let Some(mut queue) = self.queues.first_entry()
                 {
                     let count = queue.get().len().min(STRIDE * size);
                     self.block.extend(queue.get_mut().drain(..count));
-                    self.stride = if size < MIN_SHARED_TURN { STRIDE } else { count.div_ceil(size) };
+                    self.stride = if size < MIN_SHARED_ROUND { STRIDE } else { count.div_ceil(size) };
                     if queue.get().is_empty() {
                         queue.remove();
                     }
                 }
-                let turn = self.block.iter().copied().skip(self.phase).step_by(self.stride);
-                let states: Vec<u32> = turn.filter(|state| !self.loops.contains_key(state)).collect();
+                let round = self.block.iter().copied().skip(self.phase).step_by(self.stride);
+                let states: Vec<u32> = round.filter(|state| !self.loops.contains_key(state)).collect();
                 self.expand(system, store, &states, budget)?;
                 self.phase += 1;
                 if self.phase >= self.stride.min(self.block.len()) {

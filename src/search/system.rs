@@ -55,7 +55,7 @@ pub struct Choice {
     pub rest: BufferId,
     /// The number of what happens in the step although a fair run need not have it: faults, and an input that may come.
     /// 0 stands for none of these.
-    pub incidents: u32,
+    pub injections: u32,
 }
 
 /// Why a system cannot compute a transition.
@@ -97,7 +97,7 @@ pub trait System: Send + Sync {
     fn initial(&mut self, state: &mut Vec<u32>);
 
     /// Writes the choices enabled in `state` into `choices`, which is cleared first. The order is always the same:
-    /// node by node. For each node, the choice that delivers the least comes first, and choices with incidents come last.
+    /// node by node. For each node, the choice that delivers the least comes first, and choices with injections come last.
     ///
     /// # Errors
     /// Returns an error if there are too many choices to list.

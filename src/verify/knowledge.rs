@@ -8,7 +8,7 @@ use analysis::Theorem;
 use dedalus::program::{LocatedFact, Program, RelationId};
 use dedalus::schedule::Schedule;
 pub use engine::fair::Ending;
-pub use engine::system::asynchronous::variety::Variety;
+pub use engine::system::asynchronous::profile::StateProfile as Variety;
 use logic::semantic::Semantic;
 use search::system::Stop;
 use semantics::budget::Bound;

@@ -212,9 +212,9 @@ impl<'p> Incremental<'p> {
     /// Returns the binding of the location, or `None` if the rule is at another node.
     fn first_binding(&self, rule: &Rule) -> Option<Binding> {
         let mut binding = vec![None; rule.variables.len()];
-        let place = rule.location.zip(self.node());
+        let location = rule.location.zip(self.node());
         let is_here =
-            place.is_none_or(|(term, node)| naive::matches_term(term, self.program.node_value(node), &mut binding));
+            location.is_none_or(|(term, node)| naive::matches_term(term, self.program.node_value(node), &mut binding));
         is_here.then_some(binding)
     }
 

@@ -30,7 +30,7 @@ pub struct PlannedRule {
     /// The kind of rule: deductive, inductive or async.
     pub kind: RuleKind,
     /// The nodes at which the rule is evaluated.
-    pub place: Place,
+    pub location: Location,
     /// The head of the rule.
     pub head: Head,
     /// The relations of the positive atoms.
@@ -51,7 +51,7 @@ pub struct PlannedRule {
 
 /// The nodes at which a rule is evaluated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Place {
+pub enum Location {
     /// All nodes.
     Any,
     /// All nodes. The name of the node is stored in this register.
@@ -157,15 +157,15 @@ impl PlannedRule {
         if !rule.positive.iter().all(|atom| can_match(program, atom.relation, atom.terms.len(), atom.time)) {
             return None;
         }
-        let place = match rule.location {
-            Some(Term::Variable(variable)) => Place::Bound(variable),
-            Some(Term::Constant(value)) => Place::Only(program.node_of(value)),
-            Some(Term::Anonymous) | None => Place::Any,
+        let location = match rule.location {
+            Some(Term::Variable(variable)) => Location::Bound(variable),
+            Some(Term::Constant(value)) => Location::Only(program.node_of(value)),
+            Some(Term::Anonymous) | None => Location::Any,
         };
         let items = items(program, rule);
         let recursive: Vec<usize> =
             (0..rule.positive.len()).filter(|&atom| recursive(rule.positive[atom].relation)).collect();
-        let mut planner = order::Planner::new(program, rule, place, &items, facts);
+        let mut planner = order::Planner::new(program, rule, location, &items, facts);
         let starts = if (1..=MAX_STARTS).contains(&rule.positive.len()) { rule.positive.len() } else { 1 };
         let all = |_| Range::All;
         let full =
@@ -185,7 +185,7 @@ impl PlannedRule {
         Some(PlannedRule {
             id,
             kind: rule.kind,
-            place,
+            location,
             head: rule.head.clone(),
             atoms: rule.positive.iter().map(|atom| atom.relation).collect(),
             negated: rule.negative.iter().map(|atom| atom.relation).collect(),

@@ -14,7 +14,7 @@ mod groups;
 mod join;
 mod memo;
 
-use super::plan::{Place, Plan, PlannedRule};
+use super::plan::{Location, Plan, PlannedRule};
 use super::store::step::StepFacts;
 use super::store::{FactId, FactTable};
 use cells::Cells;
@@ -262,7 +262,7 @@ impl Machine {
     fn evaluate_once(&mut self, rule: &PlannedRule) -> Result<(), EvalError> {
         self.marks.clear();
         self.marks.extend(rule.atoms.iter().map(|&relation| (0, self.facts.extent(relation).size())));
-        let fires = !matches!(rule.place, Place::Only(place) if place != Some(self.node));
+        let fires = !matches!(rule.location, Location::Only(node) if node != Some(self.node));
         if !fires || self.marks.iter().any(|&(_, all)| all == 0) {
             return Ok(());
         }
@@ -291,7 +291,7 @@ impl Machine {
         } else {
             self.marks.clear();
             self.marks.extend(rule.atoms.iter().zip(&*read).map(|(&r, &read)| (read, self.facts.extent(r).size())));
-            let fires = !matches!(rule.place, Place::Only(place) if place != Some(self.node));
+            let fires = !matches!(rule.location, Location::Only(node) if node != Some(self.node));
             if fires && self.marks.iter().all(|&(_, all)| all > 0) {
                 for (plan, &atom) in rule.deltas.iter().zip(&rule.recursive) {
                     if self.marks[atom].0 < self.marks[atom].1 {

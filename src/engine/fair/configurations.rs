@@ -191,7 +191,7 @@ impl Tables<'_> {
         if base.local == self[configuration].local {
             return self.normalized(base, buffer);
         }
-        self.learned.is_hastened[self.steps.local(base.local).node] = true;
+        self.learned.has_early_facts[self.steps.local(base.local).node] = true;
         self.pruned(base, buffer)
     }
 

@@ -61,7 +61,7 @@ impl Findings {
     ) -> Result<(), Bound> {
         let program = tables.steps.program;
         let budget = tables.steps.budget.clone();
-        let observes = program.has(Feature::Finally) || program.has(Feature::GlobalNever) && !tables.is_watched;
+        let observes = program.has(Feature::Finally) || program.has(Feature::GlobalNever) && !tables.tests_snapshots;
         let loops = if observes || !program.outputs.is_empty() { graph(tables, &mut paths)? } else { Loops::default() };
         let components = loops.fair_components(tables, &loops.edges)?;
         self.loop_states = loops.origins.len();

@@ -58,12 +58,12 @@ pub struct Loops {
     is_at_rest: FxHashMap<ConfigurationId, bool>,
     /// For each local state, the set of snapshots after the cyclic steps that lead to it.
     snapshots: FxHashMap<LocalRef, List>,
-    /// For such a set of each node, with the history and the ledger, whether some combination is bad.
+    /// For such a set of each node, with the history and the adversary, whether some combination is bad.
     may_be_bad: FxHashMap<Vec<u32>, bool>,
 }
 
 fn with_shared<T: Pod>(own: &[T], state: &State) -> Vec<u32> {
-    [cast_slice(own), &[state.history, state.ledger]].concat()
+    [cast_slice(own), &[state.history, state.adversary]].concat()
 }
 
 /// Returns whether only those loops matter that start with a bad snapshot.
@@ -98,7 +98,7 @@ impl Loops {
     pub fn state(&self, state: u32) -> State {
         let nodes = self.nodes(state).to_vec();
         let shared = &self.states.get(state)[nodes.len()..];
-        State { nodes, history: shared[0], ledger: shared[1] }
+        State { nodes, history: shared[0], adversary: shared[1] }
     }
 
     fn add(&mut self, tables: &Tables<'_>, state: &State, origin: Origin) -> Result<u32, Bound> {

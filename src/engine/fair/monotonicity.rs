@@ -283,12 +283,12 @@ fn order_sensitive(program: &Program, polarities: &Polarities, can_fail: bool, b
 /// Returns the treatment of each relation. `can_fail` is false if it is known that no rule fails in any run.
 pub fn treatments(program: &Program, reductions: Reductions, can_fail: bool) -> Vec<Treatment> {
     let polarities = Polarities::of(program);
-    let is_watched = needs_every_snapshot(program);
+    let tests_snapshots = needs_every_snapshot(program);
     let may_stage = reductions.batches && program.is_within(staging_supports);
-    if !may_stage || is_watched && !is_staging_invisible(program, &polarities.kept) {
+    if !may_stage || tests_snapshots && !is_staging_invisible(program, &polarities.kept) {
         return vec![Treatment::default(); program.relations.len()];
     }
-    let may_be_early = reductions.eager && !is_watched && program.is_within(early_facts_support);
+    let may_be_early = reductions.eager && !tests_snapshots && program.is_within(early_facts_support);
     let sensitive = order_sensitive(program, &polarities, can_fail, reductions.mutation);
     let treatment = |(id, staged_as): (usize, Option<RelationId>)| {
         let is_absorbed = staged_as.is_some_and(|target| polarities.kept[index(target)]);

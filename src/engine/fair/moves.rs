@@ -34,7 +34,7 @@ pub enum Kind {
     Staging,
     /// It sends and leaves its configuration as it is, like a retry timer, so it can repeat any number of times.
     Free,
-    Loud,
+    Visible,
     /// Its step fails.
     Failing,
 }
@@ -181,7 +181,7 @@ impl Tables<'_> {
         self.steps.learn(id);
         let step = self.steps[id];
         let mut base = Configuration { local: step.effect.to, ..self[from] };
-        if self.is_watched && step.action != Action::Stage {
+        if self.tests_snapshots && step.action != Action::Stage {
             base.snapshot = step.effect.snapshot;
         }
         let due = self.due_after(from, id, copies);
@@ -197,8 +197,8 @@ impl Tables<'_> {
             Action::Restart if to == from => return Ok(()),
             Action::Stage if takes_nothing => Kind::Staging,
             _ if to == from && self.can_be_free(id) => Kind::Free,
-            _ if !step.effect.sent.is_empty() || step.uses != 0 => Kind::Loud,
-            _ if step.effect.recorded.is_some() && !self.steps.has_bug(Mutation::SilentHistory) => Kind::Loud,
+            _ if !step.effect.sent.is_empty() || step.uses != 0 => Kind::Visible,
+            _ if step.effect.recorded.is_some() && !self.steps.has_bug(Mutation::SilentHistory) => Kind::Visible,
             _ => Kind::Silent,
         };
         let received = match copies {
@@ -260,7 +260,7 @@ impl Tables<'_> {
         let Effect { to, sent, timers, cancellations, violated, .. } = steps[idle].effect;
         let node = steps.node(idle);
         let is_plain = to != steps[idle].from && timers.is_empty() && cancellations.is_empty() && violated.is_empty();
-        if !is_plain || !self.learned.is_hastened[node] {
+        if !is_plain || !self.learned.has_early_facts[node] {
             return false;
         }
         let [before, after] = [steps[idle].from, to].map(|local| {
@@ -315,22 +315,22 @@ impl Tables<'_> {
 
     /// Returns what the silent paths from a configuration lead to, as a list with one member.
     pub fn summarize(&mut self, start: ConfigurationId) -> Result<List<Summary>, Bound> {
-        let [mut moves, mut loud, mut violated, mut snapshots] = [const { Vec::new() }; 4];
+        let [mut moves, mut visible, mut violated, mut snapshots] = [const { Vec::new() }; 4];
         for (configuration, _) in self.closure(start)? {
-            snapshots.extend(self.is_watched.then_some(self[configuration].snapshot));
+            snapshots.extend(self.tests_snapshots.then_some(self[configuration].snapshot));
             for index in self.transitions(configuration)? {
                 let Transition { to, step, kind, .. } = self.transition(index);
                 violated.extend(self.steps.list(self.steps[step].effect.violated));
                 match kind {
                     Kind::Silent | Kind::Staging if !self.was_visited(to) => moves.push(index),
-                    Kind::Free | Kind::Loud => loud.push(index),
+                    Kind::Free | Kind::Visible => visible.push(index),
                     Kind::Silent | Kind::Staging | Kind::Failing => {}
                 }
             }
         }
         moves.shared_sort_by_key(|&index| self.transition(index).to);
         moves.dedup_by_key(|index| self.transition(*index).to);
-        self.add_earliest(&loud, &mut moves)?;
+        self.add_earliest(&visible, &mut moves)?;
         let summary = Summary {
             moves: self.steps.intern(&moves),
             violated: self.steps.set(violated),
@@ -339,8 +339,8 @@ impl Tables<'_> {
         Ok(self.steps.intern(&[summary]))
     }
 
-    /// Adds the transitions of `loud` to `moves`, except where an earlier one can stand in.
-    fn add_earliest(&mut self, loud: &[u32], moves: &mut Vec<u32>) -> Result<(), Bound> {
+    /// Adds the transitions of `visible` to `moves`, except where an earlier one can stand in.
+    fn add_earliest(&mut self, visible: &[u32], moves: &mut Vec<u32>) -> Result<(), Bound> {
         let global_effect = |(position, &index): (u32, &u32)| {
             let Transition { step, kind, .. } = self.transition(index);
             let step = &self.steps[step];
@@ -348,12 +348,12 @@ impl Tables<'_> {
             let counted = if step.uses == 0 { 0 } else { step.inbox.0 + 1 };
             [sent.0, counted, step.effect.recorded.unwrap_or(u32::MAX), (kind == Kind::Free).into(), position]
         };
-        let mut keys: Vec<[u32; 5]> = (0..).zip(loud).map(global_effect).collect();
+        let mut keys: Vec<[u32; 5]> = (0..).zip(visible).map(global_effect).collect();
         keys.sort_unstable();
         for alike in keys.chunk_by(|one, other| one[..4] == other[..4]) {
             self.cache.visits += 1;
             for (at, key) in alike.iter().enumerate() {
-                let index = loud[key[4] as usize];
+                let index = visible[key[4] as usize];
                 let to = self.transition(index).to;
                 if self.was_visited(to) {
                     continue;

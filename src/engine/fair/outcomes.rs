@@ -43,8 +43,8 @@ pub struct Ending {
 /// Where an outcome occurs.
 #[derive(Debug, Default)]
 struct Evidence {
-    /// A ledger with its inputs.
-    ledger: u32,
+    /// A state of the adversary with its inputs.
+    adversary: u32,
     components: Vec<Vec<Edge>>,
     /// If it has no component, an earlier outcome and the permutation that renames that to it.
     original: Option<(usize, u32)>,
@@ -115,7 +115,7 @@ impl Outcomes {
     ) -> Result<&mut Evidence, Bound> {
         tables.tick()?;
         tables.check_work()?;
-        let inputs: List<Addressed> = tables.ask(Query::Inputs { ledger: new.ledger })?;
+        let inputs: List<Addressed> = tables.ask(Query::Inputs { adversary: new.adversary })?;
         let index = self.rows.intern(&[cast_slice(&outputs), &[inputs.0]].concat()) as usize;
         self.evidence.extend((index == self.count()).then_some(new));
         Ok(&mut self.evidence[index])
@@ -143,8 +143,11 @@ impl Outcomes {
             // Dead messages can arrive in place of idle steps.
             is_exact &= part.iter().any(|edge| tables.node_of(edge) == node && tables.step_of(edge).inbox.is_empty());
         }
-        let evidence =
-            self.insert(tables, row, Evidence { ledger: loops.state(part[0].from).ledger, ..Evidence::default() })?;
+        let evidence = self.insert(
+            tables,
+            row,
+            Evidence { adversary: loops.state(part[0].from).adversary, ..Evidence::default() },
+        )?;
         evidence.is_exact |= is_exact;
         if evidence.components.len() < MAX_COMPONENTS {
             evidence.components.push(part.to_vec());
@@ -200,12 +203,12 @@ impl Outcomes {
                     let image = tables.renaming.as_ref().map_or(node, |renaming| renaming.nodes(swap)[node]);
                     row[image] = tables.renamed_facts(swap, facts);
                 }
-                let Evidence { ledger, is_exact, .. } = self.evidence[index];
-                let ledger = tables.renamed_ledger(swap, ledger);
+                let Evidence { adversary, is_exact, .. } = self.evidence[index];
+                let adversary = tables.renamed_adversary(swap, adversary);
                 self.insert(
                     tables,
                     row,
-                    Evidence { ledger, original: Some((index, swap)), is_exact, ..Evidence::default() },
+                    Evidence { adversary, original: Some((index, swap)), is_exact, ..Evidence::default() },
                 )?;
             }
             index += 1;

@@ -120,8 +120,8 @@ impl Diamond {
 
 impl Tables<'_> {
     /// With symmetry, the search may have seen only an image of the node get early facts.
-    fn is_hastened(&self, node: NodeId) -> bool {
-        self.learned.is_hastened[node] || self.renaming.is_some() && self.learned.is_hastened.contains(&true)
+    fn has_early_facts(&self, node: NodeId) -> bool {
+        self.learned.has_early_facts[node] || self.renaming.is_some() && self.learned.has_early_facts.contains(&true)
     }
 
     /// Returns the set of messages in a buffer that can arrive before the first copy of `without`.
@@ -194,7 +194,7 @@ impl Tables<'_> {
             let Transition { step, received, kind, .. } = self.transition(index);
             let &[id] = self.steps.list(received) else { return false };
             let message = self.steps.message(id);
-            kind == Kind::Loud
+            kind == Kind::Visible
                 && !self.steps[step].effect.sent.is_empty()
                 && !message.is_offer()
                 && !self.steps.contains(lasting, id)
@@ -363,7 +363,7 @@ impl Tables<'_> {
             let is_cause = |&cause: &MessageId| {
                 is_unique[cause] && sending.iter().all(|&step| steps.contains(steps[step].inbox, cause))
             };
-            is_unique[message] = !self.is_hastened(node)
+            is_unique[message] = !self.has_early_facts(node)
                 && (steps.program.faults.duplications == 0 || steps.table.messages[message].source == Source::Timer)
                 && sending.iter().all(|&step| steps.node(step) == node)
                 && (steps.list(steps[first].inbox).iter().any(is_cause) || !may_repeat(steps, sending));
@@ -415,7 +415,7 @@ impl LookAhead {
 
     fn mail_of(&self, access: &mut Access<'_, '_>, state: &State, node: NodeId) -> Result<Mail, Bound> {
         let Configuration { local, counters, .. } = access[state.nodes[node]];
-        if access.is_hastened(node) {
+        if access.has_early_facts(node) {
             let clock = access.steps.local(local).clock;
             access.ask(Query::EverSends { node, clock })
         } else {
@@ -454,9 +454,9 @@ impl Access<'_, '_> {
         let node = self.steps.node(step);
         let is_faulty = self.steps.program.faults.allow(node) && !self.steps.has_bug(Mutation::EagerFaults);
         let [omissions, duplications, restarts, crashes] =
-            if is_faulty { self.faults_left(state.ledger) } else { [0; 4] };
+            if is_faulty { self.faults_left(state.adversary) } else { [0; 4] };
         let candidates: List = self.ask(Query::Candidates { configuration })?;
-        if restarts > 0 || crashes > 0 || self.is_hastened(node) || !self.steps.contains(candidates, transition) {
+        if restarts > 0 || crashes > 0 || self.has_early_facts(node) || !self.steps.contains(candidates, transition) {
             return Ok(false);
         }
         let Configuration { local, counters, .. } = self[configuration];
@@ -483,7 +483,7 @@ impl Access<'_, '_> {
     }
 
     /// Returns a node that can send one of the `held` nodes something that matters while they stand still.
-    fn intruder(&mut self, state: &State, held: &[NodeId]) -> Result<Option<NodeId>, Bound> {
+    fn interfering_node(&mut self, state: &State, held: &[NodeId]) -> Result<Option<NodeId>, Bound> {
         let mut ahead = LookAhead::new(self, state, held[0])?;
         while let Some(sender) = ahead.next() {
             let mail = if held.contains(&sender) { List::EMPTY } else { ahead.mail_of(self, state, sender)? };
@@ -505,7 +505,7 @@ impl Access<'_, '_> {
 
     /// Returns whether the moves of these nodes are enough. The first is the one that must move.
     pub fn is_persistent(&mut self, state: &State, held: &[NodeId]) -> Result<bool, Bound> {
-        Ok(self.must_move(state.nodes[held[0]])? && self.intruder(state, held)?.is_none())
+        Ok(self.must_move(state.nodes[held[0]])? && self.interfering_node(state, held)?.is_none())
     }
 
     /// Returns the persistent set with the fewest moves, unless it has all of them. `moves` has the number for each node.
@@ -518,10 +518,10 @@ impl Access<'_, '_> {
             }
             let mut held = Inline::from_elem(seed, 1);
             while count < fewest
-                && let Some(intruder) = self.intruder(state, &held)?
+                && let Some(interfering_node) = self.interfering_node(state, &held)?
             {
-                held.push(intruder);
-                count += moves[intruder];
+                held.push(interfering_node);
+                count += moves[interfering_node];
             }
             if count < fewest {
                 fewest = count;

@@ -6,7 +6,7 @@ use super::moves::{Kind, Saturation, Transition};
 use super::steps::{Action, FAILURE, RESTARTS, counter};
 use super::tables::{Access, Query, Tables};
 use crate::network::Addressed;
-use crate::system::asynchronous::ledger::{Incidents, Input};
+use crate::system::asynchronous::adversary::{Injections, Input};
 use crate::system::asynchronous::parts::{Part, Parts as _};
 use dedalus::program::NodeId;
 use search::sorting::SharedSort;
@@ -22,15 +22,15 @@ pub struct State {
     /// The configuration of each node.
     pub nodes: Vec<ConfigurationId>,
     pub history: u32,
-    /// The entry of the ledger, with the faults and inputs that are left.
-    pub ledger: u32,
+    /// The state of the adversary, with the faults and inputs that are left.
+    pub adversary: u32,
 }
 
 /// The faults of a step, and what it does with them to the rest of the system.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Variant {
-    /// The ledger after the step, and its counters.
-    pub ledger: u32,
+    /// The adversary after the step, and its counters.
+    pub adversary: u32,
     counters: u32,
     /// The mail that arrives, and the mail that arrives a second time.
     mail: [Mail; 2],
@@ -58,7 +58,7 @@ impl Tables<'_> {
         let mut nodes = Vec::new();
         for node in NodeId::range(self.nodes) {
             let local = self.steps.initial(node);
-            let snapshot = if self.is_watched { self.steps.idle_snapshot(local).map_err(bound_of)? } else { 0 };
+            let snapshot = if self.tests_snapshots { self.steps.idle_snapshot(local).map_err(bound_of)? } else { 0 };
             nodes.push(self.number(Configuration {
                 local,
                 counters,
@@ -67,24 +67,25 @@ impl Tables<'_> {
                 lasting: List::EMPTY,
             }));
         }
-        Ok(State { nodes, history: 0, ledger: 0 })
+        Ok(State { nodes, history: 0, adversary: 0 })
     }
 
     /// Returns the numbers of omissions, duplications, restarts and crashes that are left.
     pub fn faults_left(&self, entry: u32) -> [u32; 4] {
-        self.steps.system.ledger.as_ref().map_or([0; 4], |ledger| ledger.faults_left(entry))
+        self.steps.system.adversary.as_ref().map_or([0; 4], |adversary| adversary.faults_left(entry))
     }
 
     fn counters(&self, entry: u32) -> u32 {
-        let Some(ledger) = &self.steps.system.ledger else { return 0 };
-        let rules = (0..self.steps.program.environment.inputs.len()).filter(|&rule| ledger.allows_input(entry, rule));
+        let Some(adversary) = &self.steps.system.adversary else { return 0 };
+        let rules =
+            (0..self.steps.program.environment.inputs.len()).filter(|&rule| adversary.allows_input(entry, rule));
         let [_, _, restarts, _] = self.faults_left(entry);
         rules.fold(if restarts > 0 { RESTARTS } else { 0 }, |all, rule| all | counter(self.steps.program, rule))
     }
 
     /// Returns the inputs so far, if runs are compared by them.
     pub fn inputs(&mut self, entry: u32) -> List<Addressed> {
-        let inputs = self.steps.system.ledger.as_ref().map(|ledger| ledger.inputs_taken(entry).to_vec());
+        let inputs = self.steps.system.adversary.as_ref().map(|adversary| adversary.inputs_taken(entry).to_vec());
         self.steps.intern(&inputs.unwrap_or_default())
     }
 
@@ -93,24 +94,24 @@ impl Tables<'_> {
         let node = self.steps.node(step);
         let sent = self.steps.list(self.steps[step].effect.sent).to_vec();
         let mut words = Vec::new();
-        for incidents in self.incidents(entry, step)? {
-            let ledger = self.steps.system.ledger.as_mut().map_or(0, |ledger| {
-                let number = ledger.number(&incidents);
-                ledger.after(entry, node, number)
+        for injections in self.injections(entry, step)? {
+            let adversary = self.steps.system.adversary.as_mut().map_or(0, |adversary| {
+                let number = adversary.number(&injections);
+                adversary.after(entry, node, number)
             });
-            let [lost, doubled] = [&incidents.lost, &incidents.doubled].map(|affected| {
+            let [lost, doubled] = [&injections.lost, &injections.doubled].map(|affected| {
                 let is_affected = |&id: &MessageId| affected.contains(&self.steps.message(id).addressed());
                 sent.iter().copied().filter(is_affected).collect::<Vec<_>>()
             });
             let arriving: Vec<MessageId> = sent.iter().copied().filter(|message| !lost.contains(message)).collect();
             let [first, second] = [&arriving, &doubled].map(|messages| self.steps.mail(messages).0);
             let [lost, doubled] = [lost, doubled].map(|messages| self.steps.set(messages).0);
-            words.push([ledger, self.counters(ledger), first, second, lost, doubled, incidents.crashes.into()]);
+            words.push([adversary, self.counters(adversary), first, second, lost, doubled, injections.crashes.into()]);
         }
         Ok(self.steps.intern(&words))
     }
 
-    fn incidents(&mut self, entry: u32, id: StepId) -> Result<Vec<Incidents>, Bound> {
+    fn injections(&mut self, entry: u32, id: StepId) -> Result<Vec<Injections>, Bound> {
         let steps = &mut self.steps;
         let step = steps[id];
         let node = steps.node(id);
@@ -120,38 +121,38 @@ impl Tables<'_> {
             let fact = steps.program.input_of(steps.fact(offer));
             Some(Input { rule: rule as u32, offer, fact: steps.system.steps.fact_id(&fact) })
         });
-        let mut all = vec![Incidents { input, restarts: step.action == Action::Restart, ..Incidents::default() }];
-        let Some(ledger) = steps.system.ledger.as_ref().filter(|_| step.action == Action::Evaluate) else {
+        let mut all = vec![Injections { input, restarts: step.action == Action::Restart, ..Injections::default() }];
+        let Some(adversary) = steps.system.adversary.as_ref().filter(|_| step.action == Action::Evaluate) else {
             return Ok(all);
         };
-        if input.is_some_and(|Input { rule, .. }| !ledger.allows_input(entry, rule as usize)) {
+        if input.is_some_and(|Input { rule, .. }| !adversary.allows_input(entry, rule as usize)) {
             // The rule shares its counter with others, so its configuration cannot tell that it is used up.
             return Err(Bound::Copies);
         }
         let sent = steps.list(step.effect.sent).iter().map(|&message| steps.message(message).addressed());
         let mut exposed: Vec<Addressed> =
-            sent.filter(|&Addressed { to, .. }| to != node && !ledger.has_crashed(entry, to)).collect();
+            sent.filter(|&Addressed { to, .. }| to != node && !adversary.has_crashed(entry, to)).collect();
         exposed.shared_sort_by_key(|message| message.to);
-        let faulty = ledger.with_faults(entry, node, &all[0], &exposed).map_err(bound_of)?;
-        all.extend(faulty.into_iter().filter(|incidents| !incidents.restarts));
+        let faulty = adversary.with_faults(entry, node, &all[0], &exposed).map_err(bound_of)?;
+        all.extend(faulty.into_iter().filter(|injections| !injections.restarts));
         Ok(all)
     }
 
     /// Returns a state of the reference system with only the parts that observers and history rules read.
-    fn observable(&self, snapshots: &[u32], history: u32, ledger: u32) -> Vec<u32> {
+    fn observable(&self, snapshots: &[u32], history: u32, adversary: u32) -> Vec<u32> {
         let word = |part| match part {
             Part::Local(_) | Part::Buffer(_) => 0,
             Part::Snapshot(node) => snapshots[node],
             Part::History => history,
-            Part::Ledger => ledger,
+            Part::Adversary => adversary,
         };
         self.steps.system.parts().into_iter().map(word).collect()
     }
 
-    /// Returns the history after a step. `ledger` already has its faults.
-    pub fn record(&mut self, step: StepId, history: u32, ledger: u32) -> Result<u32, Bound> {
+    /// Returns the history after a step. `adversary` already has its faults.
+    pub fn record(&mut self, step: StepId, history: u32, adversary: u32) -> Result<u32, Bound> {
         let Some(facts) = self.steps[step].effect.recorded else { return Ok(history) };
-        let state = self.observable(&vec![0; self.nodes], history, ledger);
+        let state = self.observable(&vec![0; self.nodes], history, adversary);
         let node = self.steps.node(step);
         self.steps.system.record_anew(node, facts, &state).map_err(bound_of)
     }
@@ -159,7 +160,7 @@ impl Tables<'_> {
     /// Returns the indices of the properties that a global snapshot contradicts, or [`FAILURE`].
     pub fn contradicted(&mut self, snapshots: &[u32], state: &State) -> Result<Vec<u32>, Bound> {
         self.tick()?;
-        let words = self.observable(snapshots, state.history, state.ledger);
+        let words = self.observable(snapshots, state.history, state.adversary);
         match self.steps.system.contradictions(&words) {
             Ok(goals) => Ok(goals.to_vec()),
             Err(Stop::RuntimeError { .. }) => Ok(vec![FAILURE]),
@@ -175,22 +176,24 @@ impl Access<'_, '_> {
         if step.uses == 0 && index == 0 {
             let counters = self[state.nodes[0]].counters;
             let mail = [step.effect.mail, List::EMPTY];
-            return Ok(Some(Variant { ledger: state.ledger, counters, mail, ..Variant::default() }));
-        } else if index > 0 && matches!(self.faults_left(state.ledger), [0, 0, _, 0]) {
+            return Ok(Some(Variant { adversary: state.adversary, counters, mail, ..Variant::default() }));
+        } else if index > 0 && matches!(self.faults_left(state.adversary), [0, 0, _, 0]) {
             return Ok(None);
         }
-        let variants: List<[u32; 7]> = self.ask(Query::Variants { ledger: state.ledger, step: id })?;
-        Ok(self.record_at(variants, index as usize).map(|[ledger, counters, first, second, lost, doubled, crashes]| {
-            let [lost, doubled] = [lost, doubled].map(List::from_word);
-            Variant {
-                ledger,
-                counters,
-                mail: [first, second].map(List::from_word),
-                lost,
-                doubled,
-                crashes: crashes != 0,
-            }
-        }))
+        let variants: List<[u32; 7]> = self.ask(Query::Variants { adversary: state.adversary, step: id })?;
+        Ok(self.record_at(variants, index as usize).map(
+            |[adversary, counters, first, second, lost, doubled, crashes]| {
+                let [lost, doubled] = [lost, doubled].map(List::from_word);
+                Variant {
+                    adversary,
+                    counters,
+                    mail: [first, second].map(List::from_word),
+                    lost,
+                    doubled,
+                    crashes: crashes != 0,
+                }
+            },
+        ))
     }
 
     fn post(&mut self, state: &mut State, mail: Mail, sending: Sending) -> Result<(), Bound> {
@@ -213,7 +216,7 @@ impl Access<'_, '_> {
         let Transition { to, step, kind, .. } = self.transition(transition);
         let node = self.steps.node(step);
         state.nodes[node] = if variant.crashes { self.ask(Query::Crashed { configuration: to })? } else { to };
-        state.ledger = variant.ledger;
+        state.adversary = variant.adversary;
         let repeats = kind == Kind::Free && !variant.crashes && sending != Sending::Exact;
         for mail in variant.mail {
             self.post(state, mail, if repeats { Sending::Repeated } else { sending })?;
@@ -225,7 +228,7 @@ impl Access<'_, '_> {
             }
         }
         if self.steps[step].effect.recorded.is_some() {
-            state.history = self.ask(Query::Record { step, history: state.history, ledger: state.ledger })?;
+            state.history = self.ask(Query::Record { step, history: state.history, adversary: state.adversary })?;
         }
         Ok(())
     }

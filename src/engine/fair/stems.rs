@@ -52,11 +52,11 @@ pub struct Stems<'p> {
 
 /// Returns the state that some words stand for, and the move that has led to it.
 pub fn unpack(words: &[u32]) -> (State, Move) {
-    let Some((nodes, &[_, history, ledger, transition, variant])) = words.split_last_chunk() else {
+    let Some((nodes, &[_, history, adversary, transition, variant])) = words.split_last_chunk() else {
         unreachable!("internal error: a state without its shared words");
     };
     let nodes = nodes.as_chunks().0.iter().map(|&[_, _, configuration]| ConfigurationId(configuration)).collect();
-    (State { nodes, history, ledger }, Move { transition, variant })
+    (State { nodes, history, adversary }, Move { transition, variant })
 }
 
 /// Iterates over all ways to take one member of each list.
@@ -75,12 +75,12 @@ pub fn combinations<T: Copy>(lists: &[Vec<T>]) -> impl ExactSizeIterator<Item = 
 impl Access<'_, '_> {
     /// Appends the words of a state.
     pub fn pack(&mut self, state: &State, last: Move, words: &mut Vec<u32>) -> Result<(), Bound> {
-        let inputs = if state.ledger == 0 { 0 } else { self.ask(Query::Inputs { ledger: state.ledger })? };
+        let inputs = if state.adversary == 0 { 0 } else { self.ask(Query::Inputs { adversary: state.adversary })? };
         for &configuration in &state.nodes {
             let entry = self.entry(configuration);
             words.extend([entry.class.0, entry.owed.0, configuration.0]);
         }
-        words.extend([inputs, state.history, state.ledger, last.transition, last.variant]);
+        words.extend([inputs, state.history, state.adversary, last.transition, last.variant]);
         Ok(())
     }
 
@@ -102,7 +102,7 @@ impl Access<'_, '_> {
         }
         let counts: Inline<usize> = moves.iter().map(|&own| self.steps.list(own).len()).collect();
         let held = if reorders && self.reductions.persistent { self.persistent_set(state, &counts)? } else { None };
-        let [.., crashes] = self.faults_left(state.ledger);
+        let [.., crashes] = self.faults_left(state.adversary);
         let mut selected = Inline::new();
         for node in NodeId::range(self.nodes).filter(|&node| held.as_ref().is_none_or(|held| held.contains(&node))) {
             selected.extend_from_slice(self.steps.list(moves[node.index()]));
@@ -230,7 +230,7 @@ impl Tables<'_> {
                 due.partition_point(|&one| one <= id) - due.partition_point(|&one| one < id)
             };
             let lasts = |id: MessageId| self.steps.contains(self[state.nodes[self.steps.message(id).to]].lasting, id);
-            let alike = earlier.entry((locals, state.ledger)).or_default();
+            let alike = earlier.entry((locals, state.adversary)).or_default();
             let mut pumped: Vec<MessageId> = Vec::new();
             for old in alike.iter().filter(|old| old.iter().all(|&id| lasts(id) || count(old, id) <= count(&due, id))) {
                 pumped.extend(due.iter().filter(|&&id| count(old, id) < count(&due, id)));
@@ -248,7 +248,7 @@ impl Monotone for Stems<'_> {
     fn expand(&mut self, words: &[u32], expansion: &mut Expansion) -> Result<(), Stop> {
         let (state, _) = unpack(words);
         Access::Write(&mut self.tables).expand(&state, expansion)?;
-        if self.tables.is_watched {
+        if self.tables.tests_snapshots {
             let view = Access::Write(&mut self.tables).view(&state)?;
             if !self.observed.contains_key(&view) {
                 let goals = self.tables.observe(&state)?.into_iter().map(|(goal, _)| goal).collect();
@@ -263,7 +263,7 @@ impl Monotone for Stems<'_> {
         let (state, _) = unpack(words);
         let mut access = Access::Read(&self.tables);
         let mut is_complete = access.expand(&state, expansion).is_ok();
-        if is_complete && self.tables.is_watched {
+        if is_complete && self.tables.tests_snapshots {
             let goals = access.view(&state).ok().and_then(|view| self.observed.get(&view));
             expansion.violated.extend(goals.into_iter().flat_map(|&goals| self.tables.steps.list(goals)));
             is_complete = goals.is_some();
@@ -279,7 +279,7 @@ impl Monotone for Stems<'_> {
         let joins = self.tables.learned.precision == Precision::Joined && !has_bug(Mutation::CoverDue);
         let owed = if has_bug(Mutation::CoverDue) { Word::Ignored } else { Word::Fewer(OWED) };
         let possible = if joins { Word::Joined(POSSIBLE) } else { Word::More(POSSIBLE) };
-        let left = if has_bug(Mutation::CoverLedger) { Word::Ignored } else { Word::More(LEFT) };
+        let left = if has_bug(Mutation::CoverFaults) { Word::Ignored } else { Word::More(LEFT) };
         let mut words = [Word::Equal, owed, possible].repeat(self.tables.nodes);
         words.extend([Word::Equal, Word::Equal, left, Word::Ignored, Word::Ignored]);
         words
@@ -299,7 +299,10 @@ impl Monotone for Stems<'_> {
                 all.sort_unstable();
                 all
             }
-            _ => (0..).zip(steps.system.ledger.iter().flat_map(|ledger| ledger.left(word))).map(Into::into).collect(),
+            _ => (0..)
+                .zip(steps.system.adversary.iter().flat_map(|adversary| adversary.left(word)))
+                .map(Into::into)
+                .collect(),
         }
     }
 

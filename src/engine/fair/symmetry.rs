@@ -79,7 +79,7 @@ impl Parts for Tables<'_> {
 
     fn parts(&self) -> Vec<Part> {
         let own = NodeId::range(self.nodes).flat_map(|node| [Part::Local(node), Part::Buffer(node)]);
-        own.chain([Part::History, Part::Ledger]).collect()
+        own.chain([Part::History, Part::Adversary]).collect()
     }
 
     fn visit(&self, part: Part, word: u32, each: &mut dyn FnMut(Item<'_>)) {
@@ -164,9 +164,9 @@ impl Tables<'_> {
         self.renamed_list(permutation, facts, |image, steps, fact| image.fact(steps, fact))
     }
 
-    pub fn renamed_ledger(&mut self, permutation: u32, ledger: u32) -> u32 {
+    pub fn renamed_adversary(&mut self, permutation: u32, adversary: u32) -> u32 {
         let last = 2 * self.nodes as u32 + 1;
-        self.with_renaming(|tables, renaming| renaming.image(tables, [permutation, last, ledger]))
+        self.with_renaming(|tables, renaming| renaming.image(tables, [permutation, last, adversary]))
     }
 
     pub fn renamed_step(&mut self, permutation: u32, step: StepId) -> Result<StepId, Bound> {
@@ -206,12 +206,12 @@ impl Access<'_, '_> {
         while let Some(renaming) = &self.renaming {
             let mut words = Inline::new();
             words.extend(state.nodes.iter().flat_map(|&one| [self[one].local.0, one.0]));
-            words.extend([state.history, state.ledger]);
+            words.extend([state.history, state.adversary]);
             match renaming.represent(&mut words, &mut Scratch::default()) {
                 Ok(permutation) => {
                     state.nodes.iter_mut().zip(words.chunks(2)).for_each(|(own, pair)| *own = ConfigurationId(pair[1]));
                     state.history = words[2 * self.nodes];
-                    state.ledger = words[2 * self.nodes + 1];
+                    state.adversary = words[2 * self.nodes + 1];
                     return Ok(permutation);
                 }
                 Err(missing) => self.write()?.with_renaming(|tables, renaming| renaming.compute(tables, missing)),

@@ -31,9 +31,9 @@ pub enum Query {
     Receive { configuration: ConfigurationId, messages: List<MessageId>, sending: Sending },
     WithCounters { configuration: ConfigurationId, counters: u32 },
     Crashed { configuration: ConfigurationId },
-    Variants { ledger: u32, step: StepId },
-    Inputs { ledger: u32 },
-    Record { step: StepId, history: u32, ledger: u32 },
+    Variants { adversary: u32, step: StepId },
+    Inputs { adversary: u32 },
+    Record { step: StepId, history: u32, adversary: u32 },
     Available { configuration: ConfigurationId, without: Option<MessageId> },
     Union(List<MessageId>, List<MessageId>),
     // The answers from here on depend on the known steps.
@@ -102,7 +102,7 @@ pub struct Learned {
     /// For each relation, whether one of its messages has been lasting.
     pub has_lasted: Vec<bool>,
     /// For each node, whether it has got an early fact.
-    pub is_hastened: Vec<bool>,
+    pub has_early_facts: Vec<bool>,
     /// For each node, the number of steps that became known by commuting.
     pub commuted: Vec<usize>,
     /// The number of transitions between configurations that were computed, and similar units of work.
@@ -121,7 +121,7 @@ pub struct Tables<'p> {
     pub may_reorder: bool,
     pub nodes: usize,
     /// Whether configurations include snapshots, because all of these are tested.
-    pub is_watched: bool,
+    pub tests_snapshots: bool,
     /// Whether random runs are filling the table. They drop no messages, and take no batches.
     pub is_warming_up: bool,
     /// The work at which a computation ends with [`Bound::Transitions`]. What it has remembered stays valid.
@@ -139,10 +139,10 @@ impl std::ops::Index<ConfigurationId> for Tables<'_> {
 impl<'p> Tables<'p> {
     pub fn new(program: &'p Program, budget: &Budget, options: &Options) -> Self {
         let nodes = program.nodes.len();
-        let is_watched = needs_every_snapshot(program);
+        let tests_snapshots = needs_every_snapshot(program);
         let learned = Learned {
             has_lasted: vec![false; program.relations.len()],
-            is_hastened: vec![false; nodes],
+            has_early_facts: vec![false; nodes],
             commuted: vec![0; nodes],
             ..Learned::default()
         };
@@ -152,9 +152,9 @@ impl<'p> Tables<'p> {
             learned,
             renaming: None,
             reductions: options.reductions,
-            may_reorder: !is_watched && program.is_within(super::partial_order::supports),
+            may_reorder: !tests_snapshots && program.is_within(super::partial_order::supports),
             nodes,
-            is_watched,
+            tests_snapshots,
             is_warming_up: false,
             max_work: usize::MAX,
         }
@@ -206,9 +206,9 @@ impl<'p> Tables<'p> {
             Query::Receive { configuration, messages, sending } => self.receive(configuration, messages, sending)?.0,
             Query::WithCounters { configuration, counters } => self.with_counters(configuration, counters)?.0,
             Query::Crashed { configuration } => self.crashed(configuration).0,
-            Query::Variants { ledger, step } => self.variants(ledger, step)?.0,
-            Query::Inputs { ledger } => self.inputs(ledger).0,
-            Query::Record { step, history, ledger } => self.record(step, history, ledger)?,
+            Query::Variants { adversary, step } => self.variants(adversary, step)?.0,
+            Query::Inputs { adversary } => self.inputs(adversary).0,
+            Query::Record { step, history, adversary } => self.record(step, history, adversary)?,
             Query::Available { configuration, without } => self.available(configuration, without).0,
             Query::Union(one, other) => self.steps.set([self.steps.list(one), self.steps.list(other)].concat()).0,
             Query::MustMove { configuration } => self.must_move(configuration)?.into(),

@@ -56,7 +56,7 @@ impl Tables<'_> {
         for (node, &configuration) in NodeId::enumerate(&state.nodes) {
             for index in self.transitions(configuration)? {
                 let Transition { from, to, received, kind, .. } = self.transition(index);
-                if kind == Kind::Failing || to == from && kind != Kind::Loud {
+                if kind == Kind::Failing || to == from && kind != Kind::Visible {
                     continue;
                 }
                 let first = self.steps.list(received).first().map(|&message| self.steps.message(message).fact);

@@ -60,7 +60,7 @@ pub(super) struct FaultsLeft {
 
 /// A message that a fault affects.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Incident {
+pub(super) struct MessageFault {
     pub step: u32,
     pub to: NodeId,
     pub fact: FactId,
@@ -135,17 +135,17 @@ impl Network<'_> {
         inbox: &mut Inbox,
         left: &mut FaultsLeft,
         copies: &[Delivery],
-        incidents: &mut Vec<Incident>,
+        message_faults: &mut Vec<MessageFault>,
     ) -> Option<()> {
         let in_packets = || copies.iter().filter_map(|copy| Some((copy.fact, copy.packet?)));
         for (fact, (at, is_second)) in in_packets() {
             if is_second && !inbox.packets[at].doubles {
                 left.duplications = left.duplications.checked_sub(1)?;
-                self.double(inbox, at, incidents);
+                self.double(inbox, at, message_faults);
             }
             let packet = &mut inbox.packets[at];
             if is_second && self.connection(fact).is_some() {
-                incidents.push(Incident { step: packet.step, to: self.node, fact, is_lost: false });
+                message_faults.push(MessageFault { step: packet.step, to: self.node, fact, is_lost: false });
             }
             if is_second { &mut packet.second } else { &mut packet.first }.retain(|&other| other != fact);
         }
@@ -168,7 +168,12 @@ impl Network<'_> {
                         left.omissions.checked_sub(1).filter(|_| self.program.faults.can_lose(from, self.node))?;
                 }
                 let step = packet.step;
-                incidents.extend(lost.into_iter().map(|fact| Incident { step, to: self.node, fact, is_lost: true }));
+                message_faults.extend(lost.into_iter().map(|fact| MessageFault {
+                    step,
+                    to: self.node,
+                    fact,
+                    is_lost: true,
+                }));
             }
         }
         for &Delivery { fact, .. } in copies {
@@ -193,11 +198,11 @@ impl Network<'_> {
     }
 
     /// Spends a duplication on a packet. All its unordered messages are doubled at once, because a copy need not arrive.
-    fn double(&mut self, inbox: &mut Inbox, at: usize, incidents: &mut Vec<Incident>) {
+    fn double(&mut self, inbox: &mut Inbox, at: usize, message_faults: &mut Vec<MessageFault>) {
         let packet = &mut inbox.packets[at];
         packet.doubles = true;
         for fact in packet.second.extract_if(.., |fact| self.connection(*fact).is_none()).collect::<Vec<_>>() {
-            incidents.push(Incident { step: packet.step, to: self.node, fact, is_lost: false });
+            message_faults.push(MessageFault { step: packet.step, to: self.node, fact, is_lost: false });
             let copies = self.maps.get(inbox.unordered, fact.0).saturating_add(1);
             inbox.unordered = self.maps.with(inbox.unordered, fact.0, copies);
         }

@@ -1,7 +1,7 @@
 //! A program together with a position in a log: its states, and the state after a step.
 
 use super::lines::Lines;
-use super::network::{Delivery, FaultsLeft, Inbox, Incident, Network, Packet};
+use super::network::{Delivery, FaultsLeft, Inbox, MessageFault, Network, Packet};
 use super::{Run, Taken};
 use crate::eval::incremental::{Derived, Incremental, Rules, Store};
 use crate::eval::store::FactId;
@@ -105,7 +105,7 @@ pub(super) struct System<'a> {
     known: FxHashMap<LocalKey, Result<Rc<Local>, EvalError>>,
     /// The index that the packets of the next step get, and the faults so far. Only [`System::run`] needs them.
     index: u32,
-    incidents: Vec<Incident>,
+    message_faults: Vec<MessageFault>,
 }
 
 impl<'a> System<'a> {
@@ -145,7 +145,7 @@ impl<'a> System<'a> {
             observers: evaluator(Rules::Observers, &none),
             known: FxHashMap::default(),
             index: 0,
-            incidents: Vec::new(),
+            message_faults: Vec::new(),
         }
     }
 
@@ -292,9 +292,9 @@ impl<'a> System<'a> {
 
     fn receive(&mut self, state: &mut State, step: &Step) -> Option<()> {
         let (Node { inbox, done, .. }, left) = (&mut state.nodes[step.node], &mut state.left);
-        let mut incidents = Vec::new();
-        self.network(step.node, *done, |network| network.receive(inbox, left, &step.copies, &mut incidents))?;
-        self.incidents = incidents;
+        let mut message_faults = Vec::new();
+        self.network(step.node, *done, |network| network.receive(inbox, left, &step.copies, &mut message_faults))?;
+        self.message_faults = message_faults;
         Some(())
     }
 
@@ -409,13 +409,13 @@ impl<'a> System<'a> {
 
     /// Takes steps again that a search has taken, and gives each fault to the step that sends its messages.
     pub fn run(&mut self, steps: &[&Step], last: Option<&Step>, observes: bool) -> Result<Run, Bound> {
-        let (mut run, mut state, mut incidents) = (Run::default(), self.initial(), Vec::new());
+        let (mut run, mut state, mut message_faults) = (Run::default(), self.initial(), Vec::new());
         let limit = |error: EvalError| error.bound().expect("internal error: a step of the search fails later");
         for (index, &step) in (0..).zip(steps) {
             self.index = index;
             let taken = self.take(&state, step).map_err(limit)?;
             let (mut next, local) = taken.expect("internal error: a step of the search cannot be taken again");
-            incidents.append(&mut self.incidents);
+            message_faults.append(&mut self.message_faults);
             if observes && !run.violates {
                 let observed = self.observe(&state, step, &local, &mut next);
                 run.violates = observed.or_else(|error| error.bound().map_or(Ok(true), Err))?;
@@ -430,10 +430,10 @@ impl<'a> System<'a> {
             run.carried =
                 state.at(step.node).kept.iter().flat_map(|&set| self.store.members(set)).cloned().insert_all();
             if self.receive(&mut state, step).is_some() {
-                incidents.append(&mut self.incidents);
+                message_faults.append(&mut self.message_faults);
             }
         }
-        for Incident { step, to, fact, is_lost } in incidents {
+        for MessageFault { step, to, fact, is_lost } in message_faults {
             let message = LocatedFact { node: to, fact: self.store.facts.get(fact).clone() };
             add_fault(&mut run.steps[step as usize].step.faults, message, is_lost);
         }

@@ -496,7 +496,7 @@ impl FifoBuffers {
         }
         for (sender, runs) in &new {
             let before = old.binary_search_by_key(sender, |(other, _)| *other).map_or(&[][..], |at| &old[at].1[..]);
-            let grown = struck_out(before, runs)?;
+            let grown = surplus_sets(before, runs)?;
             let facts = grown.into_iter().flat_map(|set| self.sets.get(set));
             more.extend(facts.map(|&fact| (*sender, fact)));
         }
@@ -516,7 +516,7 @@ fn longest(runs: &[Run]) -> Copies {
 
 /// Returns the sets to remove from `long` to get `short`, or `None` if that is impossible. It matches sets from the
 /// front.
-fn struck_out(short: &[Run], long: &[Run]) -> Option<Vec<u32>> {
+fn surplus_sets(short: &[Run], long: &[Run]) -> Option<Vec<u32>> {
     let mut struck = Vec::new();
     let mut wanted = short.iter().copied().peekable();
     for &(set, copies) in long {

@@ -1,14 +1,14 @@
 //! Draws the steps of a random run.
 //!
 //! Uniform choices rarely let one message overtake a whole exchange, and they use up all timeouts and requests at the
-//! start. So each run first draws its *climate*: a speed for each relation and for each pair of nodes, how slow timers and
+//! start. So each run first draws its *bias*: a speed for each relation and for each pair of nodes, how slow timers and
 //! inputs are, and how often messages are delayed, arrive together, or meet a fault. A step is chosen with a probability
 //! that is proportional to its speed. Speeds are powers of two, and the numbers here are their exponents.
 //!
 //! No step is spent on a timer that only sets itself again, or on an idle step that changes nothing. While a run only
 //! repeats its local steps, as heartbeats do, what these steps send becomes slower. So the slow messages get their turn.
 
-use super::run::{Event, Letter, Run};
+use super::run::{Envelope, Event, Run};
 use crate::eval::store::FactId;
 use crate::network::Addressed;
 use crate::system::asynchronous::local;
@@ -65,7 +65,7 @@ pub struct Focus {
 
 /// What is the same for all steps of a run. Odds are as in [`Random::one_in`].
 #[derive(Debug, Clone, Default)]
-pub struct Climate {
+pub struct Bias {
     /// The maximum number of steps.
     pub length: u32,
     /// The faults that the run can still have, and the odds of each in a step.
@@ -73,7 +73,7 @@ pub struct Climate {
     pub fault_odds: u32,
     pub focus: Option<Focus>,
     /// Whether unordered messages stay in flight for as long as they would have no effect.
-    pub is_patient: bool,
+    pub defers_no_ops: bool,
     /// Determines the speeds of relations and of pairs of nodes, which differ by less than these spreads.
     seed: u64,
     relation_spread: u32,
@@ -84,18 +84,18 @@ pub struct Climate {
     batch_odds: u32,
 }
 
-impl Climate {
+impl Bias {
     /// Draws the speeds of a run without faults.
     pub fn draw(random: &mut Random) -> Self {
-        Climate {
+        Bias {
             seed: random.next(),
             relation_spread: random.pick(&[1, 4, 8]),
             link_spread: random.pick(&[1, 4, 8]),
             timer_delay: random.pick(&[0, 3, 6]),
             delay_odds: random.pick(&[0, 4, 8, 16]),
-            is_patient: !random.one_in(4),
+            defers_no_ops: !random.one_in(4),
             batch_odds: random.pick(&[0, 0, 8, 2]),
-            ..Climate::default()
+            ..Bias::default()
         }
     }
 
@@ -139,7 +139,7 @@ enum Slowed {
 pub struct Walk<'w, 'p> {
     run: &'w mut Run<'p>,
     random: &'w mut Random,
-    climate: Climate,
+    bias: Bias,
     /// The weights of the idle step and of the inputs of each node. They are 0 while these have no effect.
     own: Vec<[u64; 2]>,
     /// What observers and history rules have read of the latest step of each node.
@@ -158,12 +158,12 @@ enum Action {
 
 impl<'w, 'p> Walk<'w, 'p> {
     /// Takes random steps until nothing new happens, or the run has its length.
-    pub fn take(run: &'w mut Run<'p>, random: &'w mut Random, climate: Climate) -> Result<(), Stop> {
+    pub fn take(run: &'w mut Run<'p>, random: &'w mut Random, bias: Bias) -> Result<(), Stop> {
         let nodes = run.nodes();
         let (own, shown) = (vec![[0; 2]; nodes as usize], vec![None; nodes as usize]);
-        let mut walk = Walk { run, random, climate, own, shown, repeats: 0, sums: Vec::new() };
+        let mut walk = Walk { run, random, bias, own, shown, repeats: 0, sums: Vec::new() };
         walk.run.node_ids().for_each(|node| walk.wake(node));
-        while walk.run.clock < walk.climate.length
+        while walk.run.clock < walk.bias.length
             && walk.repeats < MAX_REPEATS * nodes
             && let Some(action) = walk.choose()
         {
@@ -179,34 +179,34 @@ impl<'w, 'p> Walk<'w, 'p> {
     }
 
     fn wake(&mut self, node: NodeId) {
-        let climate = &self.climate;
+        let bias = &self.bias;
         let has_inputs = !self.run.system.program.environment.inputs.is_empty();
-        let input = if has_inputs { self.weight(climate.delay(Slowed::Inputs(node)) + climate.timer_delay) } else { 0 };
-        self.own[node] = [self.weight(climate.delay(Slowed::Idle(node))), input];
+        let input = if has_inputs { self.weight(bias.delay(Slowed::Inputs(node)) + bias.timer_delay) } else { 0 };
+        self.own[node] = [self.weight(bias.delay(Slowed::Idle(node))), input];
     }
 
-    fn weigh(&mut self, letter: &Letter) -> u64 {
-        let climate = &self.climate;
-        if let Some(Focus { to, fact, is_last }) = climate.focus {
-            return if letter.to == to && (letter.fact == fact) == is_last { 1 } else { self.weight(0) };
+    fn weigh(&mut self, envelope: &Envelope) -> u64 {
+        let bias = &self.bias;
+        if let Some(Focus { to, fact, is_last }) = bias.focus {
+            return if envelope.to == to && (envelope.fact == fact) == is_last { 1 } else { self.weight(0) };
         }
-        let way = if letter.from == letter.to {
-            climate.timer_delay
+        let way = if envelope.from == envelope.to {
+            bias.timer_delay
         } else {
-            let accident = if self.random.one_in(climate.delay_odds) { ACCIDENT } else { 0 };
-            climate.delay(Slowed::Link(letter.from, letter.to)) + accident
+            let accident = if self.random.one_in(bias.delay_odds) { ACCIDENT } else { 0 };
+            bias.delay(Slowed::Link(envelope.from, envelope.to)) + accident
         };
-        self.weight(way + climate.delay(Slowed::Relation(letter.relation.0)))
+        self.weight(way + bias.delay(Slowed::Relation(envelope.relation.0)))
     }
 
-    /// Whether a letter can arrive now, and is not known to be without effect.
+    /// Whether an envelope can arrive now, and is not known to be without effect.
     fn is_ready(&mut self, at: usize) -> bool {
-        let Letter { to, fact, waits, void_in, .. } = self.run.letters[at];
+        let Envelope { to, fact, waits, no_op_in, .. } = self.run.envelopes[at];
         let local = local(&self.run.state, to);
-        if waits || void_in == Some(local) || !self.run.may_step(to) {
+        if waits || no_op_in == Some(local) || !self.run.may_step(to) {
             return false;
         }
-        !self.run.voids.get((to, local, fact)).is_some_and(|void| self.sleeps(at, void))
+        !self.run.no_ops.get((to, local, fact)).is_some_and(|no_op| self.sleeps(at, no_op))
     }
 
     fn choose(&mut self) -> Option<Action> {
@@ -218,12 +218,12 @@ impl<'w, 'p> Walk<'w, 'p> {
                 self.sums.push(sum);
             }
         }
-        for at in 0..self.run.letters.len() {
+        for at in 0..self.run.envelopes.len() {
             if self.is_ready(at) {
-                if self.run.letters[at].weight == 0 {
-                    self.run.letters[at].weight = self.weigh(&{ self.run.letters[at] });
+                if self.run.envelopes[at].weight == 0 {
+                    self.run.envelopes[at].weight = self.weigh(&{ self.run.envelopes[at] });
                 }
-                sum += self.run.letters[at].weight;
+                sum += self.run.envelopes[at].weight;
             }
             self.sums.push(sum);
         }
@@ -243,7 +243,8 @@ impl<'w, 'p> Walk<'w, 'p> {
         match action {
             Action::Idle(node) => {
                 let idle = self.run.preview(node, None)?;
-                let is_shown = self.shown[node] == Some([idle.1.snapshot, idle.1.recorded]) && !self.is_new_alarm(idle);
+                let is_shown =
+                    self.shown[node] == Some([idle.1.snapshot, idle.1.recorded]) && !self.is_new_violation(idle);
                 if is_shown && program.delivery.drift.is_none() && self.run.rests(node)? {
                     self.own[node][0] = 0;
                     return Ok(None);
@@ -260,11 +261,11 @@ impl<'w, 'p> Walk<'w, 'p> {
                 Ok(Some(node))
             }
             Action::Deliver(at) => {
-                let node = self.run.letters[at].to;
-                if !program.is_serial(node) && self.random.one_in(self.climate.batch_odds) {
+                let node = self.run.envelopes[at].to;
+                if !program.is_serial(node) && self.random.one_in(self.bias.batch_odds) {
                     self.run.receive(at, 1);
                     self.add_batch(node);
-                } else if self.is_void(at)? {
+                } else if self.is_no_op(at)? {
                     return Ok(None);
                 } else {
                     self.run.receive(at, 1);
@@ -276,10 +277,10 @@ impl<'w, 'p> Walk<'w, 'p> {
 
     /// Adds other messages to the next step: all, or each one by chance.
     fn add_batch(&mut self, node: NodeId) {
-        let odds = self.random.pick(&[1, 2, 1 + self.run.letters.len() as u32 / 2]);
+        let odds = self.random.pick(&[1, 2, 1 + self.run.envelopes.len() as u32 / 2]);
         let mut at = 0;
-        while let Some(letter) = self.run.letters.get(at) {
-            if letter.to == node && !letter.waits && self.random.one_in(odds) {
+        while let Some(envelope) = self.run.envelopes.get(at) {
+            if envelope.to == node && !envelope.waits && self.random.one_in(odds) {
                 self.run.receive(at, u32::MAX);
             } else {
                 at += 1;
@@ -287,46 +288,48 @@ impl<'w, 'p> Walk<'w, 'p> {
         }
     }
 
-    fn is_new_alarm(&self, (key, moved): (StepKey, Moved)) -> bool {
+    fn is_new_violation(&self, (key, moved): (StepKey, Moved)) -> bool {
         moved.violates_invariant && !self.run.violations.contains_key(&key)
     }
 
-    /// Whether the step of a letter would be like the idle step, and the letter now sleeps.
-    fn is_void(&mut self, at: usize) -> Result<bool, Stop> {
-        let Letter { to, fact, .. } = self.run.letters[at];
+    /// Whether the step of an envelope would be like the idle step, and the envelope now sleeps.
+    fn is_no_op(&mut self, at: usize) -> Result<bool, Stop> {
+        let Envelope { to, fact, .. } = self.run.envelopes[at];
         let key = (to, local(&self.run.state, to), fact);
-        if self.run.voids.get(key).is_some() {
+        if self.run.no_ops.get(key).is_some() {
             return Ok(false);
         }
         let (step @ (_, moved), (_, idle)) = (self.run.preview(to, Some(fact))?, self.run.preview(to, None)?);
-        if self.is_new_alarm(step) {
+        if self.is_new_violation(step) {
             return Ok(false);
         }
         let others = |sent| self.run.sent(sent).iter().filter(|&&message| message != Addressed { to, fact });
         let is_idle = (moved.next, moved.snapshot, moved.recorded) == (idle.next, idle.snapshot, idle.recorded)
             && others(moved.sent).eq(others(idle.sent));
-        let void = self.run.voids.put(key, [is_idle, self.run.sent(moved.sent).contains(&Addressed { to, fact })]);
-        Ok(self.sleeps(at, void))
+        let no_op = self.run.no_ops.put(key, [is_idle, self.run.sent(moved.sent).contains(&Addressed { to, fact })]);
+        Ok(self.sleeps(at, no_op))
     }
 
-    /// Lets a letter without effect stay in flight until its addressee changes, unless it holds up others. Returns whether
+    /// Lets an envelope without effect stay in flight until its addressee changes, unless it holds up others. Returns whether
     /// it does.
     fn sleeps(&mut self, at: usize, [is_idle, is_resent]: [bool; 2]) -> bool {
-        let letter = &self.run.letters[at];
+        let envelope = &self.run.envelopes[at];
         let sleeps = is_idle
-            && match letter.channel() {
-                None => is_resent || self.climate.is_patient,
-                channel => is_resent && !self.run.letters.iter().any(|other| other.waits && other.channel() == channel),
+            && match envelope.channel() {
+                None => is_resent || self.bias.defers_no_ops,
+                channel => {
+                    is_resent && !self.run.envelopes.iter().any(|other| other.waits && other.channel() == channel)
+                }
             };
         if sleeps {
-            self.run.letters[at].void_in = Some(local(&self.run.state, letter.to));
+            self.run.envelopes[at].no_op_in = Some(local(&self.run.state, envelope.to));
         }
         sleeps
     }
 
     fn step(&mut self, node: NodeId) -> Result<(), Stop> {
         let step @ (key, moved) = self.run.evaluate(node)?;
-        let faults = if self.climate.fault_odds > 0 { self.draw_faults(node, moved.sent) } else { Vec::new() };
+        let faults = if self.bias.fault_odds > 0 { self.draw_faults(node, moved.sent) } else { Vec::new() };
         let first_step = self.run.steps - self.run.clock as usize;
         let is_repeated = self.run.taken.get(key) == Some(first_step);
         self.run.taken.put(key, first_step);
@@ -337,7 +340,7 @@ impl<'w, 'p> Walk<'w, 'p> {
     }
 
     fn draw_faults(&mut self, node: NodeId, sent: u32) -> Vec<Event> {
-        let (Climate { faults: left, fault_odds, .. }, random) = (&mut self.climate, &mut *self.random);
+        let (Bias { faults: left, fault_odds, .. }, random) = (&mut self.bias, &mut *self.random);
         let mut faults = Vec::new();
         if !left.allow(node) {
             return faults;

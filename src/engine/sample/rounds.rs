@@ -7,9 +7,9 @@
 //! **Why the loop is a fair run** ([`semantics::replay`]). At its start and at its end, the words of the state are equal.
 //! So the nodes are past their events, and carry the same facts. The ordered channels and the timers are the same. The
 //! same other messages are in flight, and the end has at least as many copies; with `timely`, it has equally many. Each
-//! letter at the end has a stamp from the loop. So the loop has delivered or cancelled what was in flight at its start.
+//! envelope at the end has a stamp from the loop. So the loop has delivered or cancelled what was in flight at its start.
 
-use super::run::{Event, Letter, Run};
+use super::run::{Envelope, Event, Run};
 use crate::network::Addressed;
 use crate::system::local::StepKey;
 use dedalus::program::{Feature, NodeId};
@@ -55,7 +55,7 @@ impl Run<'_> {
                 start.copies.iter().zip(&now.copies).all(|(start, end)| start == end || start < end && !timely)
             };
             match boundaries.get(&key).filter(repeats) {
-                Some(start) if self.letters.iter().all(|letter| letter.stamp >= 2 * start.clock) => {
+                Some(start) if self.envelopes.iter().all(|envelope| envelope.stamp >= 2 * start.clock) => {
                     let contradicted = contradicted.iter().map(|&clock| clock > start.clock).collect();
                     return Ok(Loop { stem: start.stem, contradicted });
                 }
@@ -77,24 +77,29 @@ impl Run<'_> {
 
     /// Returns what must be equal at both ends of a loop, and the present boundary.
     fn boundary(&mut self) -> (Vec<u32>, Boundary) {
-        let mut sorted: Vec<&Letter> = self.letters.iter().collect();
+        let mut sorted: Vec<&Envelope> = self.envelopes.iter().collect();
         sorted.shared_sort_by_key(|one| (one.channel(), one.connection.map(|_| one.stamp), one.to, one.fact));
         let (mut key, mut previous) = (self.state.clone(), None);
-        for letter in &sorted {
-            let set = letter.channel().map(|channel| (channel, letter.stamp));
+        for envelope in &sorted {
+            let set = envelope.channel().map(|channel| (channel, envelope.stamp));
             let begins_set = std::mem::replace(&mut previous, set) != set;
-            key.extend([letter.to.0, letter.fact.0, letter.connection.map_or(0, |_| letter.from.0), begins_set.into()]);
+            key.extend([
+                envelope.to.0,
+                envelope.fact.0,
+                envelope.connection.map_or(0, |_| envelope.from.0),
+                begins_set.into(),
+            ]);
         }
-        let copies = sorted.iter().map(|letter| letter.copies).collect();
-        self.work += 4 + self.letters.len() / 2;
+        let copies = sorted.iter().map(|envelope| envelope.copies).collect();
+        self.work += 4 + self.envelopes.len() / 2;
         (key, Boundary { stem: self.log.len(), clock: self.clock, copies })
     }
 
     /// Fires the oldest timer if it has stayed set in the loop that began at the clock `since`. Returns whether it did.
     fn fire_overdue(&mut self, since: u32, contradicted: &mut [u32]) -> Result<bool, Stop> {
-        let is_overdue = |timer: &Letter| self.is_timer(timer) && timer.stamp < 2 * since && self.may_step(timer.to);
-        let Some(at) = self.letters.iter().position(is_overdue) else { return Ok(false) };
-        let node = self.letters[at].to;
+        let is_overdue = |timer: &Envelope| self.is_timer(timer) && timer.stamp < 2 * since && self.may_step(timer.to);
+        let Some(at) = self.envelopes.iter().position(is_overdue) else { return Ok(false) };
+        let node = self.envelopes[at].to;
         self.log.push(Event::Waited { steps: self.clock - since });
         self.receive(at, 1);
         self.observed_step(node, contradicted)?;
@@ -133,14 +138,14 @@ impl Run<'_> {
         let (program, start) = (self.system.program, 2 * self.clock);
         let mut obligations = self.obligations()?;
         let fired = if program.environment.timely && obligations.is_empty() { self.timely_timer()? } else { None };
-        let is_due = |run: &Self, letter: &Letter| {
+        let is_due = |run: &Self, envelope: &Envelope| {
             let is_early = program.environment.timely
-                && run.is_timer(letter)
-                && Some(Addressed { to: letter.to, fact: letter.fact }) != fired;
-            letter.stamp < start && !letter.waits && !is_early
+                && run.is_timer(envelope)
+                && Some(Addressed { to: envelope.to, fact: envelope.fact }) != fired;
+            envelope.stamp < start && !envelope.waits && !is_early
         };
         let mut is_first = true;
-        while is_first || !obligations.is_empty() || self.letters.iter().any(|letter| is_due(self, letter)) {
+        while is_first || !obligations.is_empty() || self.envelopes.iter().any(|envelope| is_due(self, envelope)) {
             // The nodes that are too far ahead can step after all others have.
             let mut nodes: Vec<NodeId> = self.node_ids().filter(|&node| !self.crashed[node]).collect();
             nodes.shared_sort_by_key(|&node| !self.may_step(node));
@@ -157,7 +162,8 @@ impl Run<'_> {
                     self.log.len(),
                 );
                 while left > 0
-                    && let Some(at) = self.letters.iter().position(|letter| letter.to == node && is_due(self, letter))
+                    && let Some(at) =
+                        self.envelopes.iter().position(|envelope| envelope.to == node && is_due(self, envelope))
                 {
                     self.receive(at, if is_serial { 1 } else { u32::MAX });
                     left -= 1;
@@ -173,7 +179,7 @@ impl Run<'_> {
                     self.observed_step(node, contradicted)?;
                 }
             }
-            self.work += 1 + self.nodes() as usize * self.letters.len() / 64;
+            self.work += 1 + self.nodes() as usize * self.envelopes.len() / 64;
             is_first = false;
         }
         Ok(fired.is_some())
@@ -181,7 +187,7 @@ impl Run<'_> {
 
     /// Returns the node and the fact of the oldest timer, if the system is quiet. Idle steps keep it quiet.
     fn timely_timer(&mut self) -> Result<Option<Addressed>, Stop> {
-        if !self.letters.iter().all(|letter| self.is_timer(letter)) {
+        if !self.envelopes.iter().all(|envelope| self.is_timer(envelope)) {
             return Ok(None);
         }
         for node in self.node_ids() {
@@ -189,7 +195,7 @@ impl Run<'_> {
                 return Ok(None);
             }
         }
-        Ok(self.letters.first().map(|timer| Addressed { to: timer.to, fact: timer.fact }))
+        Ok(self.envelopes.first().map(|timer| Addressed { to: timer.to, fact: timer.fact }))
     }
 
     /// Returns for each node the number of the set of output facts that hold in all its steps in the loop.

@@ -5,7 +5,7 @@
 
 use crate::eval::store::FactId;
 use crate::network::{Addressed, EMPTY};
-use crate::system::asynchronous::ledger::{Incidents, Input};
+use crate::system::asynchronous::adversary::{Injections, Input};
 use crate::system::asynchronous::{Asynchronous, Counting, local};
 use crate::system::cache::Cache;
 use crate::system::local::{LocalId, Moved, StepKey};
@@ -21,7 +21,7 @@ use semantics::budget::{Bound, Budget};
 pub const MAX_STEPS: u32 = 1 << 12;
 
 /// The maximum number of entries in the list of messages.
-const MAX_LETTERS: usize = 1 << 11;
+const MAX_ENVELOPES: usize = 1 << 11;
 
 /// A part of what a step sends. Bit i stands for the sent facts whose index is i modulo 32.
 pub type Mask = u32;
@@ -92,7 +92,7 @@ pub enum Role {
 
 /// A timer that is set, all copies of an unordered message, or one copy on an ordered channel.
 #[derive(Debug, Clone, Copy)]
-pub struct Letter {
+pub struct Envelope {
     pub to: NodeId,
     /// The sender of the first copy.
     pub from: NodeId,
@@ -107,10 +107,10 @@ pub struct Letter {
     /// How likely it is to arrive next. 0 until that is drawn.
     pub weight: u64,
     /// A local state of the addressee in which it is known to have no effect.
-    pub void_in: Option<LocalId>,
+    pub no_op_in: Option<LocalId>,
 }
 
-impl Letter {
+impl Envelope {
     /// The addressee, the sender and the connection, if the message is on an ordered channel.
     pub fn channel(&self) -> Option<(NodeId, NodeId, u32)> {
         self.connection.map(|connection| (self.to, self.from, connection))
@@ -123,7 +123,7 @@ pub struct Run<'p> {
     pub system: Asynchronous<'p>,
     pub budget: Budget,
     pub state: Vec<u32>,
-    pub letters: Vec<Letter>,
+    pub envelopes: Vec<Envelope>,
     pub log: Vec<Event>,
     /// The number of steps of the run, and its limit.
     pub clock: u32,
@@ -145,7 +145,7 @@ pub struct Run<'p> {
     /// For local steps, the number of their set of output facts.
     pub outputs: Cache<StepKey, u32>,
     /// For steps with one message, whether they are like the idle step, and whether they send the message again.
-    pub voids: Cache<(NodeId, LocalId, FactId), [bool; 2]>,
+    pub no_ops: Cache<(NodeId, LocalId, FactId), [bool; 2]>,
     /// The lengths of the log after the steps that have led to a new snapshot, or without observers to a new
     /// local state.
     pub news: Vec<usize>,
@@ -171,7 +171,7 @@ impl<'p> Run<'p> {
             system: Asynchronous::new(program, budget, &Counting::default()),
             budget: budget.clone(),
             state: Vec::new(),
-            letters: Vec::new(),
+            envelopes: Vec::new(),
             log: Vec::new(),
             clock: 0,
             max_clock: MAX_STEPS,
@@ -181,7 +181,7 @@ impl<'p> Run<'p> {
             hits: vec![None; program.properties.len()],
             steps: 0,
             work: 0,
-            voids: Cache::default(),
+            no_ops: Cache::default(),
             news: Vec::new(),
             reached: FxHashSet::default(),
             taken: Cache::default(),
@@ -196,7 +196,7 @@ impl<'p> Run<'p> {
     /// Returns to the initial state.
     pub fn reset(&mut self) {
         self.system.initial(&mut self.state);
-        self.letters.clear();
+        self.envelopes.clear();
         self.log.clear();
         self.news.clear();
         self.delivered.clear();
@@ -227,8 +227,8 @@ impl<'p> Run<'p> {
         self.roles[self.fact(fact).relation.0 as usize]
     }
 
-    pub fn is_timer(&self, letter: &Letter) -> bool {
-        self.roles[letter.relation.0 as usize] == Role::Timer
+    pub fn is_timer(&self, envelope: &Envelope) -> bool {
+        self.roles[envelope.relation.0 as usize] == Role::Timer
     }
 
     /// The addressees and facts of a set of sent facts.
@@ -238,8 +238,8 @@ impl<'p> Run<'p> {
 
     /// Whether a node has not crashed, and is not too far ahead of another one.
     pub fn may_step(&self, node: NodeId) -> bool {
-        match (&self.system.ledger, self.state.last(), self.system.program.delivery.drift) {
-            (Some(ledger), Some(&entry), Some(_)) => ledger.may_step(entry, node),
+        match (&self.system.adversary, self.state.last(), self.system.program.delivery.drift) {
+            (Some(adversary), Some(&entry), Some(_)) => adversary.may_step(entry, node),
             _ => !self.crashed[node],
         }
     }
@@ -262,8 +262,8 @@ impl<'p> Run<'p> {
     /// Returns the inputs that a node can take in its next step.
     pub fn offers(&mut self, node: NodeId) -> Result<Vec<FactId>, Stop> {
         let (_, idle) = self.preview(node, None)?;
-        let is_allowed = |&fact: &FactId| match (self.role(fact), &self.system.ledger, self.state.last()) {
-            (Role::Offer { rule }, Some(ledger), Some(&entry)) => ledger.allows_input(entry, rule),
+        let is_allowed = |&fact: &FactId| match (self.role(fact), &self.system.adversary, self.state.last()) {
+            (Role::Offer { rule }, Some(adversary), Some(&entry)) => adversary.allows_input(entry, rule),
             _ => false,
         };
         Ok(self.sent(idle.sent).iter().map(|&Addressed { fact, .. }| fact).filter(is_allowed).collect())
@@ -275,24 +275,24 @@ impl<'p> Run<'p> {
         self.log.push(Event::Input { offer });
     }
 
-    /// Gives up to this many copies of a letter that does not wait to the next step.
+    /// Gives up to this many copies of an envelope that does not wait to the next step.
     pub fn receive(&mut self, at: usize, copies: u32) {
-        let letter = &mut self.letters[at];
-        let copies = copies.min(letter.copies);
-        (letter.copies, letter.stamp) = (letter.copies - copies, 2 * self.clock);
-        self.delivered.push(letter.fact);
-        self.log.push(Event::Receive { fact: letter.fact, from: letter.connection.map(|_| letter.from), copies });
-        if letter.copies > 0 {
+        let envelope = &mut self.envelopes[at];
+        let copies = copies.min(envelope.copies);
+        (envelope.copies, envelope.stamp) = (envelope.copies - copies, 2 * self.clock);
+        self.delivered.push(envelope.fact);
+        self.log.push(Event::Receive { fact: envelope.fact, from: envelope.connection.map(|_| envelope.from), copies });
+        if envelope.copies > 0 {
             return;
         }
-        if let channel @ Some(_) = self.letters.remove(at).channel() {
-            let is_on = |letter: &Letter| letter.channel() == channel;
-            let first = self.letters.iter().filter(|letter| is_on(letter)).map(|letter| letter.stamp).min();
-            for letter in self.letters.iter_mut().filter(|letter| is_on(letter)) {
-                letter.waits = Some(letter.stamp) != first;
+        if let channel @ Some(_) = self.envelopes.remove(at).channel() {
+            let is_on = |envelope: &Envelope| envelope.channel() == channel;
+            let first = self.envelopes.iter().filter(|envelope| is_on(envelope)).map(|envelope| envelope.stamp).min();
+            for envelope in self.envelopes.iter_mut().filter(|envelope| is_on(envelope)) {
+                envelope.waits = Some(envelope.stamp) != first;
             }
         }
-        self.work += self.letters.len() / 16;
+        self.work += self.envelopes.len() / 16;
     }
 
     /// Evaluates the next step of a node with what it was given. [`Self::complete`] must follow.
@@ -309,13 +309,13 @@ impl<'p> Run<'p> {
     /// Takes a step with these faults. Omissions and duplications that affect no message are left out.
     pub fn complete(&mut self, (key, moved): (StepKey, Moved), faults: &[Event]) -> Result<(), Stop> {
         let node = key.node;
-        if self.clock >= self.max_clock || self.letters.len() + self.sent(moved.sent).len() > MAX_LETTERS {
+        if self.clock >= self.max_clock || self.envelopes.len() + self.sent(moved.sent).len() > MAX_ENVELOPES {
             return Err(Stop::Bound(Bound::Transitions));
         }
         if self.steps.is_multiple_of(64) {
             self.budget.check()?;
         }
-        let incidents = self.incidents(faults);
+        let injections = self.injections(faults);
         for &fault in faults {
             if matches!(fault, Event::Restart | Event::Crash { .. })
                 || self.exposed(node, moved.sent).any(|(index, Addressed { to, .. })| fault.affects(index, to))
@@ -327,14 +327,14 @@ impl<'p> Run<'p> {
         self.send(node, moved.sent, faults);
         if faults.iter().any(|fault| matches!(fault, Event::Crash { .. })) {
             self.crashed[node] = true;
-            self.letters.retain(|letter| letter.to != node);
+            self.envelopes.retain(|envelope| envelope.to != node);
         } else if faults.contains(&Event::Restart) {
             let (roles, program) = (&self.roles, self.system.program);
             let is_volatile = |of: RelationId| roles[of.0 as usize] == Role::Timer && !program.is_durable(of);
-            self.letters.retain(|letter| letter.to != node || !is_volatile(letter.relation));
+            self.envelopes.retain(|envelope| envelope.to != node || !is_volatile(envelope.relation));
         }
         let observing = self.system.observing;
-        let choice = Choice { node, inbox: 0, rest: EMPTY, incidents };
+        let choice = Choice { node, inbox: 0, rest: EMPTY, injections };
         let violates_invariant =
             self.system.write_successor(&self.state, choice, Moved { sent: 0, ..moved }, &mut self.next)?;
         std::mem::swap(&mut self.state, &mut self.next);
@@ -359,8 +359,8 @@ impl<'p> Run<'p> {
         self.complete(step, &[])
     }
 
-    /// Returns the number of the incidents of the next step that do not concern messages.
-    fn incidents(&mut self, faults: &[Event]) -> u32 {
+    /// Returns the number of the injections of the next step that do not concern messages.
+    fn injections(&mut self, faults: &[Event]) -> u32 {
         let offer = if let Some(&Event::Input { offer }) = self.log.last() { Some(offer) } else { None };
         if offer.is_none() && faults.is_empty() {
             return 0;
@@ -371,9 +371,9 @@ impl<'p> Run<'p> {
             Some(Input { rule: rule as u32, offer, fact: self.system.steps.fact_id(&input) })
         });
         let crashes = faults.iter().any(|fault| matches!(fault, Event::Crash { .. }));
-        let incidents =
-            Incidents { input, restarts: faults.contains(&Event::Restart), crashes, ..Incidents::default() };
-        self.system.ledger.as_mut().map_or(0, |ledger| ledger.number(&incidents))
+        let injections =
+            Injections { input, restarts: faults.contains(&Event::Restart), crashes, ..Injections::default() };
+        self.system.adversary.as_mut().map_or(0, |adversary| adversary.number(&injections))
     }
 
     /// Iterates over the sent facts that faults can affect, each with its index.
@@ -400,33 +400,33 @@ impl<'p> Run<'p> {
                 Some(_) => 0,
             };
             for stamp in 2 * self.clock..2 * self.clock + copies {
-                let (copies, waits, weight, void_in) = (1, false, 0, None);
-                self.post(Letter { to, from, fact, relation, connection, copies, stamp, waits, weight, void_in });
+                let (copies, waits, weight, no_op_in) = (1, false, 0, None);
+                self.post(Envelope { to, from, fact, relation, connection, copies, stamp, waits, weight, no_op_in });
             }
         }
         if cancels {
-            let mut letters = std::mem::take(&mut self.letters);
-            letters.retain(|letter| letter.to != from || !self.cancels(sent, letter.fact));
-            self.letters = letters;
+            let mut envelopes = std::mem::take(&mut self.envelopes);
+            envelopes.retain(|envelope| envelope.to != from || !self.cancels(sent, envelope.fact));
+            self.envelopes = envelopes;
         }
-        self.work += count * (8 + self.letters.len()) / 64;
+        self.work += count * (8 + self.envelopes.len()) / 64;
     }
 
-    fn post(&mut self, letter: Letter) {
-        if letter.connection.is_some() {
-            let is_ahead = |other: &Letter| other.channel() == letter.channel() && other.stamp < letter.stamp;
-            self.letters.push(Letter { waits: self.letters.iter().any(is_ahead), ..letter });
+    fn post(&mut self, envelope: Envelope) {
+        if envelope.connection.is_some() {
+            let is_ahead = |other: &Envelope| other.channel() == envelope.channel() && other.stamp < envelope.stamp;
+            self.envelopes.push(Envelope { waits: self.envelopes.iter().any(is_ahead), ..envelope });
         } else if let Some(same) =
-            self.letters.iter_mut().find(|other| (other.to, other.fact) == (letter.to, letter.fact))
+            self.envelopes.iter_mut().find(|other| (other.to, other.fact) == (envelope.to, envelope.fact))
         {
             same.copies += 1;
         } else {
-            self.letters.push(letter);
+            self.envelopes.push(envelope);
         }
     }
 
     pub fn is_in_flight(&self, to: NodeId, fact: FactId) -> bool {
-        self.letters.iter().any(|letter| (letter.to, letter.fact) == (to, fact))
+        self.envelopes.iter().any(|envelope| (envelope.to, envelope.fact) == (to, fact))
     }
 
     /// Whether a step that sends these facts cancels a timer.
@@ -443,7 +443,7 @@ impl<'p> Run<'p> {
             Role::Message { .. } => true,
             Role::Timer => !self.is_in_flight(node, fact) && !self.cancels(idle.sent, fact),
             Role::Cancellation => {
-                self.letters.iter().any(|timer| timer.to == node && self.cancels(idle.sent, timer.fact))
+                self.envelopes.iter().any(|timer| timer.to == node && self.cancels(idle.sent, timer.fact))
             }
             Role::Offer { .. } => false,
         };

@@ -24,9 +24,9 @@ impl Run<'_> {
             for &event in events {
                 match event {
                     Event::Receive { fact, from, copies } => {
-                        let found = self.letters.iter().position(|letter| {
-                            (letter.to, letter.fact, letter.waits) == (node, fact, false)
-                                && from.is_none_or(|from| from == letter.from)
+                        let found = self.envelopes.iter().position(|envelope| {
+                            (envelope.to, envelope.fact, envelope.waits) == (node, fact, false)
+                                && from.is_none_or(|from| from == envelope.from)
                         });
                         is_missing |= found.map(|at| self.receive(at, copies)).is_none();
                     }

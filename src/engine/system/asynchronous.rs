@@ -2,28 +2,28 @@
 //!
 //! A state contains, for each node, the number of its local state and the number of its buffer. If a property is about
 //! global snapshots ([`snapshots`]), the state also contains what each node shows, and the
-//! [`history`] if there is one. With faults, `may` or `drift`, it ends with an entry of the [`ledger`]. Two global states are equal
+//! [`history`] if there is one. With faults, `may` or `drift`, it ends with a state of the [`adversary`]. Two global states are equal
 //! exactly if these numbers are equal, because the future of a node depends on nothing else.
 
+pub(crate) mod adversary;
 mod history;
-mod incidents;
-pub(crate) mod ledger;
+mod injections;
 mod outcomes;
 pub(crate) mod parts;
+pub mod profile;
 mod pumping;
 mod snapshots;
 mod timers;
 mod transitions;
-pub mod variety;
 
 use super::local::{LocalId, LocalSteps, Moved};
 use crate::eval::store::FactId;
 use crate::network::fifo::FifoBuffers;
 use crate::network::traffic::{Lanes, Link, Traffic};
 use crate::network::{Buffers, Delivery, EMPTY, MAX_DELIVERIES, Pairs};
+use adversary::Adversary;
 use dedalus::program::{Fact, LocatedFact, NodeId, Order, Program, PropertyKind};
 use history::Histories;
-use ledger::Ledger;
 pub use pumping::Counting;
 use rustc_hash::FxHashSet;
 use search::checkpoint::{Reader, Writer};
@@ -51,7 +51,7 @@ pub struct Asynchronous<'p> {
     /// The limits for evaluating observer rules and history rules.
     budget: Budget,
     histories: Option<Histories>,
-    pub(crate) ledger: Option<Ledger>,
+    pub(crate) adversary: Option<Adversary>,
     contradictions: Contradictions,
     /// The number of observer rules and facts that were evaluated, summed over all snapshots and histories.
     pub(crate) observing: usize,
@@ -81,7 +81,7 @@ impl<'p> Asynchronous<'p> {
         };
         let link = |lane, addressee| traffic.link(addressee, |_| lane);
         let pumped = numbered.iter().map(|&(lane, addressee, fact)| (link(lane, addressee), fact)).collect();
-        let ledger = Ledger::new(program);
+        let adversary = Adversary::new(program);
         Asynchronous {
             program,
             steps,
@@ -94,7 +94,7 @@ impl<'p> Asynchronous<'p> {
             tests_snapshots: observers && snapshots::are_always_needed(program),
             budget: budget.clone(),
             histories,
-            ledger,
+            adversary,
             contradictions: Contradictions::default(),
             observing: 0,
             caches: Caches::default(),
@@ -137,16 +137,16 @@ impl<'p> Asynchronous<'p> {
     /// Appends the choices of one node. Returns `false` if its buffer overflows.
     #[inline(always)]
     pub(crate) fn add_choices(&mut self, state: &[u32], node: NodeId, choices: &mut Vec<Choice>) -> Result<bool, Stop> {
-        if let (Some(ledger), Some(&entry)) = (&self.ledger, state.last())
-            && !ledger.may_step(entry, node)
+        if let (Some(adversary), Some(&entry)) = (&self.adversary, state.last())
+            && !adversary.may_step(entry, node)
         {
             return Ok(true);
         }
         let listed = self.traffic.deliveries(buffer(state, node), node)?;
         let (first, overflows) = (choices.len(), listed.is_empty());
-        choices.extend(listed.iter().map(|&Delivery { inbox, rest }| Choice { node, inbox, rest, incidents: 0 }));
-        if self.ledger.is_some() && !overflows {
-            self.add_incidents(state, first, choices)?;
+        choices.extend(listed.iter().map(|&Delivery { inbox, rest }| Choice { node, inbox, rest, injections: 0 }));
+        if self.adversary.is_some() && !overflows {
+            self.add_injections(state, first, choices)?;
         }
         Ok(!overflows)
     }
@@ -215,7 +215,7 @@ impl System for Asynchronous<'_> {
     fn width(&self) -> usize {
         self.nodes() * if self.observers { 3 } else { 2 }
             + usize::from(self.histories.is_some())
-            + usize::from(self.ledger.is_some())
+            + usize::from(self.adversary.is_some())
     }
 
     fn nodes(&self) -> usize {
@@ -284,14 +284,14 @@ impl Stored for Asynchronous<'_> {
         self.steps.save(to)?;
         self.traffic.save(to)?;
         self.histories.iter().try_for_each(|histories| to.put(&histories.table))?;
-        self.ledger.iter().try_for_each(|ledger| to.put(&ledger.entries))
+        self.adversary.iter().try_for_each(|adversary| to.put(&adversary.entries))
     }
 
     fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
         self.steps.restore(from)?;
         self.traffic.restore(from)?;
         self.histories.iter_mut().try_for_each(|histories| from.get().map(|table| histories.table = table))?;
-        self.ledger.iter_mut().try_for_each(|ledger| from.get().map(|entries| ledger.entries = entries))
+        self.adversary.iter_mut().try_for_each(|adversary| from.get().map(|entries| adversary.entries = entries))
     }
 }
 

@@ -6,7 +6,7 @@
 //! A state with ω stands for enough copies. Going backward shows how many the rest of the run needs, and the loop that was
 //! accelerated is repeated until there are as many.
 
-use super::places::{FAILURE, PlaceId, Step};
+use super::node_states::{FAILURE, NodeStateId, Step};
 use super::renaming::Scratch;
 use super::system::Tables;
 use crate::reduce::names::Names;
@@ -33,7 +33,7 @@ pub fn run_to(
     state: u32,
     goal: u32,
 ) -> Result<Schedule, Stop> {
-    let program = tables.places.system.program();
+    let program = tables.node_states.system.program();
     let mut builder = Builder {
         names: Names { program, images: BTreeMap::new() },
         tables,
@@ -63,21 +63,23 @@ struct Builder<'b, 'p> {
 impl Builder<'_, '_> {
     /// Adds the silent paths from a state that violate a goal.
     fn add_ending(&mut self, state: &[u32], goal: u32) -> Result<(), Stop> {
-        let nodes = self.tables.places.system.nodes();
+        let nodes = self.tables.node_states.system.nodes();
         for node in NodeId::range(nodes) {
-            let places = &mut self.tables.places;
-            let start = places.number(places.of(state, node));
-            let Some(&(place, _)) =
-                places.walk(start)?.iter().find(|(place, _)| places.violated(*place).contains(&goal))
+            let node_states = &mut self.tables.node_states;
+            let start = node_states.number(node_states.of(state, node));
+            let Some(&(node_state, _)) = node_states
+                .walk(start)?
+                .iter()
+                .find(|(node_state, _)| node_states.violated(*node_state).contains(&goal))
             else {
                 continue;
             };
-            let (alone, choices) = places.choices(place)?;
+            let (alone, choices) = node_states.choices(node_state)?;
             let violates =
-                |&choice| places.take(&alone, choice, &mut Vec::new()).is_ok_and(|goals| goals.contains(&goal));
+                |&choice| node_states.take(&alone, choice, &mut Vec::new()).is_ok_and(|goals| goals.contains(&goal));
             let choice = choices.iter().position(violates).expect("internal error: no step violates the goal");
-            self.add_step(place, choice as u32, goal == FAILURE)?;
-            return self.add_silent_path(start, place);
+            self.add_step(node_state, choice as u32, goal == FAILURE)?;
+            return self.add_silent_path(start, node_state);
         }
         let (view, mut shown) = (self.tables.retry(|tables| tables.view(state))?, None);
         self.tables.observe(&view, |snapshots, goals| {
@@ -85,10 +87,10 @@ impl Builder<'_, '_> {
         })?;
         let shown = shown.expect("internal error: no snapshot violates the goal");
         for node in NodeId::range(nodes).rev().filter(|&node| shown[node] != view[nodes + node.index()]) {
-            let places = &mut self.tables.places;
-            let start = places.number(places.of(state, node));
-            let walked = places.walk(start)?;
-            let mut steps = walked.iter().flat_map(|&(place, _)| places.steps(place));
+            let node_states = &mut self.tables.node_states;
+            let start = node_states.number(node_states.of(state, node));
+            let walked = node_states.walk(start)?;
+            let mut steps = walked.iter().flat_map(|&(node_state, _)| node_states.steps(node_state));
             let last = steps.find(|step| step.is_silent() && step.snapshot == shown[node]);
             let Step { from, choice, .. } = *last.expect("internal error: no silent step has the snapshot");
             self.add_step(from, choice, false)?;
@@ -104,8 +106,10 @@ impl Builder<'_, '_> {
             let before = &self.words[&arrival.parent];
             let (node, last) = self.tables.retry(|tables| {
                 let mut moves = Vec::new();
-                for node in NodeId::range(tables.places.system.nodes()) {
-                    moves.extend(tables.places.moves(tables.summary(before, node)?).iter().map(|&last| (node, last)));
+                for node in NodeId::range(tables.node_states.system.nodes()) {
+                    moves.extend(
+                        tables.node_states.moves(tables.summary(before, node)?).iter().map(|&last| (node, last)),
+                    );
                 }
                 Ok(moves[arrival.successor as usize])
             })?;
@@ -113,12 +117,12 @@ impl Builder<'_, '_> {
             let permutation =
                 self.tables.retry(|tables| tables.follow(before, (node, &last), &mut next, &mut Scratch::default()))?;
             self.add_loops(state, next, loops, depth)?;
-            if let Some(renaming) = &self.tables.places.renaming {
+            if let Some(renaming) = &self.tables.node_states.renaming {
                 let image = |&value: &Value| (value, self.names.value(renaming.value(permutation, value)));
                 self.names.images = renaming.values().iter().map(image).insert_all();
             }
             self.add_step(last.from, last.choice, false)?;
-            let start = self.tables.places.number(self.tables.places.of(before, node));
+            let start = self.tables.node_states.number(self.tables.node_states.of(before, node));
             self.add_silent_path(start, last.from)?;
             (state, loops) = (arrival.parent, usize::MAX);
         }
@@ -146,7 +150,7 @@ impl Builder<'_, '_> {
 
     /// Whether the run needs more copies than `before` has of a message whose count is ω in `after`.
     fn lacks_copies(&self, before: &[u32], after: &[u32]) -> bool {
-        let (system, mut lacks) = (&self.tables.places.system, false);
+        let (system, mut lacks) = (&self.tables.node_states.system, false);
         for node in self.names.program.node_ids() {
             let [before, after] = [before, after].map(|state| {
                 let mut counts = BTreeMap::new();
@@ -163,24 +167,25 @@ impl Builder<'_, '_> {
         lacks
     }
 
-    fn add_silent_path(&mut self, start: PlaceId, mut place: PlaceId) -> Result<(), Stop> {
-        let arrivals: BTreeMap<PlaceId, Option<Step>> = self.tables.places.walk(start)?.into_iter().insert_all();
-        while let Some(step) = arrivals[&place] {
+    fn add_silent_path(&mut self, start: NodeStateId, mut node_state: NodeStateId) -> Result<(), Stop> {
+        let arrivals: BTreeMap<NodeStateId, Option<Step>> =
+            self.tables.node_states.walk(start)?.into_iter().insert_all();
+        while let Some(step) = arrivals[&node_state] {
             self.add_step(step.from, step.choice, false)?;
-            place = step.from;
+            node_state = step.from;
         }
         Ok(())
     }
 
-    /// Adds the step with this index among the choices at a place.
-    fn add_step(&mut self, place: PlaceId, choice: u32, fails: bool) -> Result<(), Stop> {
-        self.tables.places.budget.check()?;
-        let (state, choices) = self.tables.places.choices(place)?;
-        let (system, names, choice) = (&mut self.tables.places.system, &self.names, choices[choice as usize]);
+    /// Adds the step with this index among the choices at a node state.
+    fn add_step(&mut self, node_state: NodeStateId, choice: u32, fails: bool) -> Result<(), Stop> {
+        self.tables.node_states.budget.check()?;
+        let (state, choices) = self.tables.node_states.choices(node_state)?;
+        let (system, names, choice) = (&mut self.tables.node_states.system, &self.names, choices[choice as usize]);
         for (to, fact) in if fails { Vec::new() } else { system.posted(&state, choice)? } {
             self.needed.entry(names.located(to, &fact)).and_modify(|copies| *copies = copies.saturating_sub(1));
         }
-        let (input, faults) = system.incidents(&state, choice);
+        let (input, faults) = system.injections(&state, choice);
         let delivered = system.delivered_copies(&state, choice).into_iter().filter(|_| input.is_none());
         let deliver: Vec<Delivered> = delivered.map(|(fact, from, copies)| Delivered { fact, from, copies }).collect();
         let step = names.step(ScheduledStep::of(choice.node, deliver).with_input(input).with_faults(faults));

@@ -10,7 +10,7 @@
 //! **Acceleration.** A loop that adds copies of a message adds them each time. If it also renames the state, a multiple
 //! of it does not, and adds these copies and their images. A timer has one copy at most, and is never accelerated.
 
-use super::places::{FAILURE, Place, Places, Sent, Step, Summary};
+use super::node_states::{FAILURE, NodeState, NodeStates, Sent, Step, Summary};
 use super::renaming::{Missing, Scratch};
 use crate::eval::store::FactId;
 use crate::network::traffic::Traffic;
@@ -34,7 +34,7 @@ const MAX_COMBINATIONS: usize = 1 << 18;
 /// The kinds of multisets in a state.
 const BUFFER: u32 = 0;
 const SNAPSHOT: u32 = 1;
-const LEDGER: u32 = 2;
+const ADVERSARY: u32 = 2;
 
 /// A node in a local state, whose buffer gets the messages of another buffer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -48,7 +48,7 @@ pub struct Reception {
 /// A result that [`Tables::compute`] must add first.
 #[derive(Debug)]
 pub enum Need {
-    Summary(Place),
+    Summary(NodeState),
     /// What observers find in these snapshots ([`Tables::view`]).
     Verdict(Box<[u32]>),
     /// The buffer after a reception.
@@ -59,7 +59,7 @@ pub enum Need {
 /// The moves of a program, and what they do to states.
 #[derive(Debug)]
 pub struct Tables<'p> {
-    pub places: Places<'p>,
+    pub node_states: NodeStates<'p>,
     nodes: usize,
     receptions: FxHashMap<Reception, BufferId>,
     /// For each view, the number of the set of goals that it violates.
@@ -68,10 +68,10 @@ pub struct Tables<'p> {
 }
 
 impl<'p> Tables<'p> {
-    pub fn new(places: Places<'p>) -> Self {
+    pub fn new(node_states: NodeStates<'p>) -> Self {
         Tables {
-            nodes: places.system.nodes(),
-            places,
+            nodes: node_states.system.nodes(),
+            node_states,
             receptions: FxHashMap::default(),
             verdicts: FxHashMap::default(),
             scratch: Scratch::default(),
@@ -81,23 +81,23 @@ impl<'p> Tables<'p> {
     /// Returns a search that starts in the initial state.
     pub fn start(&mut self) -> Cover {
         let mut state = Vec::new();
-        self.places.system.initial(&mut state);
+        self.node_states.system.initial(&mut state);
         Cover::new(self, state)
     }
 
     /// Forgets what depends on which messages are dead.
     pub fn clear(&mut self) {
-        self.places.clear();
+        self.node_states.clear();
         self.receptions.clear();
     }
 
     pub fn save(&self, to: &mut Writer) -> io::Result<()> {
-        self.places.save(to)?;
+        self.node_states.save(to)?;
         to.put(&self.verdicts)
     }
 
     pub fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
-        self.places.restore(from)?;
+        self.node_states.restore(from)?;
         self.verdicts = from.get()?;
         Ok(())
     }
@@ -114,21 +114,24 @@ impl<'p> Tables<'p> {
 
     #[inline(never)]
     fn compute(&mut self, need: Need) -> Result<(), Stop> {
-        let places = &mut self.places;
+        let node_states = &mut self.node_states;
         match need {
-            Need::Summary(place) => places.summarize(place)?,
+            Need::Summary(node_state) => node_states.summarize(node_state)?,
             Need::Verdict(view) => {
                 let mut violated = Vec::new();
                 let count = self.observe(&view, |_, goals| violated.extend(goals))?;
-                self.places.work += count;
-                self.verdicts.insert(view, self.places.set_of(violated));
+                self.node_states.work += count;
+                self.verdicts.insert(view, self.node_states.set_of(violated));
             }
             Need::Reception(key @ Reception { node, local, buffer, sent }) => {
-                let all = places.system.tables_mut().1.append(buffer, sent);
-                self.receptions.insert(key, places.prune(node, local, all)?);
+                let all = node_states.system.tables_mut().1.append(buffer, sent);
+                self.receptions.insert(key, node_states.prune(node, local, all)?);
             }
             Need::Renaming(missing) => {
-                places.renaming.iter_mut().for_each(|renaming| renaming.compute(&mut places.system, missing.clone()));
+                node_states
+                    .renaming
+                    .iter_mut()
+                    .for_each(|renaming| renaming.compute(&mut node_states.system, missing.clone()));
             }
         }
         Ok(())
@@ -136,8 +139,8 @@ impl<'p> Tables<'p> {
 
     #[inline]
     pub fn summary(&self, state: &[u32], node: NodeId) -> Result<&Summary, Need> {
-        let place = self.places.of(state, node);
-        self.places.summary(&place).ok_or(Need::Summary(place))
+        let node_state = self.node_states.of(state, node);
+        self.node_states.summary(&node_state).ok_or(Need::Summary(node_state))
     }
 
     /// Returns all that observers can see in a state: for each node its set of silent snapshots, and then the words of the
@@ -154,10 +157,10 @@ impl<'p> Tables<'p> {
     /// Calls `found` with each combination of snapshots in a view that violates goals. Returns the number of all
     /// combinations.
     pub fn observe(&mut self, view: &[u32], mut found: impl FnMut(&[u32], Vec<u32>)) -> Result<usize, Stop> {
-        let (places, nodes) = (&mut self.places, self.nodes);
+        let (node_states, nodes) = (&mut self.node_states, self.nodes);
         let shown = |node: usize| {
-            let silent = places.lists.get(view[node]);
-            let is_needed = |&own: &u32| !silent.iter().any(|&other| places.stands_for(other, own));
+            let silent = node_states.lists.get(view[node]);
+            let is_needed = |&own: &u32| !silent.iter().any(|&other| node_states.stands_for(other, own));
             let own = Some(view[nodes + node]).filter(is_needed);
             own.into_iter().chain(silent.iter().copied()).filter(|&snapshot| snapshot != 0).collect()
         };
@@ -172,7 +175,7 @@ impl<'p> Tables<'p> {
         let mut count = 0usize;
         loop {
             (0..nodes).for_each(|node| state[2 * nodes + node] = options[node][digits[node]]);
-            match places.system.observed_violations(&state) {
+            match node_states.system.observed_violations(&state) {
                 Ok(goals) if goals.is_empty() => {}
                 Ok(goals) => found(&state[2 * nodes..3 * nodes], goals),
                 Err(Stop::RuntimeError { .. }) => found(&state[2 * nodes..3 * nodes], vec![FAILURE]),
@@ -180,7 +183,7 @@ impl<'p> Tables<'p> {
             }
             count += 1;
             if count.is_multiple_of(256) {
-                places.check_limits(count)?;
+                node_states.check_limits(count)?;
             }
             let Some(node) = (0..nodes).find(|&node| digits[node] + 1 < options[node].len()) else { return Ok(count) };
             digits[node] += 1;
@@ -192,12 +195,12 @@ impl<'p> Tables<'p> {
     fn judge(&self, state: &[u32], violated: &mut Vec<u32>) -> Result<(), Need> {
         violated.clear();
         for node in NodeId::range(self.nodes) {
-            violated.extend(self.places.lists.get(self.summary(state, node)?.violated));
+            violated.extend(self.node_states.lists.get(self.summary(state, node)?.violated));
         }
-        if self.places.snapshots.is_some() {
+        if self.node_states.snapshots.is_some() {
             let view = self.view(state)?;
             let goals = self.verdicts.get(&view[..]).ok_or_else(|| Need::Verdict(view[..].into()))?;
-            violated.extend(self.places.lists.get(*goals));
+            violated.extend(self.node_states.lists.get(*goals));
         }
         Ok(())
     }
@@ -212,15 +215,15 @@ impl<'p> Tables<'p> {
         scratch: &mut Scratch,
     ) -> Result<u32, Need> {
         next.copy_from_slice(state);
-        self.places.write(last.to, next);
-        if let Some(first) = self.places.snapshots {
+        self.node_states.write(last.to, next);
+        if let Some(first) = self.node_states.snapshots {
             next[first + node.index()] = last.snapshot;
         }
-        for &Sent { to, messages } in self.places.sent(last) {
+        for &Sent { to, messages } in self.node_states.sent(last) {
             let key = Reception { node: to, local: local(next, to), buffer: buffer(next, to), sent: messages };
             set_buffer(next, to, *self.receptions.get(&key).ok_or(Need::Reception(key))?);
         }
-        self.places
+        self.node_states
             .renaming
             .as_ref()
             .map_or(Ok(0), |renaming| renaming.represent(next, scratch).map_err(Need::Renaming))
@@ -230,7 +233,7 @@ impl<'p> Tables<'p> {
     fn add_successors(&self, state: &[u32], successors: &mut Vec<u32>, scratch: &mut Scratch) -> Result<(), Need> {
         let mut known = successors.len() / state.len();
         for node in NodeId::range(self.nodes) {
-            let moves = self.places.moves(self.summary(state, node)?);
+            let moves = self.node_states.moves(self.summary(state, node)?);
             for last in moves.iter().skip(known) {
                 let start = successors.len();
                 successors.resize(start + state.len(), 0);
@@ -259,30 +262,30 @@ impl Monotone for Tables<'_> {
 
     fn words(&self) -> Vec<Word> {
         let kind = |part: Part| match part {
-            Part::Buffer(_) if !self.places.system.is_ordered() => Word::More(BUFFER),
+            Part::Buffer(_) if !self.node_states.system.is_ordered() => Word::More(BUFFER),
             Part::Snapshot(_) => Word::More(SNAPSHOT),
-            Part::Ledger => Word::More(LEDGER),
+            Part::Adversary => Word::More(ADVERSARY),
             Part::Local(_) | Part::Buffer(_) | Part::History => Word::Equal,
         };
-        self.places.system.parts().into_iter().map(kind).collect()
+        self.node_states.system.parts().into_iter().map(kind).collect()
     }
 
     fn multiset(&self, kind: u32, word: u32) -> Vec<[u32; 2]> {
-        let (system, is) = (&self.places.system, |mistake| is_planted(self.places.mutation, mistake));
-        match (kind, system.traffic(), &system.ledger) {
+        let (system, is) = (&self.node_states.system, |mistake| is_planted(self.node_states.mutation, mistake));
+        match (kind, system.traffic(), &system.adversary) {
             (BUFFER, Traffic::Any(buffers), _) => {
                 let max_copies = if is(Mutation::CoverCopies) { 1 } else { OMEGA };
                 buffers.contents(BufferId(word)).map(|(fact, copies)| [fact.0, copies.min(max_copies)]).collect()
             }
             (SNAPSHOT, ..) if word != 0 && !is(Mutation::CoverUnseen) => vec![[word, 1]],
-            (LEDGER, _, Some(ledger)) => {
+            (ADVERSARY, _, Some(adversary)) => {
                 // A number and its complement are both at least those of another number only if the two are equal.
-                let standing = |node| (0..2).map(move |half| (node, half, ledger.standing(word, node)));
-                let standings = NodeId::range(self.nodes)
-                    .flat_map(standing)
-                    .map(|(node, half, standing)| [2 * node.0 + half, if half == 0 { standing } else { !standing }]);
-                let left = (2 * self.nodes as u32..).zip(ledger.left(word)).filter(|_| !is(Mutation::CoverLedger));
-                standings.chain(left.map(<[u32; 2]>::from)).filter(|&[_, count]| count > 0).collect()
+                let status = |node| (0..2).map(move |half| (node, half, adversary.node_status(word, node)));
+                let statuses = NodeId::range(self.nodes)
+                    .flat_map(status)
+                    .map(|(node, half, status)| [2 * node.0 + half, if half == 0 { status } else { !status }]);
+                let left = (2 * self.nodes as u32..).zip(adversary.left(word)).filter(|_| !is(Mutation::CoverFaults));
+                statuses.chain(left.map(<[u32; 2]>::from)).filter(|&[_, count]| count > 0).collect()
             }
             _ => Vec::new(),
         }
@@ -290,8 +293,8 @@ impl Monotone for Tables<'_> {
 
     fn accelerate(&mut self, earlier: &[u32], later: &mut [u32]) -> bool {
         let (program, is_careless) =
-            (self.places.system.program(), is_planted(self.places.mutation, Mutation::Accelerated));
-        let (steps, Traffic::Any(buffers)) = self.places.system.tables_mut() else { return false };
+            (self.node_states.system.program(), is_planted(self.node_states.mutation, Mutation::Accelerated));
+        let (steps, Traffic::Any(buffers)) = self.node_states.system.tables_mut() else { return false };
         let mut is_changed = false;
         for node in program.node_ids() {
             let exact = buffer(later, node);
@@ -307,6 +310,6 @@ impl Monotone for Tables<'_> {
     }
 
     fn growth(&self) -> usize {
-        self.places.growth() + map_growth(&self.receptions) + map_growth(&self.verdicts)
+        self.node_states.growth() + map_growth(&self.receptions) + map_growth(&self.verdicts)
     }
 }

@@ -261,7 +261,7 @@ impl Case<'_> {
             let mut search = Search::new(&self.program, self.log, &self.initial, self.options, settings, &limited);
             let before = (self.figures.states, self.figures.transitions);
             let found = search.run(&mut |progress| update(progress.after(before.0, before.1)));
-            let (states, transitions, local_steps) = search.figures();
+            let (states, transitions, local_steps) = search.statistics();
             self.figures.states += states;
             self.figures.transitions += transitions;
             self.figures.local_steps += local_steps;

@@ -35,7 +35,7 @@ pub(crate) fn search(
     figures.components = components;
     figures.loop_states = loop_states;
     let mut known =
-        Knowledge { figures, variety: search.variety.map(Box::new), ..outcomes(program, comparison, is_final) };
+        Knowledge { figures, variety: search.profile.map(Box::new), ..outcomes(program, comparison, is_final) };
     known.cut = match end {
         End::Complete | End::Failure => None,
         End::Dismissed => Some(StopReason::Dismissed),

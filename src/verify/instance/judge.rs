@@ -9,7 +9,7 @@ use bitvec::vec::BitVec;
 use dedalus::program::{LocatedFact, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use engine::system::asynchronous::Asynchronous;
-use engine::system::asynchronous::variety::Variety;
+use engine::system::asynchronous::profile::StateProfile as Variety;
 use search::explore::{Exploration, Stopped};
 use search::system::{Choice, Counted as _, Outcomes as _, Output, Stop, System};
 use search::ultimate::fairness::{Component, Region};
@@ -78,7 +78,7 @@ impl Judge<'_> {
     /// Returns what varies most in the states.
     fn variety(&mut self) -> Box<Variety> {
         let states = &self.found.graph.states;
-        Box::new(self.system.variety(states.len(), &|state| states.get(state as u32)))
+        Box::new(self.system.profile(states.len(), &|state| states.get(state as u32)))
     }
 
     /// Adds the certain and contested facts and the models. `under` describes runs with exact counts, and `over` all runs
@@ -150,7 +150,7 @@ impl Judge<'_> {
                     let words = self.found.graph.states.get(state).to_vec();
                     let listed = self.system.enabled(&words, &mut Vec::new());
                     let crowded = listed == Err(Stop::Bound(Bound::Transitions));
-                    self.figures.crowd = if crowded { self.system.crowd(&words) } else { None };
+                    self.figures.crowd = if crowded { self.system.fullest_buffer(&words) } else { None };
                 }
                 Some(StopReason::Bound(bound))
             }
@@ -435,7 +435,7 @@ impl Judge<'_> {
     fn steps(&mut self, path: &[(u32, Choice)]) -> Vec<ScheduledStep> {
         let step = |&(state, choice): &(u32, Choice)| {
             let words = self.found.graph.states.get(state);
-            let (input, faults) = self.system.incidents(words, choice);
+            let (input, faults) = self.system.injections(words, choice);
             let copies = self.system.delivered_copies(words, choice).into_iter();
             let deliver = copies.map(|(fact, from, copies)| Delivered { fact, from, copies });
             ScheduledStep::of(choice.node, deliver).with_input(input).with_faults(faults)

@@ -79,7 +79,7 @@ fn search(program: &Program, solver: &mut Solver<'_>) -> Option<Knowledge> {
         let options = Options { reductions: Reductions { eager: false, ..options.reductions }, ..options };
         return self::search(program, &mut Solver { options, ..solver.reborrow() });
     };
-    known.variety = (known.is_too_large() && !known.has_violation()).then(|| search.variety().map(Box::new)).flatten();
+    known.variety = (known.is_too_large() && !known.has_violation()).then(|| search.profile().map(Box::new)).flatten();
     drop(search);
     if known.has_violation() {
         shorten_violations(&Target::new(program), solver.budget, options, &mut known);

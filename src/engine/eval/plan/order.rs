@@ -1,7 +1,7 @@
 //! Chooses the join order: always takes the atom with the most known columns next, and places each test as early as
 //! possible.
 
-use super::{Items, Op, Place, Plan, Probe, Range, head_can_err, head_reads, positive};
+use super::{Items, Location, Op, Plan, Probe, Range, head_can_err, head_reads, positive};
 use crate::eval::store::step::StepFacts;
 use dedalus::program::{Program, Rule, Term, VariableId};
 use search::sorting::InsertAll;
@@ -15,22 +15,28 @@ const MAX_CHOSEN: usize = 64;
 pub struct Planner<'a> {
     program: &'a Program,
     rule: &'a Rule,
-    place: Place,
+    location: Location,
     items: &'a Items,
     facts: &'a mut StepFacts,
 }
 
 impl<'a> Planner<'a> {
     /// Creates a planner. It adds the indexes that the plans need to `facts`.
-    pub fn new(program: &'a Program, rule: &'a Rule, place: Place, items: &'a Items, facts: &'a mut StepFacts) -> Self {
-        Planner { program, rule, place, items, facts }
+    pub fn new(
+        program: &'a Program,
+        rule: &'a Rule,
+        location: Location,
+        items: &'a Items,
+        facts: &'a mut StepFacts,
+    ) -> Self {
+        Planner { program, rule, location, items, facts }
     }
 
     /// Creates a plan. It starts with the atom `start`, if that is given. `range` returns which part of its extent
     /// each atom reads.
     pub fn plan(&mut self, start: Option<usize>, range: impl Fn(usize) -> Range) -> Plan {
         let mut line = Line::new(self.rule, self.items);
-        if let Place::Bound(location) = self.place {
+        if let Location::Bound(location) = self.location {
             line.bind(location);
         }
         self.push_ready(&mut line);

@@ -3,7 +3,7 @@
 use super::cells::Cells;
 use super::groups::Groups;
 use super::memo::{MAX_FACTS, Memo};
-use crate::eval::plan::{Op, Place, Plan, PlannedRule, Probe, Range, Source};
+use crate::eval::plan::{Location, Op, Plan, PlannedRule, Probe, Range, Source};
 use crate::eval::store::step::{Cursor, StepFacts};
 use crate::eval::store::{FactId, FactTable};
 use dedalus::program::{Destination, Head, HeadTerm, NodeId, Pattern, RelationId, RuleId, RuleKind, Value, VariableId};
@@ -146,7 +146,7 @@ impl Machine {
     }
 
     fn join(&mut self, rule: &PlannedRule, plan: &Plan) -> Result<(), EvalError> {
-        if let Place::Bound(location) = rule.place {
+        if let Location::Bound(location) = rule.location {
             self.registers[location.0 as usize] = self.nodes[self.node.0 as usize];
         }
         let aggregated = rule.head.is_aggregated();

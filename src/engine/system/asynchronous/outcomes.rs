@@ -11,8 +11,8 @@ use search::system::{
 
 impl Outcomes for Asynchronous<'_> {
     fn has_stopped(&self, state: &[u32], node: NodeId) -> bool {
-        match (&self.ledger, state.last()) {
-            (Some(ledger), Some(&entry)) => ledger.has_crashed(entry, node),
+        match (&self.adversary, state.last()) {
+            (Some(adversary), Some(&entry)) => adversary.has_crashed(entry, node),
             _ => false,
         }
     }
@@ -45,12 +45,12 @@ impl Outcomes for Asynchronous<'_> {
     }
 
     fn without_observations(&self, state: &[u32]) -> Vec<u32> {
-        let entry = state.last().filter(|_| self.ledger.is_some());
+        let entry = state.last().filter(|_| self.adversary.is_some());
         state[..2 * self.program.nodes.len()].iter().chain(entry).copied().collect()
     }
 
     fn inputs(&mut self, state: &[u32]) -> Option<u32> {
-        self.ledger.as_mut()?.inputs(*state.last()?)
+        self.adversary.as_mut()?.inputs(*state.last()?)
     }
 
     fn contradicted(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {

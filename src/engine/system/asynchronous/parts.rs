@@ -18,7 +18,7 @@ pub(crate) enum Part {
     /// What observers see of this node.
     Snapshot(NodeId),
     History,
-    Ledger,
+    Adversary,
 }
 
 impl Part {
@@ -27,7 +27,7 @@ impl Part {
         match self {
             Part::Local(node) | Part::Buffer(node) => at - 2 * node.index() + 2 * nodes[node].index(),
             Part::Snapshot(node) => at - node.index() + nodes[node].index(),
-            Part::History | Part::Ledger => at,
+            Part::History | Part::Adversary => at,
         }
     }
 }
@@ -66,14 +66,14 @@ impl Parts for Asynchronous<'_> {
     fn parts(&self) -> Vec<Part> {
         let nodes = || NodeId::range(self.nodes());
         let own = nodes().flat_map(|node| [Part::Local(node), Part::Buffer(node)]);
-        let shared = [self.histories.as_ref().map(|_| Part::History), self.ledger.as_ref().map(|_| Part::Ledger)];
+        let shared = [self.histories.as_ref().map(|_| Part::History), self.adversary.as_ref().map(|_| Part::Adversary)];
         own.chain(nodes().filter(|_| self.observers).map(Part::Snapshot)).chain(shared.into_iter().flatten()).collect()
     }
 
     fn visit(&self, part: Part, word: u32, each: &mut dyn FnMut(Item<'_>)) {
         let fact = |id: FactId| Some(self.steps.fact(id));
         let at = |node| Item { node: Some(node), sender: None, fact: None, amount: 0 };
-        match (part, &self.histories, &self.ledger) {
+        match (part, &self.histories, &self.adversary) {
             (Part::Local(node), ..) => {
                 let (clock, carried) = self.steps.carried(node, LocalId(word));
                 each(Item { amount: clock, ..at(node) });
@@ -92,9 +92,9 @@ impl Parts for Asynchronous<'_> {
                     .iter()
                     .for_each(|fact| each(Item { node: None, sender: None, fact: Some(fact), amount: 0 }));
             }
-            (Part::Ledger, _, Some(ledger)) => {
+            (Part::Adversary, _, Some(adversary)) => {
                 NodeId::range(self.nodes())
-                    .for_each(|node| each(Item { amount: ledger.standing(word, node), ..at(node) }));
+                    .for_each(|node| each(Item { amount: adversary.node_status(word, node), ..at(node) }));
             }
             _ => {}
         }
@@ -106,7 +106,7 @@ impl Parts for Asynchronous<'_> {
             let fact = image(steps.fact(id));
             steps.fact_id(&fact)
         };
-        match (part, &mut self.histories, &mut self.ledger) {
+        match (part, &mut self.histories, &mut self.adversary) {
             (Part::Local(node), ..) => {
                 let (clock, carried) = steps.carried(node, LocalId(word));
                 let carried: Vec<FactId> = carried.into_iter().map(|id| rename(steps, id)).collect();
@@ -120,7 +120,7 @@ impl Parts for Asynchronous<'_> {
                 steps.snapshot_of(&facts) + 1
             }
             (Part::History, Some(histories), _) => histories.number(&histories.facts(word).iter().map(image).collect()),
-            (Part::Ledger, _, Some(ledger)) => ledger.renamed(word, nodes, &mut |id| rename(steps, id)),
+            (Part::Adversary, _, Some(adversary)) => adversary.renamed(word, nodes, &mut |id| rename(steps, id)),
             _ => word,
         }
     }
@@ -162,8 +162,8 @@ impl<'p> Asynchronous<'p> {
         }
         let mut next = alone.clone();
         let moved = self.moved(state, choice)?;
-        if self.ledger.is_some() {
-            self.lead_with_incidents(choice.node, moved, choice.incidents, &mut next);
+        if self.adversary.is_some() {
+            self.apply_injections(choice.node, moved, choice.injections, &mut next);
         } else {
             self.send(choice.node, moved.sent, &mut next);
         }

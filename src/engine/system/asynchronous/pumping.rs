@@ -47,7 +47,7 @@ impl Asynchronous<'_> {
     /// See [`search::system::Counted::pumped`].
     pub(super) fn pumped_between(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>> {
         let mut more = Vec::new();
-        if self.ledger.is_some() && earlier.last() != later.last() {
+        if self.adversary.is_some() && earlier.last() != later.last() {
             return None;
         }
         if self.program.node_ids().any(|node| local(earlier, node) != local(later, node)) {

@@ -51,7 +51,7 @@ impl Asynchronous<'_> {
 
     /// Returns a word that determines the facts of `crashed` in a state.
     pub(super) fn crash_word(&self, state: &[u32]) -> u32 {
-        if self.ledger.is_some() && self.program.environment.crashed.is_some() { state[state.len() - 1] } else { 0 }
+        if self.adversary.is_some() && self.program.environment.crashed.is_some() { state[state.len() - 1] } else { 0 }
     }
 
     /// Empties the snapshot of a node that has crashed, unless a `never` property may read it.
@@ -66,8 +66,8 @@ impl Asynchronous<'_> {
     /// Returns the properties that the snapshot of a state contradicts, as sorted indices. Results are stored for reuse.
     #[inline]
     pub(crate) fn contradictions(&mut self, state: &[u32]) -> Result<&[u32], Stop> {
-        // The ledger matters only because it says which nodes have crashed.
-        let unseen = usize::from(self.ledger.is_some() && self.program.faults.crashes == 0);
+        // The adversary matters only because it says which nodes have crashed.
+        let unseen = usize::from(self.adversary.is_some() && self.program.faults.crashes == 0);
         let key = &state[2 * self.program.nodes.len()..state.len() - unseen];
         if equal(&self.contradictions.latest.0, key) && !key.is_empty() {
             return Ok(&self.contradictions.properties[self.contradictions.latest.1]);

@@ -1,6 +1,6 @@
 //! The state after a step.
 
-use super::incidents::{Consequences, FaultKey};
+use super::injections::{Consequences, FaultKey};
 use super::{Asynchronous, Choice, Moved, Stop, buffer, local, set_buffer, set_local};
 use crate::eval::store::FactId;
 use crate::system::cache::Cache;
@@ -14,13 +14,13 @@ use search::words::Slices;
 pub struct Caches {
     /// The results of [`Asynchronous::receive`], by its arguments.
     received: Cache<(NodeId, u32, NodeId, BufferId), BufferId>,
-    /// The number in `lists` of the incidents with faults that a step can have, by ledger entry, node, sent facts and its
-    /// other incidents.
+    /// The number in `lists` of the injections with faults that a step can have, by adversary entry, node, sent facts and its
+    /// other injections.
     pub possible: Cache<FaultKey, u32>,
     /// The number in `lists` of the offers among sent facts.
     pub offers: Cache<u32, u32>,
     pub lists: Slices,
-    /// What incidents make of a step, with the same key as `possible`.
+    /// What injections make of a step, with the same key as `possible`.
     pub consequences: Cache<FaultKey, Consequences>,
     /// The results of [`Asynchronous::record`].
     pub recorded: Cache<(NodeId, u32, u32, u32), u32>,
@@ -39,14 +39,14 @@ impl Asynchronous<'_> {
         moved: Moved,
         next: &mut Vec<u32>,
     ) -> Result<bool, Stop> {
-        let Choice { node, rest, incidents, .. } = choice;
+        let Choice { node, rest, injections, .. } = choice;
         next.clear();
         next.extend_from_slice(state);
         set_local(next, node, moved.next);
         set_buffer(next, node, rest);
         let mut restarts = false;
-        if self.ledger.is_some() {
-            restarts = self.lead_with_incidents(node, moved, incidents, next);
+        if self.adversary.is_some() {
+            restarts = self.apply_injections(node, moved, injections, next);
         } else if moved.sent != 0 {
             self.send(node, moved.sent, next);
         }
@@ -56,7 +56,7 @@ impl Asynchronous<'_> {
             if self.histories.is_some() {
                 self.record(node, moved.recorded, next)?;
             }
-            if incidents != 0 {
+            if injections != 0 {
                 self.forget_if_crashed(node, next);
             }
         }

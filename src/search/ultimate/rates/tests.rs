@@ -24,7 +24,7 @@ fn part(states: u32, list: &[Plain], marks: &mut Marks) -> Component {
         .map(|(number, (from, to, delivered, sent))| Edge {
             from: *from,
             to: *to,
-            choice: Choice { node: NodeId(0), inbox: 0, rest: BufferId(number), incidents: 0 },
+            choice: Choice { node: NodeId(0), inbox: 0, rest: BufferId(number), injections: 0 },
             delivered: set(delivered),
             sent: set(sent),
             outputs: 0,

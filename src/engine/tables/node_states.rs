@@ -1,7 +1,7 @@
 //! What one node can do by itself: its silent steps, and the moves that follow them.
 //!
-//! A *place* is all that the steps of a node depend on: its local state, its buffer, the history and the ledger. A step is
-//! *silent* if it sends nothing to other nodes, leaves the history and the ledger as they are, and would also leave a later
+//! A *node state* is all that the steps of a node depend on: its local state, its buffer, the history and the adversary. A step is
+//! *silent* if it sends nothing to other nodes, leaves the history and the adversary as they are, and would also leave a later
 //! history as it is. A *move* is a path of silent steps, and then one other step.
 //!
 //! **Silent steps can wait.** Let a silent step of x be followed by a step of another node y. Neither reads what the other
@@ -20,7 +20,7 @@
 //! end of the second. Then the second is needed only for its snapshot, and is left out if the first or a silent path after
 //! it has this snapshot too.
 //!
-//! **Long silent paths.** A silent step is also taken as a move if it leaves the first [`MAX_PLACES`] places, if the steps
+//! **Long silent paths.** A silent step is also taken as a move if it leaves the first [`MAX_NODE_STATES`] node states, if the steps
 //! before it have too many snapshots, or if it adds to several copies of a message, so that the search can accelerate its
 //! loop. Such a move keeps its snapshot, and is never left out. It shortens the rest of a silent path, so the search reaches
 //! each end of one.
@@ -47,8 +47,8 @@ use serde::{Deserialize, Serialize};
 use std::io;
 use std::ops::Range;
 
-/// The maximum number of places on the silent paths from one place.
-const MAX_PLACES: usize = 1 << 10;
+/// The maximum number of node states on the silent paths from one node state.
+const MAX_NODE_STATES: usize = 1 << 10;
 
 /// The silent paths of all nodes have about this many combinations of snapshots at most.
 const MAX_COMBINATIONS: usize = 1 << 15;
@@ -59,7 +59,7 @@ const MAX_ORDERED_COPIES: u32 = 4;
 /// With more distinct steps between local states, finding dead messages costs more than it saves.
 const MAX_STEPS: usize = 1 << 18;
 
-/// The maximum number of batches that a node can receive in one place.
+/// The maximum number of batches that a node can receive in one node state.
 const MAX_BATCHES: usize = 1 << 12;
 
 /// Stands for a runtime error among the goals that a step or a snapshot violates.
@@ -67,17 +67,17 @@ pub const FAILURE: u32 = u32::MAX;
 
 /// All that the steps of a node depend on. What a program lacks is 0.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Place {
+pub struct NodeState {
     pub node: NodeId,
     pub local: LocalId,
     pub buffer: BufferId,
     pub history: u32,
-    pub ledger: u32,
+    pub adversary: u32,
 }
 
 dedalus::define_id! {
-    /// Identifies a [`Place`].
-    pub struct PlaceId;
+    /// Identifies a [`NodeState`].
+    pub struct NodeStateId;
 }
 
 /// What a step sends to one other node.
@@ -93,18 +93,18 @@ pub enum Kind {
     Silent,
     /// The step is silent, but is taken as a move.
     Growing,
-    Loud,
+    Visible,
 }
 
-/// A step from a place.
+/// A step from a node state.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Step {
-    /// The numbers of the places before and after it.
-    pub from: PlaceId,
-    pub to: PlaceId,
+    /// The numbers of the node states before and after it.
+    pub from: NodeStateId,
+    pub to: NodeStateId,
     /// The word for its snapshot, or 0.
     pub snapshot: u32,
-    /// The number of what it sends to other nodes, for [`Places::sent`].
+    /// The number of what it sends to other nodes, for [`NodeStates::sent`].
     pub sent: u32,
     /// Its index among the choices of the node.
     pub choice: u32,
@@ -117,20 +117,20 @@ impl Step {
     }
 }
 
-/// What the silent paths from a place lead to.
+/// What the silent paths from a node state lead to.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Summary {
     /// The number of the set of their snapshots.
     pub snapshots: u32,
     /// The number of the set of goals that their steps, or the steps after them, violate.
     pub violated: u32,
-    /// The last steps of the moves, as indices for [`Places::moves`].
+    /// The last steps of the moves, as indices for [`NodeStates::moves`].
     moves: Range<u32>,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Entry {
-    place: Place,
+    node_state: NodeState,
     /// The indices of its steps, if they are known, and the number of the set of goals that they violate.
     steps: Option<Range<u32>>,
     violated: u32,
@@ -140,15 +140,15 @@ struct Entry {
     walk: u32,
 }
 
-/// The table of local steps of a program, by place.
+/// The table of local steps of a program, by node state.
 #[derive(Debug)]
-pub struct Places<'p> {
+pub struct NodeStates<'p> {
     pub system: Asynchronous<'p>,
     pub dead: Option<DeadMessages>,
     pub renaming: Option<Renaming>,
     /// Sets of snapshots, sets of goals, and what steps send. Number 0 is empty.
     pub lists: Slices,
-    /// The indices of the history and of the ledger in a state.
+    /// The indices of the history and of the adversary in a state.
     pub shared: [Option<usize>; 2],
     /// The index of the first snapshot in a state, if it has snapshots.
     pub snapshots: Option<usize>,
@@ -160,7 +160,7 @@ pub struct Places<'p> {
     readings: Option<Vec<Reading>>,
     /// For sets of snapshots, the set of those that no other one stands for.
     greatest: FxHashMap<u32, u32>,
-    numbers: FxHashMap<Place, PlaceId>,
+    numbers: FxHashMap<NodeState, NodeStateId>,
     entries: Vec<Entry>,
     steps: Vec<Step>,
     moves: Vec<Step>,
@@ -170,10 +170,10 @@ pub struct Places<'p> {
     max_shown: usize,
 }
 
-impl<'p> Places<'p> {
+impl<'p> NodeStates<'p> {
     pub fn new(mut system: Asynchronous<'p>, budget: &Budget, mutation: Option<Mutation>) -> Self {
         if let (_, Traffic::Any(buffers)) = system.tables_mut() {
-            buffers.is_sparing = true;
+            buffers.takes_single_copies = true;
         }
         system.limit_choices(Some(MAX_BATCHES));
         let (parts, mut lists) = (system.parts(), Slices::default());
@@ -182,17 +182,17 @@ impl<'p> Places<'p> {
         let program = system.program();
         let fits =
             |&count: &usize| count.checked_pow(program.nodes.len() as u32).is_some_and(|all| all <= MAX_COMBINATIONS);
-        let max_shown = (2..=MAX_PLACES / 4).take_while(fits).last().unwrap_or(2);
+        let max_shown = (2..=MAX_NODE_STATES / 4).take_while(fits).last().unwrap_or(2);
         // An error must not be missed, and `exact` can read a column that merges.
         let is_plain = |rule: &Rule| !rule.can_err && program.relation(rule.head.relation).lattice.is_none();
-        Places {
+        NodeStates {
             readings: program.observers.iter().all(is_plain).then(|| readings(program)),
             greatest: FxHashMap::default(),
             system,
             dead: None,
             renaming: None,
             lists,
-            shared: [index(Part::History), index(Part::Ledger)],
+            shared: [index(Part::History), index(Part::Adversary)],
             snapshots: index(Part::Snapshot(NodeId(0))),
             mutation,
             budget: budget.clone(),
@@ -207,7 +207,7 @@ impl<'p> Places<'p> {
         }
     }
 
-    /// Forgets all places, because other messages are dead now.
+    /// Forgets all node states, because other messages are dead now.
     pub fn clear(&mut self) {
         self.work = 0;
         self.numbers.clear();
@@ -225,7 +225,7 @@ impl<'p> Places<'p> {
             + tables
     }
 
-    /// Checks the limits with `more` work. An unreduced search would have at least a state for each place of a node, and
+    /// Checks the limits with `more` work. An unreduced search would have at least a state for each node state of a node, and
     /// about a transition for each unit of work.
     pub fn check_limits(&self, more: usize) -> Result<(), Bound> {
         if self.entries.len() > self.budget.max_states.saturating_mul(self.system.nodes()) {
@@ -251,50 +251,50 @@ impl<'p> Places<'p> {
         self.system.restore(from)?;
         (self.dead, self.lists, self.work, self.entries, self.steps, self.moves) = from.get()?;
         self.set_budget(&self.budget.clone());
-        self.numbers = PlaceId::enumerate(&self.entries).map(|(id, entry)| (entry.place, id)).collect();
+        self.numbers = NodeStateId::enumerate(&self.entries).map(|(id, entry)| (entry.node_state, id)).collect();
         Ok(())
     }
 
-    /// Returns the place of a node in a state.
+    /// Returns the node state of a node in a state.
     #[inline]
-    pub fn of(&self, state: &[u32], node: NodeId) -> Place {
-        let [history, ledger] = self.shared.map(|at| at.map_or(0, |at| state[at]));
-        Place { node, local: local(state, node), buffer: buffer(state, node), history, ledger }
+    pub fn of(&self, state: &[u32], node: NodeId) -> NodeState {
+        let [history, adversary] = self.shared.map(|at| at.map_or(0, |at| state[at]));
+        NodeState { node, local: local(state, node), buffer: buffer(state, node), history, adversary }
     }
 
-    /// Writes a place into a state.
+    /// Writes a node state into a state.
     #[inline]
-    pub fn write(&self, place: PlaceId, state: &mut [u32]) {
-        let Place { node, local, buffer, history, ledger } = self.entries[place].place;
+    pub fn write(&self, node_state: NodeStateId, state: &mut [u32]) {
+        let NodeState { node, local, buffer, history, adversary } = self.entries[node_state].node_state;
         set_local(state, node, local);
         set_buffer(state, node, buffer);
-        for (at, word) in self.shared.into_iter().zip([history, ledger]) {
+        for (at, word) in self.shared.into_iter().zip([history, adversary]) {
             at.into_iter().for_each(|at| state[at] = word);
         }
     }
 
-    pub fn number(&mut self, place: Place) -> PlaceId {
-        *self.numbers.entry(place).or_insert_with(|| {
-            self.entries.push(Entry { place, ..Entry::default() });
-            PlaceId::new(self.entries.len() - 1)
+    pub fn number(&mut self, node_state: NodeState) -> NodeStateId {
+        *self.numbers.entry(node_state).or_insert_with(|| {
+            self.entries.push(Entry { node_state, ..Entry::default() });
+            NodeStateId::new(self.entries.len() - 1)
         })
     }
 
-    /// The summary of a place, if [`Self::summarize`] has computed it.
+    /// The summary of a node state, if [`Self::summarize`] has computed it.
     #[inline]
-    pub fn summary(&self, place: &Place) -> Option<&Summary> {
-        self.entries[*self.numbers.get(place)?].summary.as_ref()
+    pub fn summary(&self, node_state: &NodeState) -> Option<&Summary> {
+        self.entries[*self.numbers.get(node_state)?].summary.as_ref()
     }
 
-    /// The last steps of the moves from a place. Their snapshots are those that states need.
+    /// The last steps of the moves from a node state. Their snapshots are those that states need.
     #[inline]
     pub fn moves(&self, summary: &Summary) -> &[Step] {
         &self.moves[summary.moves.start as usize..summary.moves.end as usize]
     }
 
-    /// The steps from a place that a walk has visited.
-    pub fn steps(&self, place: PlaceId) -> &[Step] {
-        let range = self.entries[place].steps.clone().unwrap_or_default();
+    /// The steps from a node state that a walk has visited.
+    pub fn steps(&self, node_state: NodeStateId) -> &[Step] {
+        let range = self.entries[node_state].steps.clone().unwrap_or_default();
         &self.steps[range.start as usize..range.end as usize]
     }
 
@@ -304,16 +304,16 @@ impl<'p> Places<'p> {
         cast_slice(self.lists.get(step.sent))
     }
 
-    /// The goals that the steps from a visited place violate.
-    pub fn violated(&self, place: PlaceId) -> &[u32] {
-        self.lists.get(self.entries[place].violated)
+    /// The goals that the steps from a visited node state violate.
+    pub fn violated(&self, node_state: NodeStateId) -> &[u32] {
+        self.lists.get(self.entries[node_state].violated)
     }
 
-    /// Returns a state with only this place, and the choices of its node.
-    pub fn choices(&mut self, place: PlaceId) -> Result<(Vec<u32>, Vec<Choice>), Stop> {
+    /// Returns a state with only this node state, and the choices of its node.
+    pub fn choices(&mut self, node_state: NodeStateId) -> Result<(Vec<u32>, Vec<Choice>), Stop> {
         let (mut state, mut choices) = (vec![0; self.system.width()], Vec::new());
-        self.write(place, &mut state);
-        match self.system.add_choices(&state, self.entries[place].place.node, &mut choices) {
+        self.write(node_state, &mut state);
+        match self.system.add_choices(&state, self.entries[node_state].node_state.node, &mut choices) {
             Err(Stop::Bound(Bound::Transitions)) => Err(Bound::Copies.into()),
             listed => listed.map(|_| (state, choices)),
         }
@@ -349,7 +349,7 @@ impl<'p> Places<'p> {
     /// Notes a step for [`DeadMessages`], with all its images. A run of the program may take any of them.
     fn note_step(&mut self, node: NodeId, from: LocalId, to: LocalId) -> Result<(), Stop> {
         let max_steps = self.max_steps();
-        let Places { dead: Some(dead), renaming, system, .. } = self else { return Ok(()) };
+        let NodeStates { dead: Some(dead), renaming, system, .. } = self else { return Ok(()) };
         let mut open = vec![(node, from, to)];
         while let Some((node, from, to)) = open.pop() {
             if dead.note_step(node, from, to)
@@ -364,9 +364,9 @@ impl<'p> Places<'p> {
         Ok(())
     }
 
-    /// Takes the steps from a place.
-    fn list_steps(&mut self, from: PlaceId) -> Result<(), Stop> {
-        let before @ Place { node, local, .. } = self.entries[from].place;
+    /// Takes the steps from a node state.
+    fn list_steps(&mut self, from: NodeStateId) -> Result<(), Stop> {
+        let before @ NodeState { node, local, .. } = self.entries[from].node_state;
         let (state, choices) = self.choices(from)?;
         let (start, mut violated, mut next, mut sent) = (self.steps.len(), Vec::new(), Vec::new(), Vec::new());
         for (index, &choice) in (0..).zip(&choices) {
@@ -383,7 +383,7 @@ impl<'p> Places<'p> {
                 continue;
             }
             let mut after = self.of(&next, node);
-            let is_hidden = is_planted(self.mutation, Mutation::DeadAfterRestart) && choice.incidents != 0;
+            let is_hidden = is_planted(self.mutation, Mutation::DeadAfterRestart) && choice.injections != 0;
             if !self.system.has_stopped(&next, node) && !is_hidden {
                 self.note_step(node, local, after.local)?;
             }
@@ -393,13 +393,13 @@ impl<'p> Places<'p> {
             sent.extend(others.map(|to| Sent { to, messages: buffer(&next, to) }));
             let most = |buffer| self.system.traffic().most(buffer);
             let grows = after.buffer != before.buffer && most(after.buffer) > most(before.buffer).max(1);
-            let is_loud = !sent.is_empty()
+            let is_visible = !sent.is_empty()
                 || after.history != before.history
-                || after.ledger != before.ledger
+                || after.adversary != before.adversary
                 || !is_planted(self.mutation, Mutation::SilentHistory)
                     && self.system.may_record_later(&state, choice)?;
-            let kind = if is_loud {
-                Kind::Loud
+            let kind = if is_visible {
+                Kind::Visible
             } else if grows {
                 Kind::Growing
             } else {
@@ -422,20 +422,20 @@ impl<'p> Places<'p> {
         self.lists.intern(&members)
     }
 
-    /// Returns the first places on the silent paths from `start`, breadth first, each with the step that leads to it.
-    pub fn walk(&mut self, start: PlaceId) -> Result<Vec<(PlaceId, Option<Step>)>, Stop> {
+    /// Returns the first node states on the silent paths from `start`, breadth first, each with the step that leads to it.
+    pub fn walk(&mut self, start: NodeStateId) -> Result<Vec<(NodeStateId, Option<Step>)>, Stop> {
         self.walks += 1;
         self.shown.clear();
         self.entries[start].walk = self.walks;
-        let (mut places, mut at) = (vec![(start, None)], 0);
-        while let Some(&(place, _)) = places.get(at) {
-            if self.entries[place].steps.is_none() {
-                if place.index().is_multiple_of(16) {
+        let (mut node_states, mut at) = (vec![(start, None)], 0);
+        while let Some(&(node_state, _)) = node_states.get(at) {
+            if self.entries[node_state].steps.is_none() {
+                if node_state.index().is_multiple_of(16) {
                     self.check_limits(0)?;
                 }
-                self.list_steps(place)?;
+                self.list_steps(node_state)?;
             }
-            let range = self.entries[place].steps.clone().unwrap_or_default();
+            let range = self.entries[node_state].steps.clone().unwrap_or_default();
             for step in &self.steps[range.start as usize..range.end as usize] {
                 let is_known = self.shown.contains(&step.snapshot);
                 if !step.is_silent() || !is_known && self.shown.len() == self.max_shown {
@@ -443,18 +443,18 @@ impl<'p> Places<'p> {
                 }
                 self.shown.extend((!is_known).then_some(step.snapshot));
                 let target = &mut self.entries[step.to];
-                if target.walk != self.walks && places.len() < MAX_PLACES {
+                if target.walk != self.walks && node_states.len() < MAX_NODE_STATES {
                     target.walk = self.walks;
-                    places.push((step.to, Some(*step)));
+                    node_states.push((step.to, Some(*step)));
                 }
             }
             at += 1;
         }
-        Ok(places)
+        Ok(node_states)
     }
 
-    fn was_walked(&self, place: PlaceId) -> bool {
-        self.entries[place].walk == self.walks
+    fn was_walked(&self, node_state: NodeStateId) -> bool {
+        self.entries[node_state].walk == self.walks
     }
 
     /// Whether observers find with one snapshot of a node all that they find with another. With 0, they find nothing.
@@ -492,22 +492,22 @@ impl<'p> Places<'p> {
         greatest
     }
 
-    /// Computes the summary of a place.
-    pub fn summarize(&mut self, place: Place) -> Result<(), Stop> {
+    /// Computes the summary of a node state.
+    pub fn summarize(&mut self, node_state: NodeState) -> Result<(), Stop> {
         self.check_limits(0)?;
-        let start = self.number(place);
-        let places = self.walk(start)?;
+        let start = self.number(node_state);
+        let node_states = self.walk(start)?;
         let snapshots = self.silent_snapshots();
-        let violated = places.iter().flat_map(|&(place, _)| self.violated(place)).copied().collect();
-        let (mut moves, mut loud, mut seen) = (Vec::new(), Vec::new(), FxHashSet::default());
-        for step in places.iter().flat_map(|&(place, _)| self.steps(place)) {
+        let violated = node_states.iter().flat_map(|&(node_state, _)| self.violated(node_state)).copied().collect();
+        let (mut moves, mut visible, mut seen) = (Vec::new(), Vec::new(), FxHashSet::default());
+        for step in node_states.iter().flat_map(|&(node_state, _)| self.steps(node_state)) {
             let is_move = !(step.is_silent() && self.was_walked(step.to) && self.shown.contains(&step.snapshot));
-            if is_move && seen.insert((step.to, step.snapshot, step.sent, step.kind == Kind::Loud)) {
-                if step.kind == Kind::Loud { loud.push(*step) } else { moves.push(*step) }
+            if is_move && seen.insert((step.to, step.snapshot, step.sent, step.kind == Kind::Visible)) {
+                if step.kind == Kind::Visible { visible.push(*step) } else { moves.push(*step) }
             }
         }
-        loud.shared_sort_by_key(|step| step.sent);
-        for alike in loud.chunk_by(|one, other| one.sent == other.sent) {
+        visible.shared_sort_by_key(|step| step.sent);
+        for alike in visible.chunk_by(|one, other| one.sent == other.sent) {
             self.add_needed(alike, &mut moves)?;
         }
         let range = number(self.moves.len())..number(self.moves.len() + moves.len());

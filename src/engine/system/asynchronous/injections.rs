@@ -4,7 +4,7 @@
 //! twice. A restart changes what the node carries, and cancels its timers. After a crash, the node takes no further step,
 //! and messages to it vanish.
 
-use super::ledger::{Incidents, Input, Ledger};
+use super::adversary::{Adversary, Injections, Input};
 use super::transitions::Caches;
 use super::{Asynchronous, Choice, Moved, Stop, buffer, local, set_buffer, set_local};
 use crate::network::{Addressed, EMPTY};
@@ -18,10 +18,10 @@ pub struct FaultKey {
     entry: u32,
     node: NodeId,
     sent: u32,
-    incidents: u32,
+    injections: u32,
 }
 
-/// What incidents make of a step.
+/// What injections make of a step.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Consequences {
     /// The numbers of the messages that arrive, and of those that arrive a second time.
@@ -33,38 +33,43 @@ pub struct Consequences {
 }
 
 impl Asynchronous<'_> {
-    fn ledger(&mut self) -> &mut Ledger {
-        self.ledger.as_mut().expect("internal error: incidents without a ledger")
+    fn adversary(&mut self) -> &mut Adversary {
+        self.adversary.as_mut().expect("internal error: injections without an adversary")
     }
 
     /// Adds the choices with inputs and faults to the choices of a node. `first` is the index of its first choice.
-    pub(super) fn add_incidents(&mut self, state: &[u32], first: usize, choices: &mut Vec<Choice>) -> Result<(), Stop> {
+    pub(super) fn add_injections(
+        &mut self,
+        state: &[u32],
+        first: usize,
+        choices: &mut Vec<Choice>,
+    ) -> Result<(), Stop> {
         let (entry, node) = (state[state.len() - 1], choices[first].node);
-        if self.ledger().allows_inputs(entry) {
+        if self.adversary().allows_inputs(entry) {
             self.add_inputs(state, node, choices);
         }
-        if self.ledger().is_exhausted(entry) {
+        if self.adversary().is_exhausted(entry) {
             return Ok(());
         }
         for at in first..choices.len() {
             let choice = choices[at];
             // If the step fails, the search finds the error by itself.
             let Ok(moved) = self.moved(state, choice) else { continue };
-            let key = FaultKey { entry, node, sent: moved.sent, incidents: choice.incidents };
+            let key = FaultKey { entry, node, sent: moved.sent, injections: choice.injections };
             let list = match self.caches.possible.get(key) {
                 Some(list) => list,
                 None => self.list_faults(key)?,
             };
             for index in 0..self.caches.lists.get(list).len() {
-                let incidents = self.caches.lists.get(list)[index];
+                let injections = self.caches.lists.get(list)[index];
                 // If no property sees a crashed node, all crashes without an effect on others lead to the same state.
                 let is_repeated = at > first && !self.tests_snapshots && {
                     let Consequences { crashes, is_silent, .. } =
-                        self.consequences(FaultKey { entry, node, sent: moved.sent, incidents });
+                        self.consequences(FaultKey { entry, node, sent: moved.sent, injections });
                     crashes && is_silent
                 };
                 if !is_repeated {
-                    choices.push(Choice { incidents, ..choice });
+                    choices.push(Choice { injections, ..choice });
                 }
             }
         }
@@ -75,14 +80,18 @@ impl Asynchronous<'_> {
     fn add_inputs(&mut self, state: &[u32], node: NodeId, choices: &mut Vec<Choice>) {
         let Ok(idle) = self.steps.moved(node, local(state, node), 0, &[]) else { return };
         let list = self.caches.offers.get(idle.sent).unwrap_or_else(|| self.list_offers(idle.sent));
-        for &[rule, inbox, incidents] in self.caches.lists.get(list).as_chunks().0 {
-            if self.ledger.as_ref().is_some_and(|ledger| ledger.allows_input(state[state.len() - 1], rule as usize)) {
-                choices.push(Choice { node, inbox, rest: buffer(state, node), incidents });
+        for &[rule, inbox, injections] in self.caches.lists.get(list).as_chunks().0 {
+            if self
+                .adversary
+                .as_ref()
+                .is_some_and(|adversary| adversary.allows_input(state[state.len() - 1], rule as usize))
+            {
+                choices.push(Choice { node, inbox, rest: buffer(state, node), injections });
             }
         }
     }
 
-    /// Lists the offers among sent facts, each as its rule, its inbox and its incidents. Returns the number of the list.
+    /// Lists the offers among sent facts, each as its rule, its inbox and its injections. Returns the number of the list.
     #[cold]
     fn list_offers(&mut self, sent: u32) -> u32 {
         let mut words = Vec::new();
@@ -90,55 +99,55 @@ impl Asynchronous<'_> {
             let fact = self.steps.fact(offer);
             let Some(rule) = self.program.input_rule(fact.relation) else { continue };
             let input = self.steps.fact_id(&self.program.input_of(fact));
-            let incidents =
-                Incidents { input: Some(Input { rule: rule as u32, offer, fact: input }), ..Incidents::default() };
-            words.extend([rule as u32, self.traffic.inbox_with(offer), self.ledger().number(&incidents)]);
+            let injections =
+                Injections { input: Some(Input { rule: rule as u32, offer, fact: input }), ..Injections::default() };
+            words.extend([rule as u32, self.traffic.inbox_with(offer), self.adversary().number(&injections)]);
         }
         self.caches.offers.put(sent, self.caches.lists.intern(&words))
     }
 
-    /// Lists the incidents with faults that a step can have, and returns the number of the list.
+    /// Lists the injections with faults that a step can have, and returns the number of the list.
     #[cold]
     fn list_faults(&mut self, key: FaultKey) -> Result<u32, Stop> {
-        let FaultKey { entry, node, sent, incidents: base } = key;
+        let FaultKey { entry, node, sent, injections: base } = key;
         let exposed = self.exposed(entry, node, sent);
-        let ledger = self.ledger();
-        let all = ledger.with_faults(entry, node, &ledger.incidents(base), &exposed)?;
-        let numbers: Vec<u32> = all.iter().map(|incidents| ledger.number(incidents)).collect();
+        let adversary = self.adversary();
+        let all = adversary.with_faults(entry, node, &adversary.injections(base), &exposed)?;
+        let numbers: Vec<u32> = all.iter().map(|injections| adversary.number(injections)).collect();
         let Caches { possible, lists, .. } = &mut self.caches;
         Ok(possible.put(key, lists.intern(&numbers)))
     }
 
     /// Returns the messages that faults can affect: those that a step sends to other running nodes.
     fn exposed(&self, entry: u32, node: NodeId, sent: u32) -> Vec<Addressed> {
-        let is_running = |to| self.ledger.as_ref().is_none_or(|ledger| !ledger.has_crashed(entry, to));
+        let is_running = |to| self.adversary.as_ref().is_none_or(|adversary| !adversary.has_crashed(entry, to));
         self.steps.sent(sent).iter().filter(|&&Addressed { to, .. }| to != node && is_running(to)).copied().collect()
     }
 
     fn consequences(&mut self, key: FaultKey) -> Consequences {
-        let FaultKey { entry, node, sent, incidents: number } = key;
+        let FaultKey { entry, node, sent, injections: number } = key;
         if let Some(known) = self.caches.consequences.get(key) {
             return known;
         }
-        let Incidents { input, lost, doubled, restarts, crashes } = self.ledger().incidents(number);
+        let Injections { input, lost, doubled, restarts, crashes } = self.adversary().injections(number);
         let mut arriving: Vec<Addressed> = self.steps.sent(sent).to_vec();
         arriving.retain(|message @ &Addressed { to, .. }| {
-            !(lost.contains(message) || crashes && to == node || self.ledger().has_crashed(entry, to))
+            !(lost.contains(message) || crashes && to == node || self.adversary().has_crashed(entry, to))
         });
         let sent = [&arriving, &doubled].map(|messages| self.steps.number_sent(messages));
         let is_silent = input.is_none() && arriving.is_empty();
         self.caches.consequences.put(key, Consequences { sent, restarts, crashes, is_silent })
     }
 
-    /// Finishes [`Self::write_successor`] for a system with a ledger. Returns whether the node restarts.
-    pub(super) fn lead_with_incidents(&mut self, node: NodeId, moved: Moved, incidents: u32, next: &mut [u32]) -> bool {
+    /// Finishes [`Self::write_successor`] for a system with an adversary. Returns whether the node restarts.
+    pub(super) fn apply_injections(&mut self, node: NodeId, moved: Moved, injections: u32, next: &mut [u32]) -> bool {
         let entry = next[next.len() - 1];
-        next[next.len() - 1] = self.ledger().after(entry, node, incidents);
-        if (moved.sent, incidents) == (0, 0) {
+        next[next.len() - 1] = self.adversary().after(entry, node, injections);
+        if (moved.sent, injections) == (0, 0) {
             return false;
         }
         let Consequences { sent, restarts, crashes, .. } =
-            self.consequences(FaultKey { entry, node, sent: moved.sent, incidents });
+            self.consequences(FaultKey { entry, node, sent: moved.sent, injections });
         sent.into_iter().for_each(|sent| self.send(node, sent, next));
 
         if restarts {
@@ -154,11 +163,11 @@ impl Asynchronous<'_> {
     }
 
     /// Returns the input and the faults of a choice in a state, for a schedule.
-    pub fn incidents(&mut self, state: &[u32], choice: Choice) -> (Option<Fact>, Vec<Fault>) {
-        if choice.incidents == 0 {
+    pub fn injections(&mut self, state: &[u32], choice: Choice) -> (Option<Fact>, Vec<Fault>) {
+        if choice.injections == 0 {
             return (None, Vec::new());
         }
-        let Incidents { input, lost, doubled, restarts, crashes } = self.ledger().incidents(choice.incidents);
+        let Injections { input, lost, doubled, restarts, crashes } = self.adversary().injections(choice.injections);
         let sent = self.moved(state, choice).map_or(0, |moved| moved.sent);
         let exposed = self.exposed(state[state.len() - 1], choice.node, sent);
         let fact = |fact| self.steps.fact(fact).clone();
@@ -186,7 +195,7 @@ impl Asynchronous<'_> {
 
     /// Returns the inputs for which [`search::system::Outcomes::inputs`] has returned a number.
     pub fn inputs_of(&mut self, number: u32) -> Vec<LocatedFact> {
-        let words = self.ledger().entries.get(number).to_vec();
+        let words = self.adversary().entries.get(number).to_vec();
         let input = |&Addressed { to: node, fact }| LocatedFact { node, fact: self.steps.fact(fact).clone() };
         cast_slice(&words).iter().map(input).collect()
     }

@@ -1,9 +1,9 @@
-//! What a state remembers about the past, apart from what nodes carry and what is in flight: the faults and inputs that
-//! can still happen, the nodes that have crashed, how many steps each node is ahead of the slowest one, and the inputs
-//! that each node got.
+//! The *adversary* injects faults and inputs. Its state is all that a global state remembers apart from local states and
+//! messages: the faults and inputs that can still happen, the nodes that have crashed, how many steps each node is ahead
+//! of the slowest one, and the inputs that each node got.
 //!
-//! If a program has neither faults nor `may` nor `drift`, there is no ledger. Otherwise, the last word of a state is the
-//! number of an entry. Crashed nodes do not count for `drift`.
+//! If a program has neither faults nor `may` nor `drift`, there is no adversary. Otherwise, the last word of a state is the
+//! number of an *entry* in the table of its states. Crashed nodes do not count for `drift`.
 
 use crate::eval::store::FactId;
 use crate::network::{Addressed, MAX_DELIVERIES};
@@ -28,7 +28,7 @@ pub struct Input {
 
 /// What happens in a step, although a fair run need not have it: an input, and faults.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Incidents {
+pub struct Injections {
     pub input: Option<Input>,
     /// The messages that omissions or the crash lose, sorted.
     pub lost: Vec<Addressed>,
@@ -38,7 +38,7 @@ pub struct Incidents {
     pub crashes: bool,
 }
 
-impl Incidents {
+impl Injections {
     fn words(&self) -> Vec<u32> {
         let flags = u32::from(self.restarts) | u32::from(self.crashes) << 1 | u32::from(self.input.is_some()) << 2;
         let header = [flags, self.lost.len() as u32];
@@ -49,7 +49,7 @@ impl Incidents {
         let (flags, lost) = (words[0], words[1] as usize);
         let input = (flags & 4 != 0).then(|| cast([words[2], words[3], words[4]]));
         let (lost, doubled) = cast_slice(&words[if input.is_some() { 5 } else { 2 }..]).split_at(lost);
-        Incidents {
+        Injections {
             input,
             lost: lost.to_vec(),
             doubled: doubled.to_vec(),
@@ -66,15 +66,15 @@ impl Incidents {
     }
 }
 
-/// The entries, and the incidents that steps can have.
+/// The entries, and the injections that steps can have.
 #[derive(Debug, Clone)]
-pub struct Ledger {
+pub struct Adversary {
     /// Each entry has the numbers of omissions, duplications, restarts and crashes that are left. Then follow, for each
     /// node, 1 if it has crashed, and its lead. Then, for each `may` rule, how often it can still be applied. The rest are
     /// the inputs so far, as nodes and facts, if runs are compared by them.
     pub entries: Slices,
-    /// Number 0 stands for no incident.
-    incidents: Slices,
+    /// Number 0 stands for no injection.
+    injections: Slices,
     /// The results of [`Self::after`].
     later: Cache<(u32, NodeId, u32), u32>,
     drift: Option<u32>,
@@ -90,9 +90,9 @@ const FAULTS: usize = 4;
 /// The limit of a `may` rule that has none.
 const UNLIMITED: u32 = u32::MAX;
 
-impl Ledger {
-    /// Creates the ledger of a program, if it needs one.
-    pub fn new(program: &Program) -> Option<Ledger> {
+impl Adversary {
+    /// Creates the adversary of a program, if it needs one.
+    pub fn new(program: &Program) -> Option<Adversary> {
         let (limits, inputs) = (&program.faults, &program.environment.inputs);
         let drift = program.delivery.drift.filter(|_| program.nodes.len() > 1);
         if !limits.allow_any() && drift.is_none() && inputs.is_empty() {
@@ -102,11 +102,11 @@ impl Ledger {
         entry.resize(FAULTS + 2 * program.nodes.len(), 0);
         let first = entry.len();
         entry.extend(inputs.iter().map(|rule| rule.limit.unwrap_or(UNLIMITED)));
-        let mut incidents = Slices::default();
-        incidents.intern(&Incidents::default().words());
-        Some(Ledger {
+        let mut injections = Slices::default();
+        injections.intern(&Injections::default().words());
+        Some(Adversary {
             entries: Slices::starting_with(&entry),
-            incidents,
+            injections,
             later: Cache::default(),
             drift,
             limits: limits.clone(),
@@ -148,17 +148,17 @@ impl Ledger {
         Some(self.entries.intern(&inputs))
     }
 
-    /// The incidents with this number.
-    pub fn incidents(&self, number: u32) -> Incidents {
-        Incidents::from_words(self.incidents.get(number))
+    /// The injections with this number.
+    pub fn injections(&self, number: u32) -> Injections {
+        Injections::from_words(self.injections.get(number))
     }
 
-    /// Returns the number of these incidents.
-    pub fn number(&mut self, incidents: &Incidents) -> u32 {
-        self.incidents.intern(&incidents.words())
+    /// Returns the number of these injections.
+    pub fn number(&mut self, injections: &Injections) -> u32 {
+        self.injections.intern(&injections.words())
     }
 
-    /// Returns all ways to add faults to a step of `node` that has the incidents `base`. The step sends `sent` to running
+    /// Returns all ways to add faults to a step of `node` that has the injections `base`. The step sends `sent` to running
     /// nodes other than itself. Faults that affect all messages come before those that affect a part.
     ///
     /// # Errors
@@ -167,9 +167,9 @@ impl Ledger {
         &self,
         entry: u32,
         node: NodeId,
-        base: &Incidents,
+        base: &Injections,
         sent: &[Addressed],
-    ) -> Result<Vec<Incidents>, Stop> {
+    ) -> Result<Vec<Injections>, Stop> {
         if !self.limits.allow(node) {
             return Ok(Vec::new());
         }
@@ -180,15 +180,15 @@ impl Ledger {
                 extend(&mut all, |one| (one.counts()[0] < left[0]).then(|| to_one.to_vec()), |one| &mut one.lost)?;
             }
             let arriving =
-                |one: &Incidents| to_one.iter().filter(|message| !one.lost.contains(message)).copied().collect();
+                |one: &Injections| to_one.iter().filter(|message| !one.lost.contains(message)).copied().collect();
             extend(&mut all, |one| (one.counts()[1] < left[1]).then(|| arriving(one)), |one| &mut one.doubled)?;
         }
         if left[2] > 0 {
-            all.extend(all.iter().map(|one| Incidents { restarts: true, ..one.clone() }).collect::<Vec<_>>());
+            all.extend(all.iter().map(|one| Injections { restarts: true, ..one.clone() }).collect::<Vec<_>>());
         }
         all.remove(0);
         if left[3] > 0 {
-            let mut crashes = vec![Incidents { crashes: true, ..base.clone() }];
+            let mut crashes = vec![Injections { crashes: true, ..base.clone() }];
             extend(&mut crashes, |_| Some(sent.to_vec()), |one| &mut one.lost)?;
             crashes.rotate_left(1);
             all.extend(crashes);
@@ -196,15 +196,15 @@ impl Ledger {
         Ok(all)
     }
 
-    /// Returns the entry after a step of `node` with these incidents.
+    /// Returns the entry after a step of `node` with these injections.
     pub fn after(&mut self, entry: u32, node: NodeId, number: u32) -> u32 {
         if let Some(after) = self.later.get((entry, node, number)) {
             return after;
         }
-        let incidents = self.incidents(number);
+        let injections = self.injections(number);
         let mut words = self.entries.get(entry).to_vec();
-        words.iter_mut().zip(incidents.counts()).for_each(|(left, used)| *left -= used);
-        if let Some(Input { rule, fact, .. }) = incidents.input {
+        words.iter_mut().zip(injections.counts()).for_each(|(left, used)| *left -= used);
+        if let Some(Input { rule, fact, .. }) = injections.input {
             let left = &mut words[self.inputs[0] + rule as usize];
             *left -= u32::from(*left != UNLIMITED);
             // If inputs are recorded, only `must` rules have no limit, and their steps are no inputs.
@@ -215,7 +215,7 @@ impl Ledger {
             }
         }
         let nodes = &mut words[FAULTS..self.inputs[0]];
-        nodes[2 * node.index()] |= u32::from(incidents.crashes);
+        nodes[2 * node.index()] |= u32::from(injections.crashes);
         if self.drift.is_some() {
             nodes[2 * node.index() + 1] += 1;
             let live = nodes.chunks_exact(2).filter(|node| node[0] == 0).map(|node| node[1]);
@@ -228,7 +228,7 @@ impl Ledger {
     }
 
     /// Returns a number for what an entry says about one node.
-    pub fn standing(&self, entry: u32, node: NodeId) -> u32 {
+    pub fn node_status(&self, entry: u32, node: NodeId) -> u32 {
         let words = &self.entries.get(entry)[FAULTS + 2 * node.index()..];
         words[0] + 2 * words[1]
     }
@@ -264,9 +264,9 @@ impl Ledger {
 
 /// For each of `all`, adds a copy with each nonempty part of its `candidates` in `list`. The greatest part comes first.
 fn extend(
-    all: &mut Vec<Incidents>,
-    candidates: impl Fn(&Incidents) -> Option<Vec<Addressed>>,
-    list: fn(&mut Incidents) -> &mut Vec<Addressed>,
+    all: &mut Vec<Injections>,
+    candidates: impl Fn(&Injections) -> Option<Vec<Addressed>>,
+    list: fn(&mut Injections) -> &mut Vec<Addressed>,
 ) -> Result<(), Stop> {
     for at in 0..all.len() {
         let messages = candidates(&all[at]).unwrap_or_default();

@@ -19,7 +19,7 @@ const MANY_VALUES: usize = 12;
 
 /// The numbers of variants in a sample of states. Each list starts with the greatest number, and has none below 2.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Variety {
+pub struct StateProfile {
     /// The number of states in the sample.
     pub states: usize,
     /// For each node, the number of its local states.
@@ -67,7 +67,7 @@ impl Asynchronous<'_> {
     /// Examines some of the `count` states of a search. `state` returns them by their numbers, in the order in which the
     /// search has found them. Only the local states and the buffers are read. Local states are left out if their idle step
     /// fails, or once a limit is reached.
-    pub fn variety<'s>(&mut self, count: usize, state: &dyn Fn(usize) -> &'s [u32]) -> Variety {
+    pub fn profile<'s>(&mut self, count: usize, state: &dyn Fn(usize) -> &'s [u32]) -> StateProfile {
         let sample = |state: &[u32]| {
             let mut sample = Sample::default();
             for node in self.program.node_ids() {
@@ -78,11 +78,11 @@ impl Asynchronous<'_> {
             }
             sample
         };
-        self.variety_of(&samples(count).map(state).map(sample).collect::<Vec<_>>())
+        self.profile_of(&samples(count).map(state).map(sample).collect::<Vec<_>>())
     }
 
-    /// Like [`Self::variety`], for the states that [`samples`] names.
-    pub(crate) fn variety_of(&mut self, samples: &[Sample]) -> Variety {
+    /// Like [`Self::profile`], for the states that [`samples`] names.
+    pub(crate) fn profile_of(&mut self, samples: &[Sample]) -> StateProfile {
         let program = self.program;
         let states = samples.len();
         let carried: BTreeSet<RelationId> = program
@@ -124,7 +124,7 @@ impl Asynchronous<'_> {
             let mut extremes = values.first_key_value().into_iter().chain(values.last_key_value());
             values.len() >= MANY_VALUES.min(states / 2).max(2) && extremes.any(|(_, &first)| first > states / 4)
         };
-        Variety {
+        StateProfile {
             states,
             nodes: ranked(program.node_ids().zip(locals.iter().map(BTreeSet::len))),
             relations: ranked(most.into_iter()),
@@ -135,7 +135,7 @@ impl Asynchronous<'_> {
 
     /// Returns the node with the most messages in flight to it, and their number. Returns `None` if no message is in
     /// flight.
-    pub fn crowd(&self, state: &[u32]) -> Option<(NodeId, usize)> {
+    pub fn fullest_buffer(&self, state: &[u32]) -> Option<(NodeId, usize)> {
         let count = |node: NodeId| {
             let mut count = 0;
             self.traffic.messages(buffer(state, node), node, |_, _, _| count += 1);
