@@ -204,7 +204,8 @@ impl Buffers {
         }
         let mut digits = vec![0usize; options.len()];
         let start = self.deliveries.len();
-        let (mut inbox, mut rest) = (Vec::new(), Vec::new());
+        let mut inbox = Vec::new();
+        let mut rest = Vec::new();
         loop {
             inbox.clear();
             rest.clear();
@@ -314,7 +315,8 @@ pub struct Pairs<K> {
 impl<K: Pod> Pairs<K> {
     /// Returns the number of a pair. A new pair gets the next number.
     pub fn intern(&mut self, pair: (K, FactId)) -> u32 {
-        let (node, fact) = (cast::<K, u32>(pair.0) as usize, pair.1.index());
+        let node = cast::<K, u32>(pair.0) as usize;
+        let fact = pair.1.index();
         if self.index.len() <= node {
             self.index.resize(node + 1, Vec::new());
         }

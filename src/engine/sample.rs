@@ -172,8 +172,11 @@ impl<'p> Sampler<'p> {
         let program = self.run.system.program;
         if self.run.all_work() - self.run.work > MAX_EVALUATION {
             let run = Run::new(program, &self.run.budget);
-            (self.earlier_work, self.focuses) = (self.work(), Some(Vec::new()));
-            (self.starts, self.outcomes, self.endings) = Default::default();
+            self.earlier_work = self.work();
+            self.focuses = Some(Vec::new());
+            self.starts = Starts::default();
+            self.outcomes.clear();
+            self.endings.clear();
             let steps = std::mem::replace(&mut self.run, run).steps;
             self.run.steps = steps;
         }
@@ -184,7 +187,8 @@ impl<'p> Sampler<'p> {
                 .zip(&self.seeks)
                 .any(|(one, &seeks)| seeks && one.kind.is_eventual() == is_eventual)
         };
-        let (before, is_first) = (self.work(), self.focuses.is_none());
+        let before = self.work();
+        let is_first = self.focuses.is_none();
         let is_fair = (self.compares || sought(true)) && !(sought(false) && self.fair_work > before / 2);
         let bias = self.bias(is_fair);
         let apart = self.random.one_in(2) && !is_first && program.order == Order::Any;
@@ -212,20 +216,23 @@ impl<'p> Sampler<'p> {
 
     /// Starts a run, perhaps like an earlier one, and takes its random steps.
     fn walk(&mut self, mut bias: Bias) -> Result<(), Stop> {
-        let (left, resumes) = (self.steps_left(), bias.focus.is_none() && !self.random.one_in(6));
+        let left = self.steps_left();
+        let resumes = bias.focus.is_none() && !self.random.one_in(6);
         let start = if resumes { self.starts.pick(&mut self.random) } else { &[] };
         self.run.replay(start, None)?;
         self.run.max_clock = left.min(run::MAX_STEPS as usize) as u32;
         bias.follow(start, self.run.clock);
         let walked = Walk::take(&mut self.run, &mut self.random, bias);
-        (self.runs, self.length) = (self.runs + 1, self.run.clock);
+        self.runs += 1;
+        self.length = self.run.clock;
         self.starts.add(&self.run.log, &self.run.news, &mut self.random);
         walked
     }
 
     /// Draws the bias of the next run. The first run has only rounds, and some after it have a focus.
     fn bias(&mut self, is_fair: bool) -> Bias {
-        let (random, nodes) = (&mut self.random, self.run.nodes());
+        let random = &mut self.random;
+        let nodes = self.run.nodes();
         let Some(focuses) = &mut self.focuses else { return Bias::default() };
         let focus = if self.runs % if self.compares { 2 } else { 8 } == 1 { focuses.pop() } else { None };
         let mut bias = if focus.is_some() { Bias::default() } else { Bias::draw(random) };
@@ -235,7 +242,8 @@ impl<'p> Sampler<'p> {
         let faults = &self.run.system.program.faults;
         // Outcomes are compared with those of runs without faults.
         if faults.allow_any() && focus.is_none() && !random.one_in(4) {
-            (bias.faults, bias.fault_odds) = (faults.clone(), 2 + random.below(self.length.into()) as u32);
+            bias.faults = faults.clone();
+            bias.fault_odds = 2 + random.below(self.length.into()) as u32;
         }
         bias.focus = focus;
         bias
@@ -247,7 +255,8 @@ impl<'p> Sampler<'p> {
             |index: usize| closed.as_ref().filter(|closed| closed.contradicted[index]).map(|closed| closed.stem);
         let is_shown = |&index: &usize| self.seeks[index] && (self.run.violated[index] || in_loop(index).is_some());
         let shown: Vec<usize> = (0..self.seeks.len()).filter(is_shown).collect();
-        let (log, mut found) = (if shown.is_empty() { Vec::new() } else { self.run.log.clone() }, Vec::new());
+        let log = if shown.is_empty() { Vec::new() } else { self.run.log.clone() };
+        let mut found = Vec::new();
         for index in shown {
             let schedule = if let Some(stem) = in_loop(index) {
                 self.run.shorten(log.clone(), stem, &mut |run, events| {
@@ -268,16 +277,22 @@ impl<'p> Sampler<'p> {
 
     /// Records how the latest run ends.
     fn note_outcome(&mut self, stem: usize, apart: bool) -> Result<(), Stop> {
-        let (ending, run) = (ending(&mut self.run, stem)?, &self.run);
+        let ending = ending(&mut self.run, stem)?;
+        let run = &self.run;
         let has_faults = run.log.iter().any(Event::is_fault);
         if let Some(&known) = self.endings.get(&ending) {
             let known = &mut self.outcomes[known];
             if (has_faults, run.log.len()) < (known.has_faults, known.log.len()) {
-                (known.has_faults, known.log, known.stem, known.apart) = (has_faults, run.log.clone(), stem, apart);
+                known.has_faults = has_faults;
+                known.log = run.log.clone();
+                known.stem = stem;
+                known.apart = apart;
             }
         } else if self.outcomes.len() < MAX_OUTCOMES {
             let located = |node, fact: FactId| LocatedFact { node, fact: run.fact(fact).clone() };
-            let (mut model, mut crashed, mut facts) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
+            let mut model = BTreeSet::new();
+            let mut crashed = BTreeSet::new();
+            let mut facts = Vec::new();
             for (node, &set) in NodeId::enumerate(&ending.0) {
                 let Some(set) = set else {
                     crashed.insert(node);
@@ -301,7 +316,8 @@ impl<'p> Sampler<'p> {
 
     /// Returns a short run with the outcome that has this index.
     pub fn short_schedule(&mut self, index: usize) -> Schedule {
-        let (Outcome { log, stem, apart, .. }, endings) = (&self.outcomes[index], &self.endings);
+        let Outcome { log, stem, apart, .. } = &self.outcomes[index];
+        let endings = &self.endings;
         self.run.shorten(log.clone(), *stem, &mut |run, events| {
             run.replay_fairly(events, *apart, &|run, closed| {
                 ending(run, closed.stem).is_ok_and(|ending| endings.get(&ending) == Some(&index))

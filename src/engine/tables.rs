@@ -240,7 +240,8 @@ impl<'p> TableSearch<'p> {
 
     /// Returns what varies most in the states of a search that has reached a limit. `None` if they are lost.
     pub fn profile(&mut self) -> Option<StateProfile> {
-        let (count, words) = (self.cover.states(), &self.words);
+        let count = self.cover.states();
+        let words = &self.words;
         let is_kept = profile::samples(count).all(|state| words.contains_key(&(state as u32)));
         is_kept.then(|| self.tables.node_states.system.profile(count, &|state| &words[&(state as u32)]))
     }

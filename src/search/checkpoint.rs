@@ -284,7 +284,8 @@ fn read_segments(file: File, size: u64, seal: &Seal) -> Result<Vec<Segment>, Ref
     let mut segments = Vec::new();
     let mut at = HEADER;
     while at < size {
-        let (search, length) = (read_number(&mut from)?, read_number(&mut from)?);
+        let search = read_number(&mut from)?;
+        let length = read_number(&mut from)?;
         read_exactly(&mut from, &mut sealed)?;
         let start = at + SEGMENT;
         at = start.checked_add(length).filter(|&end| end <= size).ok_or(Refused::Damaged)?;

@@ -187,7 +187,9 @@ impl Cover {
 
     /// Queues expanded states again, because the system now has more successors for them.
     pub fn expand_again(&mut self, states: &[u32]) {
-        states.iter().for_each(|&state| self.enqueue(state, 0));
+        for &state in states.iter() {
+            self.enqueue(state, 0);
+        }
     }
 
     /// The number of stored states. It includes those that were covered later.
@@ -287,11 +289,14 @@ impl Cover {
         states: &[u32],
         budget: &Budget,
     ) -> Result<(), Stop> {
-        let (Fetched { words, is_covered }, width) = (self.fetch(store, states)?, self.order.width());
+        let Fetched { words, is_covered } = self.fetch(store, states)?;
+        let width = self.order.width();
         let waiting = states.iter().copied().zip(words.chunks_exact(width)).zip(is_covered);
         let waiting: Vec<(u32, &[u32])> = waiting.filter(|(_, is_covered)| !is_covered).map(|found| found.0).collect();
         self.prepared.resize_with(self.prepared.len().max(waiting.len()), Prepared::default);
-        let (prepared, order, reader) = (&mut self.prepared[..waiting.len()], &self.order, &*system);
+        let prepared = &mut self.prepared[..waiting.len()];
+        let order = &self.order;
+        let reader = &*system;
         let mut shares: Vec<_> = prepared.chunks_mut(SHARE).zip(waiting.chunks(SHARE)).collect();
         budget.threads.share(&mut shares, |_, (prepared, states)| {
             for (Prepared { is_complete, expansion, digests }, (_, state)) in prepared.iter_mut().zip(*states) {
@@ -329,11 +334,13 @@ impl Cover {
 
     /// Offers as many candidates to the store as the limit on states allows.
     fn offer(&mut self, system: &mut dyn Monotone, store: &mut dyn Store, budget: &Budget) -> Result<(), Bound> {
-        let (start, width, known) = (self.candidates.offered, self.order.width(), number(self.states()));
+        let start = self.candidates.offered;
+        let width = self.order.width();
+        let known = number(self.states());
         let room = budget.max_states.saturating_sub(self.states());
         let end = self.candidates.arrivals.len().min(start.saturating_add(if room == 0 { usize::MAX } else { room }));
-        let (words, digests) =
-            (&self.candidates.words[start * width..end * width], &self.candidates.digests[start..end]);
+        let words = &self.candidates.words[start * width..end * width];
+        let digests = &self.candidates.digests[start..end];
         let offer = Offer { words: words.into(), digests: digests.into(), known, may_add: room > 0 };
         let added = store.offer(&self.order, &offer, budget)?;
         self.candidates.offered = end;
@@ -341,7 +348,8 @@ impl Cover {
         let mut repeating: Vec<(usize, Vec<u32>)> = Vec::new();
         let (joinable, added): (Vec<Added>, Vec<Added>) = added.into_iter().partition(|added| added.is_joinable);
         for Added { index, address, first, .. } in added {
-            let (index, new) = (start + index as usize, number(self.states()));
+            let index = start + index as usize;
+            let new = number(self.states());
             let arrival = self.candidates.arrivals[index];
             self.states.push((arrival, address));
             self.enqueue(new, system.priority(&self.candidates.words[index * width..][..width]));
@@ -375,10 +383,12 @@ impl Cover {
         repeating: &[(usize, Vec<u32>)],
     ) -> Result<(), Bound> {
         let ancestors: Vec<u32> = repeating.iter().flat_map(|(_, ancestors)| ancestors).copied().collect();
-        let (Fetched { words, .. }, width) = (self.fetch(store, &ancestors)?, self.order.width());
+        let Fetched { words, .. } = self.fetch(store, &ancestors)?;
+        let width = self.order.width();
         let mut earlier = words.chunks_exact(width);
         for (index, ancestors) in repeating {
-            let (mut state, mut loops) = (self.candidates.words[index * width..][..width].to_vec(), Vec::new());
+            let mut state = self.candidates.words[index * width..][..width].to_vec();
+            let mut loops = Vec::new();
             for (&start, words) in ancestors.iter().zip(&mut earlier) {
                 if self.order.covers(&state, words) && system.accelerate(words, &mut state) {
                     self.order.learn(system, &state);

@@ -118,7 +118,8 @@ impl Models {
     /// Returns the facts that are in all models, and those that are in some model. Both are sorted. Models of runs in
     /// which a node has stopped say nothing about its facts.
     fn output_bounds(&self, system: &mut dyn Explorable) -> (Vec<Output>, Vec<Output>) {
-        let (mut certain, mut possible) = (Vec::new(), Vec::new());
+        let mut certain = Vec::new();
+        let mut possible = Vec::new();
         for node in NodeId::range(if self.is_empty() { 0 } else { system.nodes() }) {
             let sets = (0..self.len()).map(|model| self.rows.get(model as u32)[node]);
             let mut previous = NO_OUTPUTS;
@@ -307,7 +308,8 @@ pub fn common(region: &mut Region<'_>, component: &Component) -> Common {
     steps.sort_unstable();
     steps.dedup();
     let mut common = Common { model: Vec::new(), sometimes: Vec::new() };
-    let (mut always, mut sets) = (Vec::new(), Vec::new());
+    let mut always = Vec::new();
+    let mut sets = Vec::new();
     for group in steps.chunk_by(|a, b| a.0 == b.0) {
         let node = group[0].0;
         // Only nodes that have stopped take no step.

@@ -245,7 +245,8 @@ impl<'p> Incremental<'p> {
 
     /// Updates cells until the facts agree with the counts.
     fn update(&mut self, store: &mut Store) -> Result<(), EvalError> {
-        let (limit, mut added) = (self.budget.max_facts, 0);
+        let limit = self.budget.max_facts;
+        let mut added = 0;
         while let Some((component, phase, cell)) = self.state.pending.pop_first() {
             self.state.growing = (phase == Phase::Settle).then_some(component);
             let new = if phase == Phase::Settle { self.joined(store, cell)? } else { None };
@@ -300,8 +301,12 @@ impl<'p> Incremental<'p> {
                 };
                 let with = self.derivations(store, rule, binding, None);
                 if with != without {
-                    with.into_iter().for_each(|derivation| self.derive(store, reader, derivation, comes));
-                    without.into_iter().for_each(|derivation| self.derive(store, reader, derivation, !comes));
+                    for derivation in with {
+                        self.derive(store, reader, derivation, comes);
+                    }
+                    for derivation in without {
+                        self.derive(store, reader, derivation, !comes);
+                    }
                 }
             }
         }
@@ -313,7 +318,8 @@ impl<'p> Incremental<'p> {
 
     /// Enters a fact into the results, or takes it out.
     fn publish(&mut self, store: &mut Store, fact: &Fact, comes: bool) {
-        let (program, (relation, shifts)) = (self.program, self.unshifted(fact.relation));
+        let program = self.program;
+        let (relation, shifts) = self.unshifted(fact.relation);
         let Derived { kept, watched } = &mut self.state.derived;
         let (set, id) = match (shifts, self.which) {
             (0, _) if !self.watched[relation.0 as usize] => return,
@@ -365,8 +371,12 @@ impl<'p> Incremental<'p> {
                 group.count(rule, members, is_added);
                 let after = group.row(rule, &key.1);
                 if before != after {
-                    after.into_iter().for_each(|row| self.conclude(store, id, key.0, row, true));
-                    before.into_iter().for_each(|row| self.conclude(store, id, key.0, row, false));
+                    if let Some(row) = after {
+                        self.conclude(store, id, key.0, row, true);
+                    }
+                    if let Some(row) = before {
+                        self.conclude(store, id, key.0, row, false);
+                    }
                 }
             }
         }
@@ -381,7 +391,8 @@ impl<'p> Incremental<'p> {
         row: Result<Vec<Value>, RuntimeError>,
         is_added: bool,
     ) {
-        let (program, rule) = (self.program, &self.rules[id.0 as usize]);
+        let program = self.program;
+        let rule = &self.rules[id.0 as usize];
         let values = match row.and_then(|values| naive::admitted(program, rule, values)) {
             Ok(Some(values)) => values,
             Ok(None) => return,

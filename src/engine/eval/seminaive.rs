@@ -331,14 +331,16 @@ pub(super) fn components(program: &Program, rules: &[Rule]) -> Vec<usize> {
     for rule in rules.iter().filter(|rule| rule.kind == RuleKind::Deductive) {
         let head = nodes[rule.head.relation.0 as usize];
         let body = rule.positive.iter().map(|a| a.relation).chain(rule.negative.iter().map(|a| a.relation));
-        body.for_each(|relation| {
+        for relation in body {
             graph.add_edge(head, nodes[relation.0 as usize], ());
-        });
+        }
     }
     // Kosaraju's algorithm does not use recursion. It returns a component after those that it depends on.
     let mut component_of = vec![0; program.relations.len()];
     for (number, component) in petgraph::algo::kosaraju_scc(&graph).into_iter().enumerate() {
-        component.into_iter().for_each(|node| component_of[node.index()] = number);
+        for node in component {
+            component_of[node.index()] = number;
+        }
     }
     component_of
 }

@@ -50,7 +50,8 @@ type Output = (NodeId, FactId);
 
 /// Returns the facts that all of some outcomes have, and those that only some have. Crashed nodes do not count.
 fn partition(tables: &Tables<'_>, outcomes: &Outcomes, among: &[usize]) -> [Vec<Output>; 2] {
-    let [mut common, mut varying] = [const { Vec::new() }; 2];
+    let mut common = Vec::new();
+    let mut varying = Vec::new();
     for node in NodeId::range(tables.nodes) {
         let mut sets: Vec<List<FactId>> =
             among.iter().map(|&one| outcomes.row(one).0[node]).filter(|&set| set != CRASHED).collect();

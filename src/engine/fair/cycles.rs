@@ -52,8 +52,12 @@ pub struct Cycles {
 /// Returns the number of the strongly connected component of each vertex. No edge leads to a greater number.
 pub fn component_numbers(vertices: usize, edges: &[[u32; 2]]) -> Vec<u32> {
     let mut starts = vec![0; vertices + 2];
-    edges.iter().for_each(|&[from, _]| starts[from as usize + 2] += 1);
-    (2..starts.len()).for_each(|at| starts[at] += starts[at - 1]);
+    for &[from, _] in edges.iter() {
+        starts[from as usize + 2] += 1;
+    }
+    for at in 2..starts.len() {
+        starts[at] += starts[at - 1];
+    }
     let mut targets = vec![0; edges.len()];
     for &[from, to] in edges {
         targets[starts[from as usize + 1]] = to;
@@ -68,7 +72,9 @@ pub fn component_numbers(vertices: usize, edges: &[[u32; 2]]) -> Vec<u32> {
         successors,
         |_| true,
         |members| {
-            members.iter().for_each(|&member| numbers[member as usize] = count);
+            for &member in members.iter() {
+                numbers[member as usize] = count;
+            }
             count += 1;
         },
     );
@@ -95,10 +101,9 @@ fn retain_cyclic(
         let component = local_components(steps, cyclic, of_local);
         cyclic.retain(|&step| component[steps[step].from] == component[steps[step].effect.to]);
         let mut senders = vec![0usize; steps.table.messages.len().max(steps.program.relations.len())];
-        cyclic
-            .iter()
-            .flat_map(|&step| steps.posted(step))
-            .for_each(|message| senders[of_message(message) as usize] += 1);
+        for message in cyclic.iter().flat_map(|&step| steps.posted(step)) {
+            senders[of_message(message) as usize] += 1;
+        }
         let before = cyclic.len();
         // A step usually became known after its cause, so one pass removes a whole chain of messages.
         cyclic.retain(|&step| {
@@ -108,7 +113,9 @@ fn retain_cyclic(
             };
             let stays = steps.list(steps[step].inbox).iter().all(comes);
             if !stays {
-                steps.posted(step).for_each(|message| senders[of_message(message) as usize] -= 1);
+                for message in steps.posted(step) {
+                    senders[of_message(message) as usize] -= 1;
+                }
             }
             stays
         });
@@ -168,7 +175,9 @@ impl Cycles {
         update_heights(steps);
         let mut cyclic = steps.table.known.clone();
         let mut steps_of_node = vec![0; steps.program.nodes.len()];
-        cyclic.iter().for_each(|&step| steps_of_node[steps.node(step)] += 1);
+        for &step in cyclic.iter() {
+            steps_of_node[steps.node(step)] += 1;
+        }
         cyclic.retain(|&step| can_repeat(steps, step));
         let (numbers, recurs) = retain_cyclic(steps, &mut cyclic, &|local| local.0, &|message| message.0);
         let mut keyed: Vec<_> = cyclic.iter().map(|&step| (numbers[steps[step].from], step)).collect();
@@ -176,7 +185,9 @@ impl Cycles {
         let mut component_of = vec![None; numbers.len()];
         let mut components = Vec::new();
         for part in keyed.chunk_by(|one, other| one.0 == other.0) {
-            part.iter().for_each(|&(_, step)| component_of[steps[step].from] = Some(number(components.len())));
+            for &(_, step) in part.iter() {
+                component_of[steps[step].from] = Some(number(components.len()));
+            }
             components.push(part.iter().map(|&(_, step)| step).collect());
         }
         let fires_when_quiet = steps.program.is_timely() && !may_stay_busy(steps, cyclic);
@@ -225,7 +236,9 @@ impl Tables<'_> {
         });
         let Some(first) = disposing.next() else { return IMPOSSIBLE };
         let mut common = steps.list(first.effect.sent).to_vec();
-        disposing.for_each(|step| common.retain(|&sent| steps.contains(step.effect.sent, sent)));
+        for step in disposing {
+            common.retain(|&sent| steps.contains(step.effect.sent, sent));
+        }
         self.steps.intern(&common)
     }
 

@@ -98,7 +98,9 @@ impl Loops {
     fn lacks(&self, tables: &mut Tables<'_>, edges: &[Edge]) -> Result<Vec<Lack>, Bound> {
         let first = self.nodes(edges[0].from);
         let mut is_served: Vec<bool> = first.iter().map(|&one| tables.steps.has_crashed(tables[one].local)).collect();
-        let [mut received, mut sent, mut lasting] = [const { Vec::new() }; 3];
+        let mut received = Vec::new();
+        let mut sent = Vec::new();
+        let mut lasting = Vec::new();
         for edge in edges {
             let steps = &tables.steps;
             let step = tables.transition(edge.transition).step;
@@ -204,7 +206,9 @@ impl Loops {
             pair[tables.nodes] = edge.to;
         };
         let mut pair = vec![NOTHING_SHOWN; tables.nodes + 1];
-        prefix.iter().for_each(|edge| follow(tables, &mut pair, edge));
+        for edge in prefix.iter() {
+            follow(tables, &mut pair, edge);
+        }
         let mut pairs = Slices::default();
         pairs.intern(&pair);
         let mut arrivals: Vec<Option<(u32, Edge)>> = vec![None];

@@ -31,7 +31,7 @@ impl<T> List<T> {
         List(word, PhantomData)
     }
 
-    pub fn is_empty(self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.0 == 0
     }
 }

@@ -190,7 +190,9 @@ fn staging_targets(program: &Program, kept: &[bool], mutation: Option<Mutation>)
     let mut readers = vec![0usize; kept.len()];
     let of_rules = program.rules.iter().chain(&program.observers).flat_map(Rule::reads);
     let of_goals = program.properties.iter().map(|property| property.relation).chain(program.outputs.iter().copied());
-    of_rules.chain(of_goals).for_each(|relation| readers[index(relation)] += 1);
+    for relation in of_rules.chain(of_goals) {
+        readers[index(relation)] += 1;
+    }
     let mut carried = vec![false; kept.len()];
     for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive) {
         carried[index(rule.head.relation)] |= rule.positive.iter().any(|atom| atom.relation == rule.head.relation);
@@ -273,7 +275,9 @@ fn order_sensitive(program: &Program, polarities: &Polarities, can_fail: bool, b
             // An early fact can keep a body from matching, or replace the value for which a rule fails.
             let may_hide_error = rule.can_err && (!grows || can_fail && rule.reads().any(merges));
             if notices || may_hide_error && !rule.is_exact_persistence() {
-                rule.reads().for_each(|read| is_changed |= !std::mem::replace(&mut sensitive[index(read)], true));
+                for read in rule.reads() {
+                    is_changed |= !std::mem::replace(&mut sensitive[index(read)], true);
+                }
             }
         }
     }

@@ -315,7 +315,10 @@ impl Tables<'_> {
 
     /// Returns what the silent paths from a configuration lead to, as a list with one member.
     pub fn summarize(&mut self, start: ConfigurationId) -> Result<List<Summary>, Bound> {
-        let [mut moves, mut visible, mut violated, mut snapshots] = [const { Vec::new() }; 4];
+        let mut moves = Vec::new();
+        let mut visible = Vec::new();
+        let mut violated = Vec::new();
+        let mut snapshots = Vec::new();
         for (configuration, _) in self.closure(start)? {
             snapshots.extend(self.tests_snapshots.then_some(self[configuration].snapshot));
             for index in self.transitions(configuration)? {

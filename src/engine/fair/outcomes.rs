@@ -255,7 +255,9 @@ impl Outcomes {
                 program: replayer.tables.steps.program,
                 images: renaming.values().iter().map(image).insert_all(),
             };
-            run.stem.iter_mut().chain(&mut run.cycle).for_each(|step| *step = names.step(step.clone()));
+            for step in run.stem.iter_mut().chain(&mut run.cycle) {
+                *step = names.step(step.clone());
+            }
         }
         Ok(Some(*run))
     }

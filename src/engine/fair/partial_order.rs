@@ -237,7 +237,9 @@ impl Tables<'_> {
             }
         }
         let before = self.steps.table.known.len();
-        implied.into_iter().for_each(|step| self.steps.learn(step));
+        for step in implied {
+            self.steps.learn(step);
+        }
         self.learned.commuted[node] += self.steps.table.known.len() - before;
         Ok(self.steps.mail(&posted))
     }
@@ -353,7 +355,9 @@ impl Tables<'_> {
         let steps = &self.steps;
         let mut senders = vec![Vec::new(); steps.table.messages.len()];
         for &step in &steps.table.known {
-            steps.posted(step).for_each(|message| senders[message].push(step));
+            for message in steps.posted(step) {
+                senders[message].push(step);
+            }
         }
         // A cause is numbered before the messages that it causes.
         let mut is_unique = vec![false; senders.len()];

@@ -151,7 +151,9 @@ impl Tables<'_> {
         let Some(renaming) = &self.renaming else { return list };
         let image = Image { nodes: renaming.nodes(permutation), fact: &|fact| renaming.fact(permutation, fact) };
         let mut members = self.steps.list(list).to_vec();
-        members.iter_mut().for_each(|one| *one = member(image, &mut self.steps, *one));
+        for one in members.iter_mut() {
+            *one = member(image, &mut self.steps, *one);
+        }
         members.sort_unstable();
         self.steps.intern(&members)
     }
@@ -209,7 +211,9 @@ impl Access<'_, '_> {
             words.extend([state.history, state.adversary]);
             match renaming.represent(&mut words, &mut Scratch::default()) {
                 Ok(permutation) => {
-                    state.nodes.iter_mut().zip(words.chunks(2)).for_each(|(own, pair)| *own = ConfigurationId(pair[1]));
+                    for (own, pair) in state.nodes.iter_mut().zip(words.chunks(2)) {
+                        *own = ConfigurationId(pair[1]);
+                    }
                     state.history = words[2 * self.nodes];
                     state.adversary = words[2 * self.nodes + 1];
                     return Ok(permutation);

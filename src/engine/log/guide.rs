@@ -99,8 +99,10 @@ impl Guide for LogGuide<'_> {
     }
 
     fn expand(&mut self, frontier: &mut Frontier<Self>, number: u32, stage: u32) -> Result<bool, Bound> {
-        let (state, lines) = (frontier.state(number).clone(), &self.system.lines.all);
-        let (mut next, explained) = (Vec::from_iter(self.next(&state)), self.explained(&state));
+        let state = frontier.state(number).clone();
+        let lines = &self.system.lines.all;
+        let mut next = Vec::from_iter(self.next(&state));
+        let explained = self.explained(&state);
         next.retain(|&logged| !self.system.options.ordered || lines[logged as usize].earlier <= explained);
         next.shared_sort_by_key(|&logged| lines[logged as usize].rank);
         let visit = &mut Visit { frontier, number, state, next };
@@ -111,7 +113,8 @@ impl Guide for LogGuide<'_> {
         if stage <= AS_LOGGED {
             return self.follow_log(visit).map(|()| true);
         }
-        let (mut is_more, focus) = (false, self.focus.get(&number).copied());
+        let mut is_more = false;
+        let focus = self.focus.get(&number).copied();
         for node in self.system.program.node_ids().filter(|&node| focus.is_none_or(|only| only == node)) {
             is_more |=
                 !visit.state.at(node).has_crashed && self.try_all(visit, node, (stage - AS_LOGGED - 1) as usize)?;
@@ -123,7 +126,8 @@ impl Guide for LogGuide<'_> {
 impl<'a> LogGuide<'a> {
     pub fn new(system: System<'a>, strategy: Strategy, budget: &'a Budget) -> (Self, Frontier<Self>) {
         let frontier = Frontier::new(system.initial(), (system.lines.all.len() as u32).saturating_mul(LEFT));
-        let (focus, nearest) = (FxHashMap::default(), (0, vec![0]));
+        let focus = FxHashMap::default();
+        let nearest = (0, vec![0]);
         (
             LogGuide { system, strategy, budget, focus, nearest, failure: None, violation: None, transitions: 0 },
             frontier,
@@ -174,7 +178,9 @@ impl<'a> LogGuide<'a> {
     /// Returns the steps that receive the messages and take the input of a line, and nothing else.
     fn as_logged(&mut self, state: &State, logged: u32) -> Vec<Step> {
         let line = &self.system.lines.all[logged as usize];
-        let (node, ending, offers) = (line.node, line.ending, line.offers.clone());
+        let node = line.node;
+        let ending = line.ending;
+        let offers = line.offers.clone();
         let received = line.received.clone().unwrap_or_default();
         let ways = self.system.network(node, 0, |network| network.ways(&state.at(node).inbox, state.left, &received));
         let step = |copies: &Vec<Delivery>, offer| Step {
@@ -262,7 +268,8 @@ impl<'a> LogGuide<'a> {
 
     /// Tries all steps of a node that receive `size` messages that the log does not have. Returns whether there can be more.
     fn try_all(&mut self, visit: &mut Visit<'_, 'a>, node: NodeId, size: usize) -> Result<bool, Bound> {
-        let (program, timers) = (self.system.program, self.timers(&visit.state, node));
+        let program = self.system.program;
+        let timers = self.timers(&visit.state, node);
         let all = [self.messages(&visit.state, node, size + 1), timers.clone()].concat();
         let mut starts = vec![(Step { node, ..Step::default() }, &all)];
         if let Some(&logged) = visit.next.iter().find(|&&logged| self.system.lines.all[logged as usize].node == node) {
@@ -331,8 +338,8 @@ impl<'a> LogGuide<'a> {
             None => before.saturating_add(cost.unwrap_or(DETOUR * (1 + step.copies.len() as u32))),
         };
         step.detours = detours.saturating_add(if after.left == visit.state.left { 0 } else { DETOUR });
-        let (explained, cost) =
-            (self.explained(&after), self.left(&after).saturating_mul(LEFT).saturating_add(step.detours));
+        let explained = self.explained(&after);
+        let cost = self.left(&after).saturating_mul(LEFT).saturating_add(step.detours);
         let new = visit.frontier.add(visit.number, step, after, cost);
         if explained > self.nearest.0 {
             self.nearest = (explained, Vec::new());
@@ -370,10 +377,13 @@ impl<'a> LogGuide<'a> {
 
     /// Returns whether a step of a node has only removed timers and unordered messages.
     fn is_useless(&self, before: &State, after: &State, node: NodeId) -> bool {
-        let (old, new, mut differences) = (&before.at(node).inbox, &after.at(node).inbox, Vec::new());
+        let old = &before.at(node).inbox;
+        let new = &after.at(node).inbox;
+        let mut differences = Vec::new();
         let mut restored = after.clone();
         let inbox = &mut restored.nodes[node].inbox;
-        (inbox.timers, inbox.unordered) = (old.timers, old.unordered);
+        inbox.timers = old.timers;
+        inbox.unordered = old.unordered;
         self.system.store.maps.differences(old.timers, new.timers, &mut differences);
         self.system.store.maps.differences(old.unordered, new.unordered, &mut differences);
         restored == *before && differences.iter().all(|[_, was, is]| is < was)
@@ -381,11 +391,15 @@ impl<'a> LogGuide<'a> {
 
     /// Returns up to three different attempts to take the first unexplained step, each with its state.
     pub fn attempts(&mut self, frontier: &Frontier<Self>, max_states: usize) -> Result<Vec<(u32, Step)>, Bound> {
-        let (logged, mut attempts) = (self.nearest.0 as u32, Vec::new());
+        let logged = self.nearest.0 as u32;
+        let mut attempts = Vec::new();
         let max_states = if self.nearest.0 < self.system.lines.all.len() { max_states } else { 0 };
         for number in Vec::from_iter(self.nearest.1.iter().copied().take(max_states)) {
-            let (state, line) = (frontier.state(number), &self.system.lines.all[logged as usize]);
-            let (node, ending, received) = (line.node, line.ending, line.received.clone());
+            let state = frontier.state(number);
+            let line = &self.system.lines.all[logged as usize];
+            let node = line.node;
+            let ending = line.ending;
+            let received = line.received.clone();
             let copies: Vec<Delivery> =
                 received.iter().flatten().map(|&fact| Delivery { fact, packet: None }).collect();
             let plain = Step {
@@ -402,7 +416,8 @@ impl<'a> LogGuide<'a> {
                 let is_unsent = |&&fact: &&FactId| network.ways(inbox, state.left, &[fact]).is_empty();
                 received.iter().flatten().filter(is_unsent).count()
             });
-            let (absent, step) = (unsent + usize::from(possible.is_none()), possible.unwrap_or(plain));
+            let absent = unsent + usize::from(possible.is_none());
+            let step = possible.unwrap_or(plain);
             let mut others = if received.is_some() { Vec::new() } else { self.messages(state, node, 1) };
             others.extend(self.likely_timers(state, &step).into_iter().take(8));
             let with = |copy: &Delivery| Step { copies: [&step.copies[..], &[*copy]].concat(), ..step.clone() };
@@ -429,6 +444,8 @@ fn following(mut chosen: Vec<usize>, count: usize) -> Option<Vec<usize>> {
     let size = chosen.len();
     let at = (0..size).rev().find(|&at| chosen[at] < count - size + at)?;
     let first = chosen[at] + 1;
-    chosen[at..].iter_mut().enumerate().for_each(|(offset, index)| *index = first + offset);
+    for (offset, index) in chosen[at..].iter_mut().enumerate() {
+        *index = first + offset;
+    }
     Some(chosen)
 }

@@ -87,7 +87,9 @@ impl Lines {
     fn rank(&mut self) {
         // For each message, the copies in flight and those that are not sent yet.
         let mut copies: FxHashMap<(NodeId, FactId), [usize; 2]> = FxHashMap::default();
-        self.all.iter().flat_map(|line| &line.sent).for_each(|&message| copies.entry(message).or_default()[1] += 1);
+        for &message in self.all.iter().flat_map(|line| &line.sent) {
+            copies.entry(message).or_default()[1] += 1;
+        }
         let mut done = vec![0; self.by_node.len()];
         for rank in 0..self.all.len() as u32 {
             let next = || self.by_node.iter().zip(&done).filter_map(|(own, &done)| own.get(done).copied());

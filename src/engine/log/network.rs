@@ -93,7 +93,8 @@ impl Network<'_> {
 
     /// Returns the copies in packets that a step with `size` messages may be able to receive.
     pub fn in_packets(&self, inbox: &Inbox, left: FaultsLeft, size: usize) -> Vec<Delivery> {
-        let (mut copies, mut ahead) = (Vec::new(), BTreeMap::<_, usize>::new());
+        let mut copies = Vec::new();
+        let mut ahead = BTreeMap::<_, usize>::new();
         for (at, packet) in inbox.packets.iter().enumerate() {
             let is_near = |&&fact: &&FactId| {
                 let ahead = ahead.get(&(packet.from, self.connection(fact))).copied().unwrap_or(0);
@@ -112,7 +113,8 @@ impl Network<'_> {
 
     /// Returns the ways to take these messages, which are sorted, from an inbox. Some may need too many faults.
     pub fn ways(&self, inbox: &Inbox, left: FaultsLeft, facts: &[FactId]) -> Vec<Vec<Delivery>> {
-        let (mut ways, in_packets) = (vec![Vec::new()], self.in_packets(inbox, left, facts.len()));
+        let mut ways = vec![Vec::new()];
+        let in_packets = self.in_packets(inbox, left, facts.len());
         for (at, &fact) in facts.iter().enumerate() {
             let before = facts[..at].iter().rev().take_while(|&&other| other == fact).count();
             let choices: Vec<Delivery> = match (before as u32) < self.in_flight(inbox, fact) {
@@ -232,7 +234,8 @@ impl Network<'_> {
             let omissions = if self.program.faults.can_lose(from, self.node) { left.omissions } else { 0 };
             let mut with_dead = BTreeSet::new();
             for &fact in packet.first.iter().filter(|_| !packet.loses) {
-                let (connection, awaited) = (self.connection(fact), (self.awaited)(fact));
+                let connection = self.connection(fact);
+                let awaited = (self.awaited)(fact);
                 let channel = channels.entry((from, connection)).or_default();
                 channel.dead += u32::from(awaited == 0 && with_dead.insert(connection));
                 let copies = channel.copies.entry(fact).and_modify(|copies| *copies += 1).or_insert(1);

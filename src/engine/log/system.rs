@@ -175,7 +175,9 @@ impl<'a> System<'a> {
 
     /// Calls `work` with the network of a node that has `done` logged steps behind it.
     pub fn network<T>(&mut self, node: NodeId, done: u32, work: impl FnOnce(&mut Network<'_>) -> T) -> T {
-        let (lines, Store { facts, maps }, complete) = (&self.lines, &mut self.store, self.options.complete);
+        let lines = &self.lines;
+        let Store { facts, maps } = &mut self.store;
+        let complete = self.options.complete;
         let awaited = &|fact| if complete { lines.awaited(node, done, fact) } else { u32::MAX };
         work(&mut Network { program: self.program, facts, maps, node, awaited })
     }
@@ -195,7 +197,9 @@ impl<'a> System<'a> {
         let arriving = self.store.maps.set_of(arriving.map(|fact| fact.0));
         let holds = line.map_or(&[][..], |line| &line.holds);
         let key = (node, at.kept, arriving, step.logged.filter(|_| !holds.is_empty()));
-        let (program, store, [evaluator, _]) = (self.program, &mut self.store, &mut self.evaluators[node]);
+        let program = self.program;
+        let store = &mut self.store;
+        let [evaluator, _] = &mut self.evaluators[node];
         let evaluate = || {
             let derived = evaluator.evaluate(store, &[given.always, at.kept[0], at.kept[1], arriving])?;
             let to_others = evaluator.sent().iter().filter(|(to, _)| *to != node);
@@ -227,7 +231,8 @@ impl<'a> System<'a> {
 
     /// Returns the offers of `may` rules that a node can take.
     pub fn offers(&mut self, state: &State, step: &Step) -> Result<Vec<FactId>, EvalError> {
-        let (program, idle) = (self.program, Step { node: step.node, logged: step.logged, ..Step::default() });
+        let program = self.program;
+        let idle = Step { node: step.node, logged: step.logged, ..Step::default() };
         let has_room = |rule: usize| program.environment.inputs[rule].limit.is_none_or(|max| state.inputs[rule] < max);
         let sent = self.local(state, &idle)?;
         let sent = sent.sent.iter().map(|&(_, fact)| fact);
@@ -236,7 +241,9 @@ impl<'a> System<'a> {
 
     /// Returns the state after a step, or `None` if the step is impossible or not as logged. The state is not observed yet.
     pub fn take(&mut self, from: &State, step: &Step) -> Result<Option<(State, Rc<Local>)>, EvalError> {
-        let (program, node, at) = (self.program, step.node, step.node.0 as usize);
+        let program = self.program;
+        let node = step.node;
+        let at = step.node.0 as usize;
         let is_ahead = program.delivery.drift.is_some_and(|drift| from.at(node).lead >= drift);
         if from.at(node).has_crashed || is_ahead || step.copies.len() > 1 && program.is_serial(node) {
             return Ok(None);
@@ -250,15 +257,17 @@ impl<'a> System<'a> {
                 return Ok(None);
             }
             let rule = program.input_rule(self.store.facts.get(offer).relation);
-            rule.into_iter()
-                .for_each(|rule| state.inputs[rule] += u32::from(program.environment.inputs[rule].limit.is_some()));
+            if let Some(rule) = rule {
+                state.inputs[rule] += u32::from(program.environment.inputs[rule].limit.is_some());
+            }
         }
         let local = self.local(from, step)?;
         if self.differences(step, &local, state.at(node).inbox.timers) > 0 {
             return Ok(None);
         }
         self.send(&mut state, step, &local);
-        let (own, given) = (&mut state.nodes[at], &self.given[at]);
+        let own = &mut state.nodes[at];
+        let given = &self.given[at];
         own.kept = local.derived.kept;
         own.clock = (own.clock + 1).min(given.events.last_key_value().map_or(0, |(&last, _)| last));
         own.lead += u32::from(program.delivery.drift.is_some());
@@ -269,7 +278,9 @@ impl<'a> System<'a> {
             None => {}
         }
         let least = state.nodes.iter().filter(|node| !node.has_crashed).map(|node| node.lead).min().unwrap_or(0);
-        state.nodes.iter_mut().filter(|node| !node.has_crashed).for_each(|node| node.lead -= least);
+        for node in state.nodes.iter_mut().filter(|node| !node.has_crashed) {
+            node.lead -= least;
+        }
         Ok(Some((state, local)))
     }
 
@@ -291,7 +302,8 @@ impl<'a> System<'a> {
     }
 
     fn receive(&mut self, state: &mut State, step: &Step) -> Option<()> {
-        let (Node { inbox, done, .. }, left) = (&mut state.nodes[step.node], &mut state.left);
+        let Node { inbox, done, .. } = &mut state.nodes[step.node];
+        let left = &mut state.left;
         let mut message_faults = Vec::new();
         self.network(step.node, *done, |network| network.receive(inbox, left, &step.copies, &mut message_faults))?;
         self.message_faults = message_faults;
@@ -300,12 +312,14 @@ impl<'a> System<'a> {
 
     /// Sets and cancels the timers of a step, and sends its messages.
     fn send(&mut self, state: &mut State, step: &Step, local: &Local) {
-        let (program, from, Store { facts, maps }) = (self.program, step.node, &mut self.store);
+        let program = self.program;
+        let from = step.node;
+        let Store { facts, maps } = &mut self.store;
         let own = || local.sent.iter().filter(|(to, _)| *to == from).map(|&(_, id)| (id, facts.get(id)));
         let timers = &mut state.nodes[from].inbox.timers;
-        own()
-            .filter(|(_, fact)| program.is_timer(fact.relation))
-            .for_each(|(id, _)| *timers = maps.with(*timers, id.0, 1));
+        for (id, _) in own().filter(|(_, fact)| program.is_timer(fact.relation)) {
+            *timers = maps.with(*timers, id.0, 1);
+        }
         let deletions: Vec<_> = own().filter(|(_, fact)| program.cancellation(fact.relation).is_some()).collect();
         let restarts = step.ending == Some(Ending::Restart);
         for [id, _] in if restarts || !deletions.is_empty() { maps.entries(*timers) } else { Vec::new() } {
@@ -315,8 +329,8 @@ impl<'a> System<'a> {
                 *timers = maps.with(*timers, id, 0);
             }
         }
-        let (crashes, cap) =
-            (step.ending == Some(Ending::Crash), if step.logged.is_some() { u32::MAX } else { self.cap });
+        let crashes = step.ending == Some(Ending::Crash);
+        let cap = if step.logged.is_some() { u32::MAX } else { self.cap };
         for (to, Node { inbox, done, has_crashed, .. }) in program.node_ids().zip(&mut state.nodes) {
             let sent = local.sent.iter().filter(|message| message.0 == to).map(|message| message.1);
             let first: Vec<FactId> = sent.filter(|&id| program.is_message(self.store.facts.get(id).relation)).collect();
@@ -409,7 +423,9 @@ impl<'a> System<'a> {
 
     /// Takes steps again that a search has taken, and gives each fault to the step that sends its messages.
     pub fn run(&mut self, steps: &[&Step], last: Option<&Step>, observes: bool) -> Result<Run, Bound> {
-        let (mut run, mut state, mut message_faults) = (Run::default(), self.initial(), Vec::new());
+        let mut run = Run::default();
+        let mut state = self.initial();
+        let mut message_faults = Vec::new();
         let limit = |error: EvalError| error.bound().expect("internal error: a step of the search fails later");
         for (index, &step) in (0..).zip(steps) {
             self.index = index;

@@ -489,7 +489,8 @@ impl FifoBuffers {
         if later == OVERFLOW || earlier == OVERFLOW {
             return None;
         }
-        let (old, new) = (self.parts(earlier), self.parts(later));
+        let old = self.parts(earlier);
+        let new = self.parts(later);
         let mut more: Vec<(Lane, FactId)> = Vec::new();
         for (sender, _) in &old {
             new.binary_search_by_key(sender, |(other, _)| *other).ok()?;
@@ -523,7 +524,8 @@ fn surplus_sets(short: &[Run], long: &[Run]) -> Option<Vec<u32>> {
         let mut left = copies;
         while let Some((_, of)) = wanted.peek_mut().filter(|run| run.0 == set) {
             let used = left.min(*of);
-            let (done, same) = (used == *of, *of == OMEGA && left == OMEGA);
+            let done = used == *of;
+            let same = *of == OMEGA && left == OMEGA;
             left = if same { 0 } else { left - used };
             *of -= used;
             if !done {

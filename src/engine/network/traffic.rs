@@ -151,7 +151,9 @@ impl Traffic {
             Traffic::Any(buffers) => buffers.add(buffer, facts, is_pumped),
             Traffic::Fifo(buffers, lanes) => {
                 let mut by_lane: BTreeMap<Lane, Vec<FactId>> = BTreeMap::new();
-                facts.iter().for_each(|&fact| by_lane.entry(lane(lanes, fact)).or_default().push(fact));
+                for &fact in facts.iter() {
+                    by_lane.entry(lane(lanes, fact)).or_default().push(fact);
+                }
                 by_lane.into_iter().fold(buffer, |buffer, (lane, facts)| buffers.send(buffer, lane, addressee, &facts))
             }
         }
@@ -169,7 +171,9 @@ impl Traffic {
     pub fn messages(&self, buffer: BufferId, addressee: NodeId, mut found: impl FnMut(Link, FactId, Copies)) {
         match self {
             Traffic::Any(buffers) => {
-                buffers.contents(buffer).for_each(|(fact, copies)| found(addressee.0, fact, copies))
+                for (fact, copies) in buffers.contents(buffer) {
+                    found(addressee.0, fact, copies);
+                }
             }
             Traffic::Fifo(buffers, lanes) => {
                 for (lane, fact, copies) in buffers.contents(buffer) {
@@ -189,10 +193,16 @@ impl Traffic {
         mut found: impl FnMut(Link, FactId),
     ) {
         match self {
-            Traffic::Any(buffers) => buffers.inbox(inbox).iter().for_each(|&fact| found(addressee.0, fact)),
+            Traffic::Any(buffers) => {
+                for &fact in buffers.inbox(inbox).iter() {
+                    found(addressee.0, fact);
+                }
+            }
             Traffic::Fifo(buffers, lanes) => {
                 let obligations = buffers.inbox(inbox).iter().filter(|&&fact| is_obligation(fact));
-                obligations.for_each(|&fact| found(addressee.0, fact));
+                for &fact in obligations {
+                    found(addressee.0, fact);
+                }
                 for (lane, fact) in buffers.drawn(inbox) {
                     found(lanes.link(lane, addressee), fact);
                 }
@@ -296,7 +306,9 @@ impl Traffic {
     ) -> BufferId {
         let mut entries = self.entries(buffer);
         for Entry { lane, facts, .. } in &mut entries {
-            facts.iter_mut().for_each(|fact| *fact = image(*fact));
+            for fact in facts.iter_mut() {
+                *fact = image(*fact);
+            }
             facts.sort_unstable();
             *lane = match self {
                 Traffic::Any(_) => facts[0].0,

@@ -171,14 +171,17 @@ impl DeadMessages {
         self.tests += 1;
         // Each entry has a local state, the number of its successors that were tried, and whether all of these are dead.
         let mut path: Vec<(LocalId, usize, bool)> = Vec::new();
-        let (mut undecided, mut entered) = (Vec::new(), Some(local));
+        let mut undecided = Vec::new();
+        let mut entered = Some(local);
         loop {
             if let Some(local) = entered.take() {
                 match self.status(steps, (node, local, fact))? {
                     Status::Alive => break,
                     Status::Dead(epoch) if epoch == self.epoch => {}
                     Status::Quiet(test) if test == self.tests => {
-                        path.last_mut().into_iter().for_each(|top| top.2 = false)
+                        if let Some(top) = path.last_mut() {
+                            top.2 = false;
+                        }
                     }
                     _ => {
                         self.statuses.insert((node, local, fact), Status::Quiet(self.tests));
@@ -198,7 +201,9 @@ impl DeadMessages {
                 self.statuses.insert((node, local, fact), Status::Dead(self.epoch));
             } else {
                 undecided.push(local);
-                path.last_mut().into_iter().for_each(|top| top.2 = false);
+                if let Some(top) = path.last_mut() {
+                    top.2 = false;
+                }
             }
         }
         self.statuses.extend(path.into_iter().map(|(local, ..)| ((node, local, fact), Status::Alive)));

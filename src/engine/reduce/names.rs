@@ -89,12 +89,15 @@ fn mix(hash: u64, word: u64) -> u64 {
 impl Palette {
     /// Returns what a word of a state says about values.
     pub fn colors(&self, system: &dyn Parts, part: Part, word: u32) -> Colors {
-        let (mut colors, mut values, mut open) = (Vec::<(u32, u64)>::new(), Vec::new(), Vec::new());
+        let mut colors = Vec::<(u32, u64)>::new();
+        let mut values = Vec::new();
+        let mut open = Vec::new();
         system.visit(part, word, &mut |item: Item<'_>| {
             values.clear();
             values.extend([item.node, item.sender].into_iter().flatten().map(|node| system.program().nodes[node]));
             values.extend(item.fact.iter().flat_map(|fact| fact.values.iter().copied()));
-            let (kind, relation) = (matches!(part, Part::Snapshot(_)), item.fact.map_or(0, |fact| fact.relation.0 + 1));
+            let kind = matches!(part, Part::Snapshot(_));
+            let relation = item.fact.map_or(0, |fact| fact.relation.0 + 1);
             let start = mix(mix(u64::from(kind), relation.into()), item.amount.into());
             open.clone_from(&values);
             while let Some(about) = open.pop() {

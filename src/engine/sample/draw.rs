@@ -160,9 +160,12 @@ impl<'w, 'p> Walk<'w, 'p> {
     /// Takes random steps until nothing new happens, or the run has its length.
     pub fn take(run: &'w mut Run<'p>, random: &'w mut Random, bias: Bias) -> Result<(), Stop> {
         let nodes = run.nodes();
-        let (own, shown) = (vec![[0; 2]; nodes as usize], vec![None; nodes as usize]);
+        let own = vec![[0; 2]; nodes as usize];
+        let shown = vec![None; nodes as usize];
         let mut walk = Walk { run, random, bias, own, shown, repeats: 0, sums: Vec::new() };
-        walk.run.node_ids().for_each(|node| walk.wake(node));
+        for node in walk.run.node_ids() {
+            walk.wake(node);
+        }
         while walk.run.clock < walk.bias.length
             && walk.repeats < MAX_REPEATS * nodes
             && let Some(action) = walk.choose()
@@ -299,7 +302,8 @@ impl<'w, 'p> Walk<'w, 'p> {
         if self.run.no_ops.get(key).is_some() {
             return Ok(false);
         }
-        let (step @ (_, moved), (_, idle)) = (self.run.preview(to, Some(fact))?, self.run.preview(to, None)?);
+        let step @ (_, moved) = self.run.preview(to, Some(fact))?;
+        let (_, idle) = self.run.preview(to, None)?;
         if self.is_new_violation(step) {
             return Ok(false);
         }
@@ -340,7 +344,8 @@ impl<'w, 'p> Walk<'w, 'p> {
     }
 
     fn draw_faults(&mut self, node: NodeId, sent: u32) -> Vec<Event> {
-        let (Bias { faults: left, fault_odds, .. }, random) = (&mut self.bias, &mut *self.random);
+        let Bias { faults: left, fault_odds, .. } = &mut self.bias;
+        let random = &mut *self.random;
         let mut faults = Vec::new();
         if !left.allow(node) {
             return faults;

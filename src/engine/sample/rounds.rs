@@ -79,7 +79,8 @@ impl Run<'_> {
     fn boundary(&mut self) -> (Vec<u32>, Boundary) {
         let mut sorted: Vec<&Envelope> = self.envelopes.iter().collect();
         sorted.shared_sort_by_key(|one| (one.channel(), one.connection.map(|_| one.stamp), one.to, one.fact));
-        let (mut key, mut previous) = (self.state.clone(), None);
+        let mut key = self.state.clone();
+        let mut previous = None;
         for envelope in &sorted {
             let set = envelope.channel().map(|channel| (channel, envelope.stamp));
             let begins_set = std::mem::replace(&mut previous, set) != set;
@@ -135,7 +136,8 @@ impl Run<'_> {
 
     /// Takes a round, and returns whether `timely` has let a timer fire in it.
     fn round(&mut self, apart: bool, contradicted: &mut [u32]) -> Result<bool, Stop> {
-        let (program, start) = (self.system.program, 2 * self.clock);
+        let program = self.system.program;
+        let start = 2 * self.clock;
         let mut obligations = self.obligations()?;
         let fired = if program.environment.timely && obligations.is_empty() { self.timely_timer()? } else { None };
         let is_due = |run: &Self, envelope: &Envelope| {
@@ -151,16 +153,14 @@ impl Run<'_> {
             nodes.shared_sort_by_key(|&node| !self.may_step(node));
             for node in nodes {
                 let is_serial = program.is_serial(node);
-                let (mut left, logged) = (
-                    if apart {
-                        usize::from(!is_first)
-                    } else if is_serial {
-                        1
-                    } else {
-                        usize::MAX
-                    },
-                    self.log.len(),
-                );
+                let mut left = if apart {
+                    usize::from(!is_first)
+                } else if is_serial {
+                    1
+                } else {
+                    usize::MAX
+                };
+                let logged = self.log.len();
                 while left > 0
                     && let Some(at) =
                         self.envelopes.iter().position(|envelope| envelope.to == node && is_due(self, envelope))

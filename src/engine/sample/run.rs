@@ -202,7 +202,9 @@ impl<'p> Run<'p> {
         self.delivered.clear();
         self.crashed.fill(false);
         self.violated.fill(false);
-        (self.clock, self.max_clock, self.steps) = (0, MAX_STEPS, self.steps + 1);
+        self.clock = 0;
+        self.max_clock = MAX_STEPS;
+        self.steps += 1;
         self.work += self.state.len();
     }
 
@@ -279,7 +281,8 @@ impl<'p> Run<'p> {
     pub fn receive(&mut self, at: usize, copies: u32) {
         let envelope = &mut self.envelopes[at];
         let copies = copies.min(envelope.copies);
-        (envelope.copies, envelope.stamp) = (envelope.copies - copies, 2 * self.clock);
+        envelope.copies -= copies;
+        envelope.stamp = 2 * self.clock;
         self.delivered.push(envelope.fact);
         self.log.push(Event::Receive { fact: envelope.fact, from: envelope.connection.map(|_| envelope.from), copies });
         if envelope.copies > 0 {
@@ -329,7 +332,8 @@ impl<'p> Run<'p> {
             self.crashed[node] = true;
             self.envelopes.retain(|envelope| envelope.to != node);
         } else if faults.contains(&Event::Restart) {
-            let (roles, program) = (&self.roles, self.system.program);
+            let roles = &self.roles;
+            let program = self.system.program;
             let is_volatile = |of: RelationId| roles[of.0 as usize] == Role::Timer && !program.is_durable(of);
             self.envelopes.retain(|envelope| envelope.to != node || !is_volatile(envelope.relation));
         }
@@ -349,7 +353,9 @@ impl<'p> Run<'p> {
             self.note_violations(key, moved)?;
         }
         self.delivered.clear();
-        (self.clock, self.steps, self.work) = (self.clock + 1, self.steps + 1, self.work + 3);
+        self.clock += 1;
+        self.steps += 1;
+        self.work += 3;
         Ok(())
     }
 
@@ -400,8 +406,18 @@ impl<'p> Run<'p> {
                 Some(_) => 0,
             };
             for stamp in 2 * self.clock..2 * self.clock + copies {
-                let (copies, waits, weight, no_op_in) = (1, false, 0, None);
-                self.post(Envelope { to, from, fact, relation, connection, copies, stamp, waits, weight, no_op_in });
+                self.post(Envelope {
+                    to,
+                    from,
+                    fact,
+                    relation,
+                    connection,
+                    copies: 1,
+                    stamp,
+                    waits: false,
+                    weight: 0,
+                    no_op_in: None,
+                });
             }
         }
         if cancels {
@@ -495,11 +511,13 @@ impl<'p> Run<'p> {
             only.shared_sort();
             if spared.is_empty() { Affected::All } else { Affected::Only(only) }
         };
-        let (mut deliver, mut input, mut faults) = (Vec::new(), None, Vec::new());
+        let mut deliver = Vec::new();
+        let mut input = None;
+        let mut faults = Vec::new();
         for event in events {
             match *event {
                 Event::Receive { fact, from, copies } => {
-                    deliver.push(Delivered { fact: self.fact(fact).clone(), from: from, copies: copies.into() });
+                    deliver.push(Delivered { fact: self.fact(fact).clone(), from, copies: copies.into() });
                 }
                 Event::Input { offer } => input = Some(self.fact(offer).clone()),
                 Event::Omission { to, .. } => faults.push(Fault::Omission(to, affected(event, Some(to)))),

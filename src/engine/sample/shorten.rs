@@ -20,7 +20,9 @@ impl Run<'_> {
             if !self.may_step(node) {
                 continue;
             }
-            let (mut faults, mut is_missing, logged) = (Vec::new(), false, self.log.len());
+            let mut faults = Vec::new();
+            let mut is_missing = false;
+            let logged = self.log.len();
             for &event in events {
                 match event {
                     Event::Receive { fact, from, copies } => {
@@ -73,7 +75,8 @@ impl Run<'_> {
             if to <= *stem && run.all_work() < end && run.budget.check().is_ok() {
                 let candidate = [&log[..from], &log[to..*stem]].concat();
                 if let Some(shorter) = shows(run, &candidate).filter(|_| run.log.len() < log.len()) {
-                    (*log, *stem) = (run.log.clone(), shorter);
+                    *log = run.log.clone();
+                    *stem = shorter;
                 }
             }
         };

@@ -143,7 +143,8 @@ impl<'p> Asynchronous<'p> {
             return Ok(true);
         }
         let listed = self.traffic.deliveries(buffer(state, node), node)?;
-        let (first, overflows) = (choices.len(), listed.is_empty());
+        let first = choices.len();
+        let overflows = listed.is_empty();
         choices.extend(listed.iter().map(|&Delivery { inbox, rest }| Choice { node, inbox, rest, injections: 0 }));
         if self.adversary.is_some() && !overflows {
             self.add_injections(state, first, choices)?;

@@ -110,7 +110,9 @@ impl LocalSteps {
         let observation = Observation::of(program).unwrap_or_default();
         let mark = |relations: &mut dyn Iterator<Item = RelationId>| {
             let mut marks = vec![false; program.relations.len()];
-            relations.for_each(|relation| marks[relation.0 as usize] = true);
+            for relation in relations {
+                marks[relation.0 as usize] = true;
+            }
             marks
         };
         let local = |relation: &RelationId| !program.relation(*relation).observer;

@@ -176,7 +176,8 @@ impl<'p> NodeStates<'p> {
             buffers.takes_single_copies = true;
         }
         system.limit_choices(Some(MAX_BATCHES));
-        let (parts, mut lists) = (system.parts(), Slices::default());
+        let parts = system.parts();
+        let mut lists = Slices::default();
         let index = |wanted: Part| parts.iter().position(|&part| part == wanted);
         lists.intern(&[]);
         let program = system.program();
@@ -239,7 +240,9 @@ impl<'p> NodeStates<'p> {
 
     pub fn set_budget(&mut self, budget: &Budget) {
         self.budget = budget.clone();
-        self.dead.iter_mut().for_each(|dead| dead.budget = budget.clone());
+        if let Some(dead) = &mut self.dead {
+            dead.budget = budget.clone();
+        }
     }
 
     pub fn save(&self, to: &mut Writer) -> io::Result<()> {
@@ -269,7 +272,9 @@ impl<'p> NodeStates<'p> {
         set_local(state, node, local);
         set_buffer(state, node, buffer);
         for (at, word) in self.shared.into_iter().zip([history, adversary]) {
-            at.into_iter().for_each(|at| state[at] = word);
+            if let Some(at) = at {
+                state[at] = word;
+            }
         }
     }
 
@@ -311,7 +316,8 @@ impl<'p> NodeStates<'p> {
 
     /// Returns a state with only this node state, and the choices of its node.
     pub fn choices(&mut self, node_state: NodeStateId) -> Result<(Vec<u32>, Vec<Choice>), Stop> {
-        let (mut state, mut choices) = (vec![0; self.system.width()], Vec::new());
+        let mut state = vec![0; self.system.width()];
+        let mut choices = Vec::new();
         self.write(node_state, &mut state);
         match self.system.add_choices(&state, self.entries[node_state].node_state.node, &mut choices) {
             Err(Stop::Bound(Bound::Transitions)) => Err(Bound::Copies.into()),
@@ -368,7 +374,10 @@ impl<'p> NodeStates<'p> {
     fn list_steps(&mut self, from: NodeStateId) -> Result<(), Stop> {
         let before @ NodeState { node, local, .. } = self.entries[from].node_state;
         let (state, choices) = self.choices(from)?;
-        let (start, mut violated, mut next, mut sent) = (self.steps.len(), Vec::new(), Vec::new(), Vec::new());
+        let start = self.steps.len();
+        let mut violated = Vec::new();
+        let mut next = Vec::new();
+        let mut sent = Vec::new();
         for (index, &choice) in (0..).zip(&choices) {
             if index % 256 == 255 {
                 self.check_limits(index as usize)?;
@@ -406,13 +415,15 @@ impl<'p> NodeStates<'p> {
                 Kind::Silent
             };
             let snapshot = self.snapshots.map_or(0, |first| next[first + node.index()]);
-            let (to, sent) = (self.number(after), self.lists.intern(cast_slice(&sent)));
+            let to = self.number(after);
+            let sent = self.lists.intern(cast_slice(&sent));
             self.steps.push(Step { from, to, snapshot, sent, choice: index, kind });
         }
         self.work += choices.len();
         let violated = self.set_of(violated);
         let entry = &mut self.entries[from];
-        (entry.steps, entry.violated) = (Some(number(start)..number(self.steps.len())), violated);
+        entry.steps = Some(number(start)..number(self.steps.len()));
+        entry.violated = violated;
         Ok(())
     }
 
@@ -427,7 +438,8 @@ impl<'p> NodeStates<'p> {
         self.walks += 1;
         self.shown.clear();
         self.entries[start].walk = self.walks;
-        let (mut node_states, mut at) = (vec![(start, None)], 0);
+        let mut node_states = vec![(start, None)];
+        let mut at = 0;
         while let Some(&(node_state, _)) = node_states.get(at) {
             if self.entries[node_state].steps.is_none() {
                 if node_state.index().is_multiple_of(16) {
@@ -459,9 +471,11 @@ impl<'p> NodeStates<'p> {
 
     /// Whether observers find with one snapshot of a node all that they find with another. With 0, they find nothing.
     pub fn stands_for(&self, snapshot: u32, other: u32) -> bool {
-        let (steps, mutation) = (self.system.local_steps(), self.mutation);
+        let steps = self.system.local_steps();
+        let mutation = self.mutation;
         let shows_more = |readings: &Vec<Reading>| {
-            let (more, less) = (steps.snapshot(snapshot - 1), steps.snapshot(other - 1));
+            let more = steps.snapshot(snapshot - 1);
+            let less = steps.snapshot(other - 1);
             let ignores_negation =
                 is_planted(mutation, Mutation::ShowsMore) && less.iter().all(|fact| more.contains(fact));
             ignores_negation || !is_seen_early(readings, less, more, |fact| steps.fact(fact).relation)
@@ -499,7 +513,9 @@ impl<'p> NodeStates<'p> {
         let node_states = self.walk(start)?;
         let snapshots = self.silent_snapshots();
         let violated = node_states.iter().flat_map(|&(node_state, _)| self.violated(node_state)).copied().collect();
-        let (mut moves, mut visible, mut seen) = (Vec::new(), Vec::new(), FxHashSet::default());
+        let mut moves = Vec::new();
+        let mut visible = Vec::new();
+        let mut seen = FxHashSet::default();
         for step in node_states.iter().flat_map(|&(node_state, _)| self.steps(node_state)) {
             let is_move = !(step.is_silent() && self.was_walked(step.to) && self.shown.contains(&step.snapshot));
             if is_move && seen.insert((step.to, step.snapshot, step.sent, step.kind == Kind::Visible)) {
@@ -519,7 +535,8 @@ impl<'p> NodeStates<'p> {
 
     /// Adds the needed ones among moves that send the same.
     fn add_needed(&mut self, alike: &[Step], moves: &mut Vec<Step>) -> Result<(), Stop> {
-        let (mut open, mut kept): (Vec<Step>, Vec<Step>) = (alike.iter().rev().copied().collect(), Vec::new());
+        let mut open: Vec<Step> = alike.iter().rev().copied().collect();
+        let mut kept: Vec<Step> = Vec::new();
         while let Some(step) = open.pop() {
             if open.len() % 64 == 63 {
                 self.budget.check()?;

@@ -69,7 +69,8 @@ impl Renaming {
     /// Returns `None` if there is no class.
     pub fn new(system: &dyn Parts, classes: &[Vec<Value>]) -> Option<Self> {
         // Some members of a class are symmetric too. Nodes come first, because they have the most variants.
-        let (mut classes, mut left) = (classes.to_vec(), MAX_VALUES);
+        let mut classes = classes.to_vec();
+        let mut left = MAX_VALUES;
         classes.shared_sort_by_key(|class| system.program().node_of(class[0]).is_none());
         classes.retain_mut(|class| {
             class.truncate(left);
@@ -195,9 +196,13 @@ impl Renaming {
         if self.classes.iter().all(|class| colors[class.clone()].is_sorted()) {
             return Ok(0);
         }
-        self.classes.iter().for_each(|class| colors[class.clone()].sort_unstable());
+        for class in &self.classes {
+            colors[class.clone()].sort_unstable();
+        }
         images.resize(colors.len(), 0);
-        (0..).zip(&*colors).for_each(|(image, &(_, index))| images[index as usize] = image);
+        for (image, &(_, index)) in (0..).zip(&*colors) {
+            images[index as usize] = image;
+        }
         let permutation = *self.numbers.get(&images[..]).ok_or_else(|| Missing::Permutation(images[..].into()))?;
         next.resize(state.len(), 0);
         for ((at, &word), &to) in (0..).zip(&*state).zip(&self.permutations[permutation as usize].words) {

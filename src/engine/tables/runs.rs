@@ -81,7 +81,8 @@ impl Builder<'_, '_> {
             self.add_step(node_state, choice as u32, goal == FAILURE)?;
             return self.add_silent_path(start, node_state);
         }
-        let (view, mut shown) = (self.tables.retry(|tables| tables.view(state))?, None);
+        let view = self.tables.retry(|tables| tables.view(state))?;
+        let mut shown = None;
         self.tables.observe(&view, |snapshots, goals| {
             shown = shown.take().or_else(|| goals.contains(&goal).then(|| snapshots.to_vec()));
         })?;
@@ -124,14 +125,16 @@ impl Builder<'_, '_> {
             self.add_step(last.from, last.choice, false)?;
             let start = self.tables.node_states.number(self.tables.node_states.of(before, node));
             self.add_silent_path(start, last.from)?;
-            (state, loops) = (arrival.parent, usize::MAX);
+            state = arrival.parent;
+            loops = usize::MAX;
         }
         Ok(())
     }
 
     /// Repeats the first `count` loops of a state as often as needed. `words` is the state before its accelerations.
     fn add_loops(&mut self, state: u32, mut words: Vec<u32>, count: usize, depth: usize) -> Result<(), Stop> {
-        let (cover, mut stages) = (self.cover, Vec::new());
+        let cover = self.cover;
+        let mut stages = Vec::new();
         for &start in cover.loops(state).iter().take(count) {
             let before = words.clone();
             self.tables.accelerate(&self.words[&start], &mut words);
@@ -150,7 +153,8 @@ impl Builder<'_, '_> {
 
     /// Whether the run needs more copies than `before` has of a message whose count is ω in `after`.
     fn lacks_copies(&self, before: &[u32], after: &[u32]) -> bool {
-        let (system, mut lacks) = (&self.tables.node_states.system, false);
+        let system = &self.tables.node_states.system;
+        let mut lacks = false;
         for node in self.names.program.node_ids() {
             let [before, after] = [before, after].map(|state| {
                 let mut counts = BTreeMap::new();
@@ -181,7 +185,9 @@ impl Builder<'_, '_> {
     fn add_step(&mut self, node_state: NodeStateId, choice: u32, fails: bool) -> Result<(), Stop> {
         self.tables.node_states.budget.check()?;
         let (state, choices) = self.tables.node_states.choices(node_state)?;
-        let (system, names, choice) = (&mut self.tables.node_states.system, &self.names, choices[choice as usize]);
+        let system = &mut self.tables.node_states.system;
+        let names = &self.names;
+        let choice = choices[choice as usize];
         for (to, fact) in if fails { Vec::new() } else { system.posted(&state, choice)? } {
             self.needed.entry(names.located(to, &fact)).and_modify(|copies| *copies = copies.saturating_sub(1));
         }

@@ -170,7 +170,11 @@ pub(crate) fn each_symbol(value: Value, visit: &mut impl FnMut(Value)) {
     match value {
         Value::Int(_) => {}
         Value::Symbol(_) => visit(value),
-        Value::Compound(compound) => compound.parts().iter().for_each(|&part| each_symbol(part, visit)),
+        Value::Compound(compound) => {
+            for &part in compound.parts().iter() {
+                each_symbol(part, visit);
+            }
+        }
     }
 }
 

@@ -128,10 +128,9 @@ impl<'p> Tables<'p> {
                 self.receptions.insert(key, node_states.prune(node, local, all)?);
             }
             Need::Renaming(missing) => {
-                node_states
-                    .renaming
-                    .iter_mut()
-                    .for_each(|renaming| renaming.compute(&mut node_states.system, missing.clone()));
+                if let Some(renaming) = &mut node_states.renaming {
+                    renaming.compute(&mut node_states.system, missing);
+                }
             }
         }
         Ok(())
@@ -157,7 +156,8 @@ impl<'p> Tables<'p> {
     /// Calls `found` with each combination of snapshots in a view that violates goals. Returns the number of all
     /// combinations.
     pub fn observe(&mut self, view: &[u32], mut found: impl FnMut(&[u32], Vec<u32>)) -> Result<usize, Stop> {
-        let (node_states, nodes) = (&mut self.node_states, self.nodes);
+        let node_states = &mut self.node_states;
+        let nodes = self.nodes;
         let shown = |node: usize| {
             let silent = node_states.lists.get(view[node]);
             let is_needed = |&own: &u32| !silent.iter().any(|&other| node_states.stands_for(other, own));
@@ -171,10 +171,13 @@ impl<'p> Tables<'p> {
         if options.iter().fold(1usize, |all, shown| all.saturating_mul(shown.len())) > MAX_COMBINATIONS {
             return Err(Bound::Copies.into());
         }
-        let (mut state, mut digits) = ([&vec![0; 2 * nodes], &view[nodes..]].concat(), vec![0; nodes]);
+        let mut state = [&vec![0; 2 * nodes], &view[nodes..]].concat();
+        let mut digits = vec![0; nodes];
         let mut count = 0usize;
         loop {
-            (0..nodes).for_each(|node| state[2 * nodes + node] = options[node][digits[node]]);
+            for node in 0..nodes {
+                state[2 * nodes + node] = options[node][digits[node]];
+            }
             match node_states.system.observed_violations(&state) {
                 Ok(goals) if goals.is_empty() => {}
                 Ok(goals) => found(&state[2 * nodes..3 * nodes], goals),
@@ -271,7 +274,8 @@ impl Monotone for Tables<'_> {
     }
 
     fn multiset(&self, kind: u32, word: u32) -> Vec<[u32; 2]> {
-        let (system, is) = (&self.node_states.system, |mistake| is_planted(self.node_states.mutation, mistake));
+        let system = &self.node_states.system;
+        let is = |mistake| is_planted(self.node_states.mutation, mistake);
         match (kind, system.traffic(), &system.adversary) {
             (BUFFER, Traffic::Any(buffers), _) => {
                 let max_copies = if is(Mutation::CoverCopies) { 1 } else { OMEGA };
@@ -292,8 +296,8 @@ impl Monotone for Tables<'_> {
     }
 
     fn accelerate(&mut self, earlier: &[u32], later: &mut [u32]) -> bool {
-        let (program, is_careless) =
-            (self.node_states.system.program(), is_planted(self.node_states.mutation, Mutation::Accelerated));
+        let program = self.node_states.system.program();
+        let is_careless = is_planted(self.node_states.mutation, Mutation::Accelerated);
         let (steps, Traffic::Any(buffers)) = self.node_states.system.tables_mut() else { return false };
         let mut is_changed = false;
         for node in program.node_ids() {

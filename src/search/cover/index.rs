@@ -59,7 +59,9 @@ impl Index {
                     let members = std::mem::take(members);
                     let children = [Index::new(), Index::new()];
                     *self = Index::Branch(Box::new(Branch { bit, children, some: [[0; 2]; 2], all: [[!0; 2]; 2] }));
-                    members.into_iter().for_each(|(bits, slot)| self.insert(bits, slot));
+                    for (bits, slot) in members {
+                        self.insert(bits, slot);
+                    }
                 }
             }
             Index::Branch(branch) => {

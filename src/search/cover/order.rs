@@ -108,10 +108,13 @@ impl Order {
             let Some(kind) = self.kinds[at].kind().filter(|&kind| self.definition(kind, word).is_none()) else {
                 continue;
             };
-            let (members, mut bits) = (system.multiset(kind, word), 0u128);
+            let members = system.multiset(kind, word);
+            let mut bits = 0u128;
             // A count has a bit for each of its first units.
             for &[member, count] in &members {
-                (0..count.min(3)).for_each(|unit| bits |= 1 << (mix(mix(1, kind), member) << (7 * unit) >> 57));
+                for unit in 0..count.min(3) {
+                    bits |= 1 << (mix(mix(1, kind), member) << (7 * unit) >> 57);
+                }
             }
             let header =
                 [kind, word, number(members.len())].into_iter().chain([0, 32, 64, 96].map(|at| (bits >> at) as u32));
@@ -123,7 +126,8 @@ impl Order {
     /// Returns what rules out most pairs of states before [`Self::covers`] compares them. `None` if a multiset is unknown.
     #[inline]
     pub fn digest(&self, state: &[u32]) -> Option<Digest> {
-        let (mut class, mut bits) = (0, 0u128);
+        let mut class = 0;
+        let mut bits = 0u128;
         for (&word, kind) in state.iter().zip(&self.kinds) {
             match *kind {
                 Word::Equal => class = mix(class, word),

@@ -165,7 +165,9 @@ impl Store for Shards {
             budget
                 .check_growth(self.shards.iter().map(|own| growth_of(&own.words) + map_growth(&own.classes)).sum())?;
         }
-        self.shards.iter_mut().for_each(|shard| shard.offered.clear());
+        for shard in &mut self.shards {
+            shard.offered.clear();
+        }
         for (index, &digest) in (0..).zip(&*offer.digests) {
             let class = short(digest.class);
             if self.is_own(Address { class, slot: 0 }) {
@@ -194,7 +196,8 @@ impl Store for Shards {
     fn fetch(&mut self, order: &Order, addresses: &[Address]) -> Result<Fetched, Bound> {
         let mut fetched = Fetched::default();
         for address in addresses.iter().filter(|&&address| self.is_own(address)) {
-            let (shard, slot) = (&self.shards[address.class as usize % SHARDS], address.slot as usize);
+            let shard = &self.shards[address.class as usize % SHARDS];
+            let slot = address.slot as usize;
             fetched.words.extend_from_slice(&shard.words[slot * order.width()..][..order.width()]);
             fetched.is_covered.push(shard.is_covered[slot]);
         }

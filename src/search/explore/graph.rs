@@ -63,7 +63,11 @@ impl Graph {
     pub fn cycles(&self) -> &BitVec {
         self.cycles.get_or_init(|| {
             let mut found = BitVec::repeat(false, self.expanded());
-            let mark = |members: &[u32]| members.iter().for_each(|&state| found.set(state as usize, members.len() > 1));
+            let mark = |members: &[u32]| {
+                for &state in members {
+                    found.set(state as usize, members.len() > 1);
+                }
+            };
             let all = 0..self.expanded() as u32;
             components(all.len(), all, |state| self.successors(state), |state| self.is_expanded(state), mark);
             found

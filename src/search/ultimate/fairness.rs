@@ -110,7 +110,8 @@ impl<'a> Region<'a> {
     /// Returns the strongly connected components that contain all fair components. The
     /// components and their states are sorted.
     pub fn strongly_connected(&self) -> Vec<Vec<u32>> {
-        let (graph, cycles) = (self.graph, self.graph.cycles());
+        let graph = self.graph;
+        let cycles = self.graph.cycles();
         let alone = (0..graph.expanded() as u32)
             .filter(|&state| graph.label(state).may_stay && self.has(state) && !cycles[state as usize]);
         let mut found: Vec<Vec<u32>> = alone.map(|state| vec![state]).collect();
@@ -139,7 +140,8 @@ impl<'a> Region<'a> {
     }
 
     fn cycles_from(&self, roots: std::ops::Range<u32>, found: impl FnMut(&[u32])) {
-        let (graph, cycles) = (self.graph, self.graph.cycles());
+        let graph = self.graph;
+        let cycles = self.graph.cycles();
         let keep = |state: u32| self.has(state) && cycles[state as usize];
         components(graph.expanded(), roots, |state| graph.successors(state), keep, found);
     }
@@ -164,7 +166,8 @@ impl<'a> Region<'a> {
     pub(super) fn transitions(&mut self, states: Vec<u32>) -> Result<(Component, Vec<Edge>), Stop> {
         let mut edges = Vec::new();
         let mut early = Vec::new();
-        let (mut choices, mut effect) = (Vec::new(), Effect::default());
+        let mut choices = Vec::new();
+        let mut effect = Effect::default();
         for (from, &state) in (0u32..).zip(&states) {
             if from % 256 == 255 {
                 self.budget.check()?;
@@ -316,7 +319,8 @@ pub(super) fn split(part: &Component) -> Vec<Component> {
         },
     );
     for edge in &part.edges {
-        let (source, target) = (place[edge.from as usize], place[edge.to as usize]);
+        let source = place[edge.from as usize];
+        let target = place[edge.to as usize];
         if source.0 == target.0 {
             parts[source.0 as usize].edges.push(Edge { from: source.1, to: target.1, ..*edge });
         }

@@ -83,10 +83,13 @@ impl Maps {
             return;
         }
         if let (Some(old), Some(new)) = (self.trie(old), self.trie(new)) {
-            (1..=BRANCHES).for_each(|at| self.differences(Map(old[at]), Map(new[at]), found));
+            for at in 1..=BRANCHES {
+                self.differences(Map(old[at]), Map(new[at]), found);
+            }
             return;
         }
-        let (old, new) = (self.entries(old), self.entries(new));
+        let old = self.entries(old);
+        let new = self.entries(new);
         let value = |entries: &[[u32; 2]], key| {
             entries.binary_search_by_key(&key, |entry| entry[0]).map_or(0, |at| entries[at][1])
         };
@@ -151,7 +154,8 @@ mod tests {
     proptest! {
         #[test]
         fn equal_maps_have_equal_numbers(changes in prop::collection::vec((0..60u32, 0..3u32, 0..2u32), 0..300)) {
-            let (mut maps, mut plain) = (Maps::default(), BTreeMap::new());
+            let mut maps = Maps::default();
+            let mut plain = BTreeMap::new();
             let mut versions = vec![(Map::default(), plain.clone())];
             for (key, value, spread) in changes {
                 let key = key << (24 * spread);
@@ -161,7 +165,8 @@ mod tests {
                 prop_assert_eq!(maps.get(map, key), value);
                 let entries: Vec<[u32; 2]> = plain.iter().map(|(&key, &value)| [key, value]).collect();
                 prop_assert_eq!(map, maps.built(&entries, 0));
-                let ((old, mut patched), mut found) = (versions[versions.len() / 2].clone(), Vec::new());
+                let (old, mut patched) = versions[versions.len() / 2].clone();
+                let mut found = Vec::new();
                 maps.differences(old, map, &mut found);
                 for [key, was, is] in found {
                     prop_assert!(patched.insert(key, is).unwrap_or(0) == was && was != is);

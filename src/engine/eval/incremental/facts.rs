@@ -95,7 +95,8 @@ impl Facts {
         id: FactId,
         budget: &Budget,
     ) -> Result<Vec<Match>, EvalError> {
-        let (fact, mut matches) = (table.get(id), Vec::new());
+        let fact = table.get(id);
+        let mut matches = Vec::new();
         if rule.positive.iter().any(|atom| self.size(atom.relation) == 0) {
             return Ok(matches);
         }
@@ -131,7 +132,9 @@ impl Facts {
         partial: &[Match],
         budget: &Budget,
     ) -> Result<Vec<Match>, EvalError> {
-        let (atom, mut extended, mut work) = (&rule.positive[at], Vec::new(), self.work);
+        let atom = &rule.positive[at];
+        let mut extended = Vec::new();
+        let mut work = self.work;
         for (read, binding) in partial {
             for id in self.candidates(table, atom.relation, &known(atom, binding)) {
                 if let Some(binding) = match_atom(atom, table.get(id), binding) {

@@ -31,7 +31,8 @@ impl Group {
     pub fn count(&mut self, rule: &Rule, members: Members, is_added: bool) {
         self.0.resize_with(members.len(), Tuples::default);
         for ((function, tuples), tuple) in functions(rule).zip(&mut self.0).zip(members.into_iter().flatten()) {
-            let (value, before) = (tuple[0], tuples.counts.len());
+            let value = tuple[0];
+            let before = tuples.counts.len();
             count(&mut tuples.counts, tuple, is_added);
             if let (Value::Int(value), true) = (value, tuples.counts.len() != before) {
                 let change = if is_added { AggregateFunction::add } else { AggregateFunction::remove };
@@ -47,7 +48,8 @@ impl Group {
         if let Some(error) = results.iter().filter_map(|result| result.err()).min() {
             return Some(Err(error));
         }
-        let (mut plain, mut results) = (plain.iter().copied(), results.into_iter().flatten().flatten());
+        let mut plain = plain.iter().copied();
+        let mut results = results.into_iter().flatten().flatten();
         let value = |term: &HeadTerm| if let HeadTerm::Expr(_) = term { plain.next() } else { results.next() };
         Some(Ok(rule.head.terms.iter().filter_map(value).collect()))
     }

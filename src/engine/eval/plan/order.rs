@@ -47,7 +47,9 @@ impl<'a> Planner<'a> {
             let Some(chosen) = left.remove(position) else { break };
             let (mut probe, sets) = positive(&self.rule.positive[chosen], &line.bound);
             self.add_index(&mut probe);
-            sets.iter().for_each(|&(_, variable)| line.bind(variable));
+            for &(_, variable) in sets.iter() {
+                line.bind(variable);
+            }
             line.ops.push(Op::Loop { atom: chosen, range: range(chosen), probe, sets: sets.into() });
             self.push_ready(&mut line);
         }
@@ -69,7 +71,11 @@ impl<'a> Planner<'a> {
         let mut op = self.items.ops[item].0.clone();
         match &mut op {
             Op::Set(register, _) => line.bind(*register),
-            Op::Match(pattern, ..) => pattern.binds().into_iter().for_each(|variable| line.bind(variable)),
+            Op::Match(pattern, ..) => {
+                for variable in pattern.binds() {
+                    line.bind(variable);
+                }
+            }
             Op::Absent(probe) => self.add_index(probe),
             Op::Loop { .. } | Op::Compare(..) => {}
         }
@@ -115,7 +121,9 @@ impl<'a> Planner<'a> {
     fn last_needed(&self, plan: &Plan) -> Option<usize> {
         let mut needed = vec![false; self.rule.variables.len() + self.items.temporaries];
         let need = |variables: &[VariableId], needed: &mut Vec<bool>| {
-            variables.iter().for_each(|variable| needed[variable.0 as usize] = true);
+            for variable in variables.iter() {
+                needed[variable.0 as usize] = true;
+            }
         };
         need(&head_reads(&self.rule.head), &mut needed);
         for (op, reads) in self.items.ops.iter().rev() {
@@ -155,7 +163,9 @@ impl Line {
         let mut readers = vec![Vec::new(); registers];
         let movable = &items.ops[..items.movable];
         for (item, (_, reads)) in movable.iter().enumerate() {
-            reads.iter().for_each(|register| readers[register.0 as usize].push(item));
+            for register in reads.iter() {
+                readers[register.0 as usize].push(item);
+            }
         }
         Line {
             ops: Vec::new(),

@@ -22,7 +22,9 @@ impl Groups {
     /// Removes all bindings, and prepares for those of `head`.
     pub fn begin(&mut self, head: &Head) {
         let aggregates = aggregates(head).count();
-        self.tuples.iter_mut().for_each(Vec::clear);
+        for tuples in &mut self.tuples {
+            tuples.clear();
+        }
         self.tuples.resize_with(aggregates, Vec::new);
         self.compact_at = 1 << 16;
     }

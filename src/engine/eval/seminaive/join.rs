@@ -271,7 +271,9 @@ impl Machine {
             let mut bound = Vec::new();
             match scalar::matches(pattern, candidate, &|variable| self.register(variable), &mut bound) {
                 Ok(true) => {
-                    bound.into_iter().for_each(|(variable, value)| self.registers[variable.0 as usize] = value);
+                    for (variable, value) in bound {
+                        self.registers[variable.0 as usize] = value;
+                    }
                     return true;
                 }
                 Ok(false) => {}
@@ -348,7 +350,9 @@ impl Machine {
             }
             RuleKind::Inductive => self.next.push(id),
             RuleKind::Async if matches!(rule.head.destination, Destination::Everywhere) => {
-                (0..self.nodes.len()).for_each(|node| self.sent.push((NodeId(node as u32), id)));
+                for node in 0..self.nodes.len() {
+                    self.sent.push((NodeId(node as u32), id));
+                }
             }
             RuleKind::Async => self.sent.push((addressee, id)),
         }
@@ -364,7 +368,8 @@ impl Machine {
             match aggregates {
                 Ok(aggregates) => {
                     let (destination, plain) = key.split_at(located);
-                    let (mut plain, mut aggregates) = (plain.iter(), aggregates.iter());
+                    let mut plain = plain.iter();
+                    let mut aggregates = aggregates.iter();
                     self.row.clear();
                     self.row.extend(destination);
                     for term in &head.terms {

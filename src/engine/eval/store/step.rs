@@ -87,7 +87,9 @@ impl StepFacts {
             let extent = &mut self.extents[relation.0 as usize];
             extent.ids.clear();
             extent.rows.clear();
-            extent.indexes.iter_mut().for_each(Index::clear);
+            for index in &mut extent.indexes {
+                index.clear();
+            }
         }
         self.all.clear();
         self.step = self.step.wrapping_add(1);
@@ -136,7 +138,9 @@ impl StepFacts {
             let stay: Vec<usize> = (0..ids.len()).filter(|&at| !gone.contains(&ids[at])).collect();
             *rows = stay.iter().flat_map(|&at| &rows[at * *arity..(at + 1) * *arity]).copied().collect();
             *ids = stay.into_iter().map(|at| ids[at]).collect();
-            indexes.iter_mut().for_each(Index::clear);
+            for index in indexes.iter_mut() {
+                index.clear();
+            }
         }
     }
 

@@ -46,7 +46,8 @@ impl Injections {
     }
 
     fn from_words(words: &[u32]) -> Self {
-        let (flags, lost) = (words[0], words[1] as usize);
+        let flags = words[0];
+        let lost = words[1] as usize;
         let input = (flags & 4 != 0).then(|| cast([words[2], words[3], words[4]]));
         let (lost, doubled) = cast_slice(&words[if input.is_some() { 5 } else { 2 }..]).split_at(lost);
         Injections {
@@ -93,7 +94,8 @@ const UNLIMITED: u32 = u32::MAX;
 impl Adversary {
     /// Creates the adversary of a program, if it needs one.
     pub fn new(program: &Program) -> Option<Adversary> {
-        let (limits, inputs) = (&program.faults, &program.environment.inputs);
+        let limits = &program.faults;
+        let inputs = &program.environment.inputs;
         let drift = program.delivery.drift.filter(|_| program.nodes.len() > 1);
         if !limits.allow_any() && drift.is_none() && inputs.is_empty() {
             return None;
@@ -203,7 +205,9 @@ impl Adversary {
         }
         let injections = self.injections(number);
         let mut words = self.entries.get(entry).to_vec();
-        words.iter_mut().zip(injections.counts()).for_each(|(left, used)| *left -= used);
+        for (left, used) in words.iter_mut().zip(injections.counts()) {
+            *left -= used;
+        }
         if let Some(Input { rule, fact, .. }) = injections.input {
             let left = &mut words[self.inputs[0] + rule as usize];
             *left -= u32::from(*left != UNLIMITED);
@@ -241,12 +245,15 @@ impl Adversary {
 
     /// Returns the entry in which each node has its image in `nodes` as its name. `image` renames the facts of inputs.
     pub fn renamed(&mut self, entry: u32, nodes: &[NodeId], image: &mut dyn FnMut(FactId) -> FactId) -> u32 {
-        let (old, mut words) = (self.entries.get(entry), self.entries.get(entry).to_vec());
+        let old = self.entries.get(entry);
+        let mut words = self.entries.get(entry).to_vec();
         for (from, &to) in nodes.iter().enumerate() {
             words[FAULTS + 2 * to.index()..][..2].copy_from_slice(&old[FAULTS + 2 * from..][..2]);
         }
         let inputs: &mut [Addressed] = cast_slice_mut(&mut words[self.inputs[1]..]);
-        inputs.iter_mut().for_each(|input| *input = Addressed { to: nodes[input.to], fact: image(input.fact) });
+        for input in inputs.iter_mut() {
+            *input = Addressed { to: nodes[input.to], fact: image(input.fact) };
+        }
         inputs.shared_sort_by_key(|input| input.to);
         self.entries.intern(&words)
     }

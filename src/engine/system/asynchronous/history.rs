@@ -25,7 +25,9 @@ impl Histories {
         let mut words = Vec::new();
         for Fact { relation, values } in facts {
             words.push(u64::from(relation.0) << 32 | values.len() as u64);
-            values.iter().for_each(|value| value.encode(&mut words));
+            for value in values.iter() {
+                value.encode(&mut words);
+            }
         }
         self.table.intern(&words.into_iter().flat_map(|word| [word as u32, (word >> 32) as u32]).collect::<Vec<_>>())
     }
@@ -61,7 +63,8 @@ impl Asynchronous<'_> {
     /// Returns the history after a step.
     #[cold]
     pub(crate) fn record_anew(&mut self, node: NodeId, shown: u32, next: &[u32]) -> Result<u32, Stop> {
-        let (program, mut history) = (self.program, next[3 * self.program.nodes.len()]);
+        let program = self.program;
+        let mut history = next[3 * self.program.nodes.len()];
         let ids = self.steps.snapshot(shown).to_vec();
         if let Some(histories) = self.histories.as_ref().filter(|_| self.may_record(node, shown)) {
             let facts: BTreeSet<Fact> = ids.iter().map(|&id| self.steps.fact(id).clone()).insert_all();

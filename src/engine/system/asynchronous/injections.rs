@@ -44,7 +44,8 @@ impl Asynchronous<'_> {
         first: usize,
         choices: &mut Vec<Choice>,
     ) -> Result<(), Stop> {
-        let (entry, node) = (state[state.len() - 1], choices[first].node);
+        let entry = state[state.len() - 1];
+        let node = choices[first].node;
         if self.adversary().allows_inputs(entry) {
             self.add_inputs(state, node, choices);
         }
@@ -148,7 +149,9 @@ impl Asynchronous<'_> {
         }
         let Consequences { sent, restarts, crashes, .. } =
             self.consequences(FaultKey { entry, node, sent: moved.sent, injections });
-        sent.into_iter().for_each(|sent| self.send(node, sent, next));
+        for sent in sent {
+            self.send(node, sent, next);
+        }
 
         if restarts {
             set_local(next, node, self.steps.restarted(node, moved.next));

@@ -105,7 +105,8 @@ impl Outcomes for Asynchronous<'_> {
         if output == other {
             return true;
         }
-        let ((node, fact), (at, greater)) = (self.outputs.get(output), self.outputs.get(other));
+        let (node, fact) = self.outputs.get(output);
+        let (at, greater) = self.outputs.get(other);
         node == at && self.program.is_below(self.steps.fact(fact), self.steps.fact(greater))
     }
 

@@ -77,24 +77,28 @@ impl Parts for Asynchronous<'_> {
             (Part::Local(node), ..) => {
                 let (clock, carried) = self.steps.carried(node, LocalId(word));
                 each(Item { amount: clock, ..at(node) });
-                carried.into_iter().for_each(|id| each(Item { fact: fact(id), ..at(node) }));
+                for id in carried {
+                    each(Item { fact: fact(id), ..at(node) });
+                }
             }
             (Part::Buffer(node), ..) => self.traffic.messages(BufferId(word), node, |link, id, amount| {
                 each(Item { sender: self.traffic.ends(self.nodes(), link).0, fact: fact(id), amount, ..at(node) });
             }),
             (Part::Snapshot(node), ..) if word > 0 => {
                 each(at(node));
-                self.steps.snapshot(word - 1).iter().for_each(|&id| each(Item { fact: fact(id), ..at(node) }));
+                for &id in self.steps.snapshot(word - 1).iter() {
+                    each(Item { fact: fact(id), ..at(node) });
+                }
             }
             (Part::History, Some(histories), _) => {
-                histories
-                    .facts(word)
-                    .iter()
-                    .for_each(|fact| each(Item { node: None, sender: None, fact: Some(fact), amount: 0 }));
+                for fact in histories.facts(word).iter() {
+                    each(Item { node: None, sender: None, fact: Some(fact), amount: 0 });
+                }
             }
             (Part::Adversary, _, Some(adversary)) => {
-                NodeId::range(self.nodes())
-                    .for_each(|node| each(Item { amount: adversary.node_status(word, node), ..at(node) }));
+                for node in NodeId::range(self.nodes()) {
+                    each(Item { amount: adversary.node_status(word, node), ..at(node) });
+                }
             }
             _ => {}
         }
@@ -115,7 +119,9 @@ impl Parts for Asynchronous<'_> {
             (Part::Buffer(_), ..) => self.traffic.renamed(BufferId(word), nodes, |id| rename(steps, id)).0,
             (Part::Snapshot(_), ..) if word > 0 => {
                 let mut facts = steps.snapshot(word - 1).to_vec();
-                facts.iter_mut().for_each(|id| *id = rename(steps, *id));
+                for id in facts.iter_mut() {
+                    *id = rename(steps, *id);
+                }
                 facts.sort_unstable();
                 steps.snapshot_of(&facts) + 1
             }

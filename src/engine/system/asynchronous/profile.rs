@@ -92,7 +92,9 @@ impl Asynchronous<'_> {
             .map(|rule| rule.head.relation)
             .insert_all();
         let mut locals = vec![BTreeSet::new(); program.nodes.len()];
-        let (mut relations, mut messages, mut columns) = (Contents::new(), Contents::new(), Columns::new());
+        let mut relations = Contents::new();
+        let mut messages = Contents::new();
+        let mut columns = Columns::new();
         let mut facts_left = MAX_FACTS;
         for (sample, state) in samples.iter().enumerate() {
             let mut in_flight: BTreeMap<RelationId, Vec<Occurrence>> = BTreeMap::new();

@@ -54,7 +54,8 @@ impl Asynchronous<'_> {
             return None;
         }
         for node in self.program.node_ids() {
-            let (before, after) = (buffer(earlier, node), buffer(later, node));
+            let before = buffer(earlier, node);
+            let after = buffer(later, node);
             let grown = self.traffic.covered(before, after, node)?;
             more.extend(grown.into_iter().filter(|&pair| !self.is_pumped(pair) && !self.is_timer(pair.1)));
         }

@@ -121,7 +121,8 @@ impl Asynchronous<'_> {
 
     /// Computes what [`Self::contradictions`] returns.
     fn observe(&self, state: &[u32]) -> Result<Vec<u32>, Stop> {
-        let (program, snapshots) = (self.program, &state[2 * self.nodes()..3 * self.nodes()]);
+        let program = self.program;
+        let snapshots = &state[2 * self.nodes()..3 * self.nodes()];
         if snapshots.is_empty() || snapshots.contains(&0) {
             return Ok(Vec::new());
         }

@@ -18,7 +18,9 @@ impl Asynchronous<'_> {
     /// Interprets what a node sends to itself. Returns its buffer without the timers that are cancelled or set again, and
     /// leaves in `facts` what must be added to this buffer.
     pub(super) fn set_timers(&mut self, buffer: BufferId, facts: &mut Vec<FactId>) -> BufferId {
-        let (program, steps, sent) = (self.program, &self.steps, facts.clone());
+        let program = self.program;
+        let steps = &self.steps;
+        let sent = facts.clone();
         let fact = |id: FactId| steps.fact(id);
         let is_cancelled = |timer: FactId| sent.iter().any(|&helper| program.cancels(fact(helper), fact(timer)));
         let is_timer = |id: FactId| program.is_timer(fact(id).relation);
@@ -28,7 +30,8 @@ impl Asynchronous<'_> {
 
     /// Returns a buffer after a restart of its node.
     pub(super) fn without_volatile_timers(&mut self, buffer: BufferId) -> BufferId {
-        let (program, steps) = (self.program, &self.steps);
+        let program = self.program;
+        let steps = &self.steps;
         if program.environment.timers.is_empty() {
             return buffer;
         }
@@ -42,7 +45,8 @@ impl Asynchronous<'_> {
             return Ok(false);
         }
         for node in NodeId::range(self.nodes()).filter(|&node| !self.has_stopped(state, node)).collect::<Vec<_>>() {
-            let (before, timers) = (local(state, node), buffer(state, node));
+            let before = local(state, node);
+            let timers = buffer(state, node);
             if !self.traffic.facts(timers).into_iter().all(|fact| self.is_timer(fact)) {
                 return Ok(true);
             }

@@ -85,7 +85,9 @@ impl RelationalSteps {
         }
         let lattices = program.relations.iter().map(|relation| relation.lattice.clone());
         let lattices = if program.merges() { lattices.collect() } else { Vec::new() };
-        let (input, numbers, rules) = (Vec::new(), Vec::new(), program.rules.len());
+        let input = Vec::new();
+        let numbers = Vec::new();
+        let rules = program.rules.len();
         RelationalSteps {
             engine,
             nodes,
@@ -132,12 +134,14 @@ impl RelationalSteps {
 
     pub(super) fn restarted(&mut self, node: NodeId, local: LocalId) -> LocalId {
         let table = &mut self.nodes[node];
-        let (facts, durable) = (self.engine.facts(), &self.watched.durable);
+        let facts = self.engine.facts();
+        let durable = &self.watched.durable;
         self.numbers.clear();
         table.states.read(local.0, &mut self.numbers);
         let survives = |&dense: &u32| durable[facts.get(table.facts[dense as usize]).relation.0 as usize];
         self.numbers.retain(survives);
-        let (clock, last) = (u64::from(table.states.mark(local.0)), table.last_event + 1);
+        let clock = u64::from(table.states.mark(local.0));
+        let last = table.last_event + 1;
         let clock = if table.boot.is_empty() || clock > last { clock } else { clock + last };
         LocalId(table.states.intern_marked(clock as u32, &self.numbers))
     }
@@ -159,7 +163,8 @@ impl RelationalSteps {
         taken.next = table.intern(next_clock as u32, &self.outcome.next, &mut self.numbers);
         taken.sent.clear();
         taken.sent.extend(self.outcome.sent.iter().map(|&(to, fact)| Addressed { to, fact }));
-        let (facts, watched) = (self.engine.facts(), &self.watched);
+        let facts = self.engine.facts();
+        let watched = &self.watched;
         let marked = |marks: &[bool], id: FactId| marks[facts.get(id).relation.0 as usize];
         taken.violates_invariant = self.outcome.derived.iter().any(|&id| marked(&watched.nevers, id));
         taken.outputs.clear();
@@ -208,7 +213,9 @@ impl RelationalSteps {
         for &set in sets {
             self.numbers.clear();
             table.read(set, &mut self.numbers);
-            self.numbers.iter().for_each(|&fact| *held.entry(fact).or_default() += 1);
+            for &fact in &self.numbers {
+                *held.entry(fact).or_default() += 1;
+            }
         }
         let mut some: Vec<u32> = held.keys().copied().collect();
         some.sort_unstable();
@@ -233,7 +240,8 @@ impl RelationalSteps {
                 }
             }
         }
-        let (mut common, mut possible) = (Vec::new(), Vec::new());
+        let mut common = Vec::new();
+        let mut possible = Vec::new();
         self.members(node, bounds.intersection, &mut common);
         self.members(node, bounds.union, &mut possible);
         let merges = |id: &FactId| self.lattices[self.engine.facts().get(*id).relation.0 as usize].is_some();
@@ -286,7 +294,9 @@ impl RelationalSteps {
         for id in 0..facts.len() as u32 {
             let fact = facts.get(FactId(id));
             let mut words = Vec::new();
-            fact.values.iter().for_each(|value| value.encode(&mut words));
+            for value in &fact.values {
+                value.encode(&mut words);
+            }
             to.put(&(fact.relation.0, fact.values.len(), words))?;
         }
         for node in &self.nodes {

@@ -147,7 +147,9 @@ pub fn first_uses(
     let rules: Vec<&Rule> = program.rules.iter().chain(&program.observers).collect();
     let mut readers = vec![Vec::new(); program.relations.len()];
     for (index, rule) in rules.iter().enumerate() {
-        rule.positive.iter().for_each(|atom| readers[atom.relation.0 as usize].push(index));
+        for atom in &rule.positive {
+            readers[atom.relation.0 as usize].push(index);
+        }
     }
     let mut open: BTreeSet<usize> = (0..rules.len()).insert_all();
     while !open.is_empty() {
@@ -266,7 +268,9 @@ impl Flow {
             Pattern::Bind(variable) => variables[variable.0 as usize] = contents,
             Pattern::Equal(expr) => drop(self.evaluate(expr, variables, span)),
             Pattern::Tuple(fields) => {
-                (FIELDS..).zip(fields).for_each(|(at, field)| self.bind(field, contents.part(at), variables, span));
+                for (at, field) in (FIELDS..).zip(fields) {
+                    self.bind(field, contents.part(at), variables, span);
+                }
             }
         }
     }

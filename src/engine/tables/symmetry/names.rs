@@ -21,9 +21,13 @@ struct Names<'p> {
 /// Returns the named symbols, each with a place that names it.
 pub fn named(program: &Program) -> FxHashMap<Value, Span> {
     let mut names = Names::default();
-    program.rules.iter().chain(&program.observers).for_each(|rule| names.read_rule(rule));
+    for rule in program.rules.iter().chain(&program.observers) {
+        names.read_rule(rule);
+    }
     for relation in &program.relations {
-        relation.lattice.iter().for_each(|lattice| names.read_type(lattice, relation.span));
+        if let Some(lattice) = &relation.lattice {
+            names.read_type(lattice, relation.span);
+        }
     }
     while let Some(clause) = names.open.pop() {
         names.read_rule(clause);
@@ -67,12 +71,26 @@ impl<'p> Names<'p> {
         match lattice {
             Lattice::Max | Lattice::Min | Lattice::Set => {}
             Lattice::Bool(only) => self.add(*only, span),
-            Lattice::Order(order) => order.meaning.elements().iter().for_each(|&element| self.add(element, span)),
+            Lattice::Order(order) => {
+                for &element in order.meaning.elements().iter() {
+                    self.add(element, span);
+                }
+            }
             Lattice::Map(values) => self.read_type(values, span),
-            Lattice::Dom(types) => [&types.0, &types.1].into_iter().for_each(|part| self.read_type(part, span)),
-            Lattice::Record(fields) => fields.iter().for_each(|field| self.read_type(field, span)),
+            Lattice::Dom(types) => {
+                for part in [&types.0, &types.1] {
+                    self.read_type(part, span);
+                }
+            }
+            Lattice::Record(fields) => {
+                for field in fields.iter() {
+                    self.read_type(field, span);
+                }
+            }
             Lattice::Own(own) => {
-                own.meaning.fields.iter().flatten().for_each(|field| self.read_type(field, span));
+                for field in own.meaning.fields.iter().flatten() {
+                    self.read_type(field, span);
+                }
                 self.meet(&*own.meaning.join);
             }
         }

@@ -95,7 +95,8 @@ fn parts(rule: &Rule, image: &[VariableId]) -> Option<Vec<(Part, Vec<Argument>)>
     }
     for condition in &rule.conditions {
         let Condition::Compare { comparator, left, right, .. } = condition else { return None };
-        let (left, right) = (of_expr(left)?, of_expr(right)?);
+        let left = of_expr(left)?;
+        let right = of_expr(right)?;
         let part = if *comparator == Comparator::Eq { Part::Equal } else { Part::Different };
         parts.push((part, vec![left.min(right), left.max(right)]));
     }

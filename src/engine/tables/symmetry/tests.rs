@@ -40,9 +40,11 @@ fn commutes(program: &Program, pair: (Value, Value), seed: usize) -> bool {
     let message = |sent: &LocatedFact| LocatedFact { node: nodes[sent.node.0 as usize], fact: fact(&sent.fact) };
     let mut naive = Naive::new(program, 10_000);
     let mut latest = vec![StepResult::default(); nodes.len()];
-    let (mut flying, mut history) = (Vec::<LocatedFact>::new(), BTreeSet::new());
+    let mut flying = Vec::<LocatedFact>::new();
+    let mut history = BTreeSet::new();
     for (step, at) in (1..12).flat_map(|step| program.node_ids().map(move |at| (step, at))) {
-        let (index, other) = (at.0 as usize, nodes[at.0 as usize]);
+        let index = at.0 as usize;
+        let other = nodes[at.0 as usize];
         let mut input = given(at, step);
         let same_facts = facts(&input) == given(other, step);
         input.extend(latest[index].next.iter().cloned());
@@ -103,7 +105,8 @@ fn equality_counting_and_unions_keep_symmetry() {
 #[test]
 fn each_difference_in_rules_or_facts_is_needed() {
     use Difference::*;
-    let (values, workers) = ("u,v", "worker1,worker2");
+    let values = "u,v";
+    let workers = "worker1,worker2";
     for (rules, difference, left) in [
         ("likes(#hub, u);", Facts, workers),
         ("wake(#worker1)@1; wake(#worker2)@2;", Facts, values),

@@ -114,7 +114,8 @@ impl Prices {
     /// Whether row a divided by its weight is less than row b divided by its weight.
     fn is_less(&self, a: usize, weight_a: i128, b: usize, weight_b: i128) -> Option<bool> {
         for (&a, &b) in self.rows[a].entries.iter().zip(&self.rows[b].entries) {
-            let (a, b) = (a.checked_mul(weight_b)?, b.checked_mul(weight_a)?);
+            let a = a.checked_mul(weight_b)?;
+            let b = b.checked_mul(weight_a)?;
             if a != b {
                 return Some(a < b);
             }

@@ -43,7 +43,8 @@ fn names(edges: &[Edge]) -> BTreeSet<u32> {
 fn by_certificates(part: Component, omega: &[bool; MESSAGES], marks: &Marks) -> (BTreeSet<u32>, usize) {
     let in_flight: Vec<(Message, InFlight)> =
         (0u32..).zip(omega).map(|(message, &omega)| (message, InFlight { always: false, omega })).collect();
-    let (mut left, mut most) = (BTreeSet::new(), 0);
+    let mut left = BTreeSet::new();
+    let mut most = 0;
     let mut open: Vec<(Component, usize)> = split(&part).into_iter().map(|part| (part, 0)).collect();
     while let Some((part, rounds)) = open.pop() {
         most = most.max(rounds);
@@ -81,7 +82,9 @@ fn by_definition(part: &Component, list: &[Plain], omega: &[bool; MESSAGES]) -> 
         let mut used = vec![false; part.edges.len()];
         for (cycle, gain) in cycles.iter().zip(&gains) {
             if !is_beyond_help(&gains, gain) {
-                cycle.iter().for_each(|&edge| used[edge] = true);
+                for &edge in cycle.iter() {
+                    used[edge] = true;
+                }
             }
         }
         if used.iter().all(|&used| used) {
@@ -99,7 +102,8 @@ fn simple_cycles(part: &Component) -> Vec<Vec<usize>> {
     let mut cycles = Vec::new();
     let mut open: Vec<Vec<usize>> = (0..part.edges.len()).map(|edge| vec![edge]).collect();
     while let Some(path) = open.pop() {
-        let (first, last) = (&part.edges[path[0]], &part.edges[path[path.len() - 1]]);
+        let first = &part.edges[path[0]];
+        let last = &part.edges[path[path.len() - 1]];
         if last.to == first.from {
             cycles.push(path);
             continue;
@@ -129,11 +133,14 @@ fn is_beyond_help(gains: &[Vec<i128>], lost: &[i128]) -> bool {
         let (with, mut next): (BTreeSet<_>, BTreeSet<_>) = system.into_iter().partition(|(row, _)| row[m] != 0);
         for (up, b) in with.iter().filter(|(row, _)| row[m] > 0) {
             for (down, c) in with.iter().filter(|(row, _)| row[m] < 0) {
-                let (x, y) = (-down[m], up[m]);
+                let x = -down[m];
+                let y = up[m];
                 let mut row: Vec<i128> = up.iter().zip(down).map(|(up, down)| x * up + y * down).collect();
                 let mut bound = x * b + y * c;
                 let factor = row.iter().fold(bound.abs(), |a, &b| gcd(a, b.abs())).max(1);
-                row.iter_mut().for_each(|entry| *entry /= factor);
+                for entry in row.iter_mut() {
+                    *entry /= factor;
+                }
                 bound /= factor;
                 next.insert((row, bound));
             }
@@ -230,7 +237,8 @@ fn prices_other_than_one_are_found() {
         let (losses, wins) = if gains_b { (a, b) } else { (b, a) };
         let count = (losses + wins) as u32;
         let step = |at: u32| {
-            let (from, to) = (at, (at + 1) % count);
+            let from = at;
+            let to = (at + 1) % count;
             if (at as usize) < losses { (from, to, lost, NONE) } else { (from, to, NONE, gained) }
         };
         (0..count).map(step).collect()
