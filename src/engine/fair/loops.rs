@@ -129,7 +129,12 @@ impl Loops {
             return self.combine(tables, id, stem, &rests);
         }
         // If many rests look alike to observers, it is cheaper to choose bad snapshots first.
-        let groups: Vec<_> = rests.iter().map(|&list| self.by_snapshots(tables, list)).collect();
+        let mut groups = Vec::new();
+        for &list in &rests {
+            let (sets, parts) = self.by_snapshots(tables, list);
+            let pairs = tables.steps.list(sets).iter().zip(tables.steps.list(parts));
+            groups.push(pairs.map(|(&set, &part)| (set, part)).collect());
+        }
         let of_rests = rests.iter().map(|&list| tables.steps.list(list).len()).fold(1, usize::saturating_mul);
         if combinations(&groups).len() > MAX_SNAPSHOTS.min(of_rests / 2) {
             return self.combine(tables, id, stem, &rests);
@@ -143,13 +148,15 @@ impl Loops {
         Ok(())
     }
 
-    /// Divides a list of rests by their sets of snapshots. Returns each of these sets with its part.
-    fn by_snapshots(&mut self, tables: &mut Tables<'_>, rests: List<Rest>) -> Vec<(List, List<Rest>)> {
+    /// Divides a list of rests by their sets of snapshots. Returns the list of these sets, and that of the parts.
+    fn by_snapshots(&mut self, tables: &mut Tables<'_>, rests: List<Rest>) -> (List<List>, List<List<Rest>>) {
         let mut parts: BTreeMap<List, Vec<Rest>> = BTreeMap::new();
         for rest in tables.steps.list(rests).to_vec() {
             parts.entry(self.snapshots(tables, rest.configuration)).or_default().push(rest);
         }
-        parts.into_iter().map(|(set, part)| (set, tables.steps.intern(&part))).collect()
+        let lists: Vec<List<Rest>> = parts.values().map(|part| tables.steps.intern(part)).collect();
+        let sets = tables.steps.intern(&Vec::from_iter(parts.into_keys()));
+        (sets, tables.steps.intern(&lists))
     }
 
     /// Adds a start for each way to choose one of the rests of each node, if these fit together.

@@ -47,7 +47,7 @@ pub struct Move {
 pub struct Stems<'p> {
     pub tables: Tables<'p>,
     /// The goals that observers find violated, by the set of snapshots of each node and the history.
-    pub observed: FxHashMap<(Vec<List>, u32), List>,
+    pub observed: FxHashMap<Vec<u32>, List>,
 }
 
 /// Returns the state that some words stand for, and the move that has led to it.
@@ -173,11 +173,11 @@ impl Access<'_, '_> {
     }
 
     /// Returns the key of a state in [`Stems::observed`].
-    fn view(&mut self, state: &State) -> Result<(Vec<List>, u32), Bound> {
+    fn view(&mut self, state: &State) -> Result<Vec<u32>, Bound> {
         let shown = |&configuration: &ConfigurationId| {
-            self.ask_for(Query::Summary { configuration }).map(|summary: Summary| summary.snapshots)
+            self.ask_for(Query::Summary { configuration }).map(|summary: Summary| summary.snapshots.0)
         };
-        Ok((state.nodes.iter().map(shown).collect::<Result<_, _>>()?, state.history))
+        state.nodes.iter().map(shown).chain([Ok(state.history)]).collect()
     }
 }
 
@@ -198,8 +198,9 @@ impl Tables<'_> {
 
     /// Returns the `never` properties that the snapshots on the silent paths of a state violate, each with such a snapshot.
     pub fn observe(&mut self, state: &State) -> Result<Vec<(u32, Vec<u32>)>, Bound> {
-        let (sets, _) = Access::Write(self).view(state)?;
-        let shown: Vec<Vec<u32>> = sets.iter().map(|&set| self.steps.list(set).to_vec()).collect();
+        let view = Access::Write(self).view(state)?;
+        let shown: Vec<Vec<u32>> =
+            view[..self.nodes].iter().map(|&set| self.steps.list(List::from_word(set)).to_vec()).collect();
         if combinations(&shown).len() > MAX_COMBINATIONS {
             return Err(Bound::Copies);
         }
