@@ -1,9 +1,9 @@
 //! The transition system of one program on its network (semantics §2), as an implementation of [`System`].
 //!
 //! A state contains, for each node, the number of its local state and the number of its buffer. If a property is about
-//! global snapshots ([`snapshots`]), the state also contains what each node shows, and the
-//! [`history`] if there is one. With faults, `may` or `drift`, it ends with a state of the [`adversary`]. Two global states are equal
-//! exactly if these numbers are equal, because the future of a node depends on nothing else.
+//! global snapshots ([`snapshots`]), the state also contains what each node shows, and the [`history`] if there is one.
+//! With faults, `may` or `drift`, it ends with a state of the [`adversary`]. Two global states are equal exactly if these
+//! numbers are equal, because the future of a node depends on nothing else.
 
 pub(crate) mod adversary;
 mod history;

@@ -1,8 +1,8 @@
 //! What one node can do by itself: its silent steps, and the moves that follow them.
 //!
-//! A *node state* is all that the steps of a node depend on: its local state, its buffer, the history and the adversary. A step is
-//! *silent* if it sends nothing to other nodes, leaves the history and the adversary as they are, and would also leave a later
-//! history as it is. A *move* is a path of silent steps, and then one other step.
+//! A *node state* is all that the steps of a node depend on: its local state, its buffer, the history and the adversary. A
+//! step is *silent* if it sends nothing to other nodes, leaves the history and the adversary as they are, and would also
+//! leave a later history as it is. A *move* is a path of silent steps, and then one other step.
 //!
 //! **Silent steps can wait.** Let a silent step of x be followed by a step of another node y. Neither reads what the other
 //! writes, except that y may add messages to the buffer of x, at the end of their channels. So both orders lead to the same
@@ -20,10 +20,10 @@
 //! end of the second. Then the second is needed only for its snapshot, and is left out if the first or a silent path after
 //! it has this snapshot too.
 //!
-//! **Long silent paths.** A silent step is also taken as a move if it leaves the first [`MAX_NODE_STATES`] node states, if the steps
-//! before it have too many snapshots, or if it adds to several copies of a message, so that the search can accelerate its
-//! loop. Such a move keeps its snapshot, and is never left out. It shortens the rest of a silent path, so the search reaches
-//! each end of one.
+//! **Long silent paths.** A silent step is also taken as a move if it leaves the first [`MAX_NODE_STATES`] node states, if
+//! the steps before it have too many snapshots, or if it adds to several copies of a message, so that the search can
+//! accelerate its loop. Such a move keeps its snapshot, and is never left out. It shortens the rest of a silent path, so
+//! the search reaches each end of one.
 
 use super::renaming::Renaming;
 use crate::network::EMPTY;
