@@ -8,7 +8,8 @@
 //! `engine`) knows nothing about searches.
 
 use crate::checkpoint::{Reader, Writer};
-use dedalus::program::{NodeId, RuleId};
+pub use dedalus::program::NodeId;
+use dedalus::program::RuleId;
 use semantics::budget::Bound;
 use semantics::eval::{EvalError, RuntimeError};
 use std::io;

@@ -26,9 +26,8 @@ pub mod lasso;
 mod rates;
 pub mod timely;
 
-use crate::system::{BufferId, Choice, Explorable, NO_OUTPUTS, Output, OutputSet, Stop};
+use crate::system::{BufferId, Choice, Explorable, NO_OUTPUTS, NodeId, Output, OutputSet, Stop};
 use crate::words::Slices;
-use dedalus::program::NodeId;
 use fairness::{Component, Region};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeMap;

@@ -14,9 +14,8 @@
 use super::fairness::{Component, Edge, Region};
 use super::has;
 use crate::explore::Graph;
-use crate::system::{Choice, Explorable, Message, Output};
+use crate::system::{Choice, Explorable, Message, NodeId, Output};
 use bitvec::vec::BitVec;
-use dedalus::program::NodeId;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A path: transitions in order, each as its source state and the choice.

@@ -2,9 +2,8 @@
 //! prices by Fourier-Motzkin elimination.
 
 use super::*;
-use crate::system::{BufferId, Choice};
+use crate::system::{BufferId, Choice, NodeId};
 use crate::ultimate::fairness::split;
-use dedalus::program::NodeId;
 use proptest::prelude::*;
 use std::collections::BTreeSet;
 
