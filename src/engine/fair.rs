@@ -32,6 +32,7 @@ mod cycles;
 mod dead;
 mod execution;
 mod fairness;
+mod ids;
 mod judge;
 mod loops;
 pub mod monotonicity;
@@ -53,11 +54,12 @@ pub use outcomes::Ending;
 pub use steps::FAILURE;
 
 use crate::reduce::Reductions;
-use crate::system::asynchronous::variety::{self, Sample, Variety};
+use crate::system::asynchronous::profile::{self, Occurrence, Sample, StateProfile};
 use crate::tables::renaming::Renaming;
 use crate::tables::{End, Savings, Search};
 use cycles::{Cycles, may_talk_forever};
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
+use ids::List;
 use plan::Paths;
 use search::checkpoint::{Reader, Writer};
 use search::cover::{Cover, Store};
@@ -66,8 +68,7 @@ use search::system::{OMEGA, Stop, Stored as _};
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
 use std::io;
-use stems::{COPIES, EAGER, Stems, unpack};
-use steps::List;
+use stems::{COPIES, EAGER, Move, Stems, unpack};
 use tables::{Access, Tables};
 
 /// Returns whether the search covers programs with a feature.
@@ -169,7 +170,7 @@ struct Control {
     /// The states with a partial expansion, each with its note.
     reduced: Vec<(u32, List)>,
     /// The number of expanded states in which a message is due twice, since one was last found to be pumped.
-    crowded: usize,
+    with_duplicates: usize,
     searches: usize,
 }
 
@@ -183,7 +184,7 @@ pub struct FairSearch<'p> {
     /// What it has found so far.
     pub findings: Findings,
     /// What varies most in its states, if it has reached a limit.
-    pub variety: Option<Variety>,
+    pub profile: Option<StateProfile>,
 }
 
 impl<'p> FairSearch<'p> {
@@ -194,7 +195,7 @@ impl<'p> FairSearch<'p> {
         }
         let stems = Stems { tables: Tables::new(program, budget, &options), observed: Default::default() };
         // We forget the last snapshot of a node that crashes, but `never` can still see it.
-        if stems.tables.is_watched && program.has(Feature::Crashes) {
+        if stems.tables.tests_snapshots && program.has(Feature::Crashes) {
             return None;
         }
         let control = Control {
@@ -209,7 +210,7 @@ impl<'p> FairSearch<'p> {
             options,
             control,
             findings: Findings::default(),
-            variety: None,
+            profile: None,
         })
     }
 
@@ -260,10 +261,10 @@ impl<'p> FairSearch<'p> {
         let mut initial = tables.initial_state()?;
         let mut words = Vec::new();
         Access::Write(tables).saturate(&mut initial, &mut Vec::new(), None)?;
-        Access::Write(tables).pack(&initial, [0; 2], &mut words)?;
+        Access::Write(tables).pack(&initial, Move::default(), &mut words)?;
         self.cover = Cover::new(&self.stems, words);
         self.control.reduced.clear();
-        self.control.crowded = 0;
+        self.control.with_duplicates = 0;
         self.control.searches += 1;
         self.control.is_started = true;
         Ok(())
@@ -288,12 +289,12 @@ impl<'p> FairSearch<'p> {
                 self.control.reduced.push((state, self.stems.tables.steps.intern(&note)));
                 continue;
             }
-            self.control.crowded += 1;
-            if self.control.crowded.isqrt().pow(2) == self.control.crowded {
+            self.control.with_duplicates += 1;
+            if self.control.with_duplicates.isqrt().pow(2) == self.control.with_duplicates {
                 let path: Vec<_> =
                     Paths { cover: &self.cover, store }.to(state)?.into_iter().map(|step| step.0).collect();
                 if self.stems.tables.find_pumped(&path) {
-                    self.control.crowded = 0;
+                    self.control.with_duplicates = 0;
                 }
             }
         }
@@ -368,7 +369,7 @@ impl<'p> FairSearch<'p> {
     /// Returns whether symmetry is likely to save more than it costs to rename all steps.
     fn symmetry_pays(&self) -> bool {
         let tables = &self.stems.tables;
-        let is_possible = tables.reductions.symmetry && !tables.learned.is_hastened.contains(&true);
+        let is_possible = tables.reductions.symmetry && !tables.learned.has_early_facts.contains(&true);
         is_possible && self.cover.transitions > tables.steps.table.known.len() && self.symmetries().is_some()
     }
 
@@ -465,9 +466,13 @@ impl<'p> FairSearch<'p> {
         for configuration in unpack(words).0.nodes {
             let local = tables[configuration].local;
             sample.locals.push((!tables.steps.has_crashed(local)).then(|| tables.steps.local(local).id));
-            let lasting = tables.steps.list(tables[configuration].lasting).iter().map(|&message| [message, OMEGA]);
-            let all = tables.due(configuration).iter().copied().chain(lasting);
-            sample.in_flight.extend(all.map(|[id, amount]| [id, tables.steps.message(id).fact, amount]));
+            let lasting = tables.steps.list(tables[configuration].lasting).iter().map(|&message| (message, OMEGA));
+            let all = tables.due(configuration).iter().map(|copy| (copy.message, copy.rank)).chain(lasting);
+            sample.in_flight.extend(all.map(|(id, amount)| Occurrence {
+                route: id.0,
+                fact: tables.steps.message(id).fact,
+                amount,
+            }));
         }
         sample
     }
@@ -489,7 +494,7 @@ impl Search for FairSearch<'_> {
     }
 
     fn may_pause(&self) -> bool {
-        self.cover.is_between_turns() && (self.cover.frontier() > 0 || self.control.is_judging)
+        self.cover.is_between_rounds() && (self.cover.frontier() > 0 || self.control.is_judging)
     }
 
     fn advance(&mut self, store: &mut dyn Store) -> Result<Option<End>, Bound> {
@@ -501,7 +506,7 @@ impl Search for FairSearch<'_> {
             self.control.is_started = false;
             return self.start(store).map(|()| None);
         }
-        if !self.cover.is_between_turns() {
+        if !self.cover.is_between_rounds() {
             return self.expand(store).map(|()| None);
         }
         self.read_notes(store)?;
@@ -533,11 +538,11 @@ impl Search for FairSearch<'_> {
             if matches!(end, End::Bound(Bound::States | Bound::Transitions)) {
                 let _ = self.analyze().and_then(|()| self.judge_early(store));
             }
-            let states: Vec<u32> = variety::samples(self.cover.states()).map(|state| state as u32).collect();
+            let states: Vec<u32> = profile::samples(self.cover.states()).map(|state| state as u32).collect();
             if let Ok(fetched) = self.cover.fetch(store, &states) {
                 let rows = fetched.words.chunks_exact(fetched.words.len() / states.len());
                 let samples: Vec<Sample> = rows.map(|words| self.sample(words)).collect();
-                self.variety = Some(self.stems.tables.steps.system.variety_of(&samples));
+                self.profile = Some(self.stems.tables.steps.system.profile_of(&samples));
             }
         }
         end

@@ -15,9 +15,10 @@ mod shorten;
 mod starts;
 
 use crate::eval::store::FactId;
+use crate::system::local::StepKey;
 use dedalus::program::{Feature, LocatedFact, NodeId, Order, Program};
 use dedalus::schedule::Schedule;
-use draw::{Climate, Focus, Random, Walk};
+use draw::{Bias, Focus, Random, Walk};
 use run::{Event, Run};
 use rustc_hash::FxHashMap;
 use search::sorting::SharedSort;
@@ -76,7 +77,7 @@ impl Outcome {
 }
 
 /// An [`Outcome`] in numbers: the set of output facts of each running node, and the inputs with their nodes.
-type Ending = (Vec<Option<u32>>, Vec<(u32, FactId)>);
+type Ending = (Vec<Option<u32>>, Vec<(NodeId, FactId)>);
 
 /// Takes random runs of a program, and collects what they show.
 #[derive(Debug)]
@@ -171,8 +172,11 @@ impl<'p> Sampler<'p> {
         let program = self.run.system.program;
         if self.run.all_work() - self.run.work > MAX_EVALUATION {
             let run = Run::new(program, &self.run.budget);
-            (self.earlier_work, self.focuses) = (self.work(), Some(Vec::new()));
-            (self.starts, self.outcomes, self.endings) = Default::default();
+            self.earlier_work = self.work();
+            self.focuses = Some(Vec::new());
+            self.starts = Starts::default();
+            self.outcomes.clear();
+            self.endings.clear();
             let steps = std::mem::replace(&mut self.run, run).steps;
             self.run.steps = steps;
         }
@@ -183,11 +187,12 @@ impl<'p> Sampler<'p> {
                 .zip(&self.seeks)
                 .any(|(one, &seeks)| seeks && one.kind.is_eventual() == is_eventual)
         };
-        let (before, is_first) = (self.work(), self.focuses.is_none());
+        let before = self.work();
+        let is_first = self.focuses.is_none();
         let is_fair = (self.compares || sought(true)) && !(sought(false) && self.fair_work > before / 2);
-        let climate = self.climate(is_fair);
+        let bias = self.bias(is_fair);
         let apart = self.random.one_in(2) && !is_first && program.order == Order::Any;
-        let walked = self.walk(climate);
+        let walked = self.walk(bias);
         if is_first && !is_fair {
             self.run.max_clock = self.run.max_clock.min(FIRST_STEPS * self.run.nodes());
         }
@@ -210,34 +215,38 @@ impl<'p> Sampler<'p> {
     }
 
     /// Starts a run, perhaps like an earlier one, and takes its random steps.
-    fn walk(&mut self, mut climate: Climate) -> Result<(), Stop> {
-        let (left, resumes) = (self.steps_left(), climate.focus.is_none() && !self.random.one_in(6));
+    fn walk(&mut self, mut bias: Bias) -> Result<(), Stop> {
+        let left = self.steps_left();
+        let resumes = bias.focus.is_none() && !self.random.one_in(6);
         let start = if resumes { self.starts.pick(&mut self.random) } else { &[] };
         self.run.replay(start, None)?;
         self.run.max_clock = left.min(run::MAX_STEPS as usize) as u32;
-        climate.follow(start, self.run.clock);
-        let walked = Walk::take(&mut self.run, &mut self.random, climate);
-        (self.runs, self.length) = (self.runs + 1, self.run.clock);
+        bias.follow(start, self.run.clock);
+        let walked = Walk::take(&mut self.run, &mut self.random, bias);
+        self.runs += 1;
+        self.length = self.run.clock;
         self.starts.add(&self.run.log, &self.run.news, &mut self.random);
         walked
     }
 
-    /// Draws the climate of the next run. The first run has only rounds, and some after it have a focus.
-    fn climate(&mut self, is_fair: bool) -> Climate {
-        let (random, nodes) = (&mut self.random, self.run.nodes());
-        let Some(focuses) = &mut self.focuses else { return Climate::default() };
+    /// Draws the bias of the next run. The first run has only rounds, and some after it have a focus.
+    fn bias(&mut self, is_fair: bool) -> Bias {
+        let random = &mut self.random;
+        let nodes = self.run.nodes();
+        let Some(focuses) = &mut self.focuses else { return Bias::default() };
         let focus = if self.runs % if self.compares { 2 } else { 8 } == 1 { focuses.pop() } else { None };
-        let mut climate = if focus.is_some() { Climate::default() } else { Climate::draw(random) };
-        climate.length =
+        let mut bias = if focus.is_some() { Bias::default() } else { Bias::draw(random) };
+        bias.length =
             nodes << if is_fair && focus.is_none() { random.below(8) as u32 } else { random.pick(&[3, 4, 5, 5, 6, 7]) };
-        climate.is_patient &= !is_fair || random.one_in(2);
+        bias.defers_no_ops &= !is_fair || random.one_in(2);
         let faults = &self.run.system.program.faults;
         // Outcomes are compared with those of runs without faults.
         if faults.allow_any() && focus.is_none() && !random.one_in(4) {
-            (climate.faults, climate.fault_odds) = (faults.clone(), 2 + random.below(self.length.into()) as u32);
+            bias.faults = faults.clone();
+            bias.fault_odds = 2 + random.below(self.length.into()) as u32;
         }
-        climate.focus = focus;
-        climate
+        bias.focus = focus;
+        bias
     }
 
     /// Returns short runs for the wanted properties that the latest run violates.
@@ -246,7 +255,8 @@ impl<'p> Sampler<'p> {
             |index: usize| closed.as_ref().filter(|closed| closed.contradicted[index]).map(|closed| closed.stem);
         let is_shown = |&index: &usize| self.seeks[index] && (self.run.violated[index] || in_loop(index).is_some());
         let shown: Vec<usize> = (0..self.seeks.len()).filter(is_shown).collect();
-        let (log, mut found) = (if shown.is_empty() { Vec::new() } else { self.run.log.clone() }, Vec::new());
+        let log = if shown.is_empty() { Vec::new() } else { self.run.log.clone() };
+        let mut found = Vec::new();
         for index in shown {
             let schedule = if let Some(stem) = in_loop(index) {
                 self.run.shorten(log.clone(), stem, &mut |run, events| {
@@ -267,19 +277,25 @@ impl<'p> Sampler<'p> {
 
     /// Records how the latest run ends.
     fn note_outcome(&mut self, stem: usize, apart: bool) -> Result<(), Stop> {
-        let (ending, run) = (ending(&mut self.run, stem)?, &self.run);
+        let ending = ending(&mut self.run, stem)?;
+        let run = &self.run;
         let has_faults = run.log.iter().any(Event::is_fault);
         if let Some(&known) = self.endings.get(&ending) {
             let known = &mut self.outcomes[known];
             if (has_faults, run.log.len()) < (known.has_faults, known.log.len()) {
-                (known.has_faults, known.log, known.stem, known.apart) = (has_faults, run.log.clone(), stem, apart);
+                known.has_faults = has_faults;
+                known.log = run.log.clone();
+                known.stem = stem;
+                known.apart = apart;
             }
         } else if self.outcomes.len() < MAX_OUTCOMES {
-            let located = |node, fact: FactId| LocatedFact { node: NodeId(node), fact: run.fact(fact.0).clone() };
-            let (mut model, mut crashed, mut facts) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
-            for (node, &set) in (0..).zip(&ending.0) {
+            let located = |node, fact: FactId| LocatedFact { node, fact: run.fact(fact).clone() };
+            let mut model = BTreeSet::new();
+            let mut crashed = BTreeSet::new();
+            let mut facts = Vec::new();
+            for (node, &set) in NodeId::enumerate(&ending.0) {
                 let Some(set) = set else {
-                    crashed.insert(NodeId(node));
+                    crashed.insert(node);
                     continue;
                 };
                 run.system.steps.members(node, set, &mut facts);
@@ -300,7 +316,8 @@ impl<'p> Sampler<'p> {
 
     /// Returns a short run with the outcome that has this index.
     pub fn short_schedule(&mut self, index: usize) -> Schedule {
-        let (Outcome { log, stem, apart, .. }, endings) = (&self.outcomes[index], &self.endings);
+        let Outcome { log, stem, apart, .. } = &self.outcomes[index];
+        let endings = &self.endings;
         self.run.shorten(log.clone(), *stem, &mut |run, events| {
             run.replay_fairly(events, *apart, &|run, closed| {
                 ending(run, closed.stem).is_ok_and(|ending| endings.get(&ending) == Some(&index))
@@ -313,7 +330,7 @@ impl<'p> Sampler<'p> {
 fn ending(run: &mut Run<'_>, stem: usize) -> Result<Ending, Stop> {
     let mut inputs = Vec::new();
     for events in run.log.split_inclusive(Event::is_step) {
-        if let [Event::Input { offer }, .., Event::Step { key: [node, ..], .. }] = *events
+        if let [Event::Input { offer }, .., Event::Step { key: StepKey { node, .. }, .. }] = *events
             && !run.system.program.is_obligation(run.fact(offer).relation)
         {
             let input = run.system.program.input_of(run.fact(offer));
@@ -328,7 +345,7 @@ fn ending(run: &mut Run<'_>, stem: usize) -> Result<Ending, Stop> {
 fn focuses(log: &[Event]) -> Vec<Focus> {
     let mut messages = Vec::new();
     for events in log.split_inclusive(Event::is_step) {
-        let Some(&Event::Step { key: [to, ..], .. }) = events.last() else { continue };
+        let Some(&Event::Step { key: StepKey { node: to, .. }, .. }) = events.last() else { continue };
         for event in events {
             if let Event::Receive { fact, .. } = *event
                 && messages.len() < MAX_FOCUSED

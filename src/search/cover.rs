@@ -16,7 +16,7 @@
 //! **States can be joined** if a system allows it. A new state is then replaced by one that also covers a stored state, which
 //! may add runs but loses none.
 //!
-//! **Turns.** A turn expands the next states, and then offers all their successors to a [`Store`]. States of different
+//! **Rounds.** A round expands the next states, and then offers all their successors to a [`Store`]. States of different
 //! classes do not affect each other, so threads or processes can each store some classes. All that changes the system
 //! happens on one thread, in the order of the states. So the result is the same for any number of threads and processes.
 
@@ -104,18 +104,18 @@ pub struct Arrival {
 /// The number of states that a thread expands at a time.
 const SHARE: usize = 1 << 5;
 
-/// The maximum number of states in a turn, and about the maximum number of their successors.
-const MAX_TURN: usize = 1 << 12;
+/// The maximum number of states in a round, and about the maximum number of their successors.
+const MAX_ROUND: usize = 1 << 12;
 const MAX_SUCCESSORS: usize = 1 << 15;
 
 /// A successor of a state often covers one of the next states, which then need not be expanded. So neighbors get different
-/// turns.
+/// rounds.
 const STRIDE: usize = 16;
 
-/// Once turns may have this many states, keeping all threads busy matters more, so a short queue gets a shorter stride.
-const MIN_SHARED_TURN: usize = 1 << 8;
+/// Once rounds may have this many states, keeping all threads busy matters more, so a short queue gets a shorter stride.
+const MIN_SHARED_ROUND: usize = 1 << 8;
 
-/// The expansion of a state of a turn, and the digests of its first successors.
+/// The expansion of a state of a round, and the digests of its first successors.
 #[derive(Debug, Default)]
 struct Prepared {
     is_complete: bool,
@@ -143,9 +143,9 @@ pub struct Cover {
     /// For each accelerated state, the ancestors at which its loops start, in the order of the accelerations.
     loops: FxHashMap<u32, Vec<u32>>,
     candidates: Candidates,
-    /// The states that wait for their turn, by priority.
+    /// The states that wait to be expanded, by priority.
     queues: BTreeMap<u32, VecDeque<u32>>,
-    /// The states of the current turns. This one takes one in `stride`, from the offset `phase` on.
+    /// The states of the current rounds. This one takes one in `stride`, from the offset `phase` on.
     block: Vec<u32>,
     stride: usize,
     phase: usize,
@@ -185,9 +185,11 @@ impl Cover {
         self.waiting += 1;
     }
 
-    /// Gives expanded states another turn, because the system now has more successors for them.
+    /// Queues expanded states again, because the system now has more successors for them.
     pub fn expand_again(&mut self, states: &[u32]) {
-        states.iter().for_each(|&state| self.enqueue(state, 0));
+        for &state in states.iter() {
+            self.enqueue(state, 0);
+        }
     }
 
     /// The number of stored states. It includes those that were covered later.
@@ -195,19 +197,19 @@ impl Cover {
         self.states.len()
     }
 
-    /// The number of stored states that have not had their turn.
+    /// The number of stored states that are still queued.
     pub fn frontier(&self) -> usize {
         self.waiting
     }
 
-    /// Whether the search has begun, and no limit has ended the latest turn.
-    pub fn is_between_turns(&self) -> bool {
+    /// Whether the search has begun, and no limit has ended the latest round.
+    pub fn is_between_rounds(&self) -> bool {
         self.candidates.arrivals.is_empty()
     }
 
     /// Whether each reachable state is covered by an expanded one.
     pub fn is_complete(&self) -> bool {
-        self.frontier() == 0 && self.is_between_turns()
+        self.frontier() == 0 && self.is_between_rounds()
     }
 
     /// How the search has reached a state other than the initial state 0.
@@ -233,28 +235,28 @@ impl Cover {
         store.fetch(&self.order, &states.iter().map(|&state| self.states[state as usize].1).collect::<Vec<_>>())
     }
 
-    /// Gives some of the next states their turn. Turns grow with the search.
+    /// Expands some of the next states in one round. Rounds grow with the search.
     ///
     /// # Errors
     /// Returns an error if a limit is reached.
     pub fn advance(&mut self, system: &mut dyn Monotone, store: &mut dyn Store, budget: &Budget) -> Result<(), Stop> {
         budget.check_growth(system.growth() + growth_of(&self.states) + self.order.growth())?;
-        if self.is_between_turns() {
+        if self.is_between_rounds() {
             let fitting = MAX_SUCCESSORS * (self.expanded + 1) / (self.transitions + 1);
-            let size = (self.states() / 128).min(fitting).clamp(1, MAX_TURN);
+            let size = (self.states() / 128).min(fitting).clamp(1, MAX_ROUND);
             if self.urgent.is_empty() {
                 if self.block.is_empty()
                     && let Some(mut queue) = self.queues.first_entry()
                 {
                     let count = queue.get().len().min(STRIDE * size);
                     self.block.extend(queue.get_mut().drain(..count));
-                    self.stride = if size < MIN_SHARED_TURN { STRIDE } else { count.div_ceil(size) };
+                    self.stride = if size < MIN_SHARED_ROUND { STRIDE } else { count.div_ceil(size) };
                     if queue.get().is_empty() {
                         queue.remove();
                     }
                 }
-                let turn = self.block.iter().copied().skip(self.phase).step_by(self.stride);
-                let states: Vec<u32> = turn.filter(|state| !self.loops.contains_key(state)).collect();
+                let round = self.block.iter().copied().skip(self.phase).step_by(self.stride);
+                let states: Vec<u32> = round.filter(|state| !self.loops.contains_key(state)).collect();
                 self.expand(system, store, &states, budget)?;
                 self.phase += 1;
                 if self.phase >= self.stride.min(self.block.len()) {
@@ -287,11 +289,14 @@ impl Cover {
         states: &[u32],
         budget: &Budget,
     ) -> Result<(), Stop> {
-        let (Fetched { words, is_covered }, width) = (self.fetch(store, states)?, self.order.width());
+        let Fetched { words, is_covered } = self.fetch(store, states)?;
+        let width = self.order.width();
         let waiting = states.iter().copied().zip(words.chunks_exact(width)).zip(is_covered);
         let waiting: Vec<(u32, &[u32])> = waiting.filter(|(_, is_covered)| !is_covered).map(|found| found.0).collect();
         self.prepared.resize_with(self.prepared.len().max(waiting.len()), Prepared::default);
-        let (prepared, order, reader) = (&mut self.prepared[..waiting.len()], &self.order, &*system);
+        let prepared = &mut self.prepared[..waiting.len()];
+        let order = &self.order;
+        let reader = &*system;
         let mut shares: Vec<_> = prepared.chunks_mut(SHARE).zip(waiting.chunks(SHARE)).collect();
         budget.threads.share(&mut shares, |_, (prepared, states)| {
             for (Prepared { is_complete, expansion, digests }, (_, state)) in prepared.iter_mut().zip(*states) {
@@ -329,11 +334,13 @@ impl Cover {
 
     /// Offers as many candidates to the store as the limit on states allows.
     fn offer(&mut self, system: &mut dyn Monotone, store: &mut dyn Store, budget: &Budget) -> Result<(), Bound> {
-        let (start, width, known) = (self.candidates.offered, self.order.width(), number(self.states()));
+        let start = self.candidates.offered;
+        let width = self.order.width();
+        let known = number(self.states());
         let room = budget.max_states.saturating_sub(self.states());
         let end = self.candidates.arrivals.len().min(start.saturating_add(if room == 0 { usize::MAX } else { room }));
-        let (words, digests) =
-            (&self.candidates.words[start * width..end * width], &self.candidates.digests[start..end]);
+        let words = &self.candidates.words[start * width..end * width];
+        let digests = &self.candidates.digests[start..end];
         let offer = Offer { words: words.into(), digests: digests.into(), known, may_add: room > 0 };
         let added = store.offer(&self.order, &offer, budget)?;
         self.candidates.offered = end;
@@ -341,7 +348,8 @@ impl Cover {
         let mut repeating: Vec<(usize, Vec<u32>)> = Vec::new();
         let (joinable, added): (Vec<Added>, Vec<Added>) = added.into_iter().partition(|added| added.is_joinable);
         for Added { index, address, first, .. } in added {
-            let (index, new) = (start + index as usize, number(self.states()));
+            let index = start + index as usize;
+            let new = number(self.states());
             let arrival = self.candidates.arrivals[index];
             self.states.push((arrival, address));
             self.enqueue(new, system.priority(&self.candidates.words[index * width..][..width]));
@@ -375,10 +383,12 @@ impl Cover {
         repeating: &[(usize, Vec<u32>)],
     ) -> Result<(), Bound> {
         let ancestors: Vec<u32> = repeating.iter().flat_map(|(_, ancestors)| ancestors).copied().collect();
-        let (Fetched { words, .. }, width) = (self.fetch(store, &ancestors)?, self.order.width());
+        let Fetched { words, .. } = self.fetch(store, &ancestors)?;
+        let width = self.order.width();
         let mut earlier = words.chunks_exact(width);
         for (index, ancestors) in repeating {
-            let (mut state, mut loops) = (self.candidates.words[index * width..][..width].to_vec(), Vec::new());
+            let mut state = self.candidates.words[index * width..][..width].to_vec();
+            let mut loops = Vec::new();
             for (&start, words) in ancestors.iter().zip(&mut earlier) {
                 if self.order.covers(&state, words) && system.accelerate(words, &mut state) {
                     self.order.learn(system, &state);

@@ -8,7 +8,7 @@ use analysis::Theorem;
 use dedalus::program::{LocatedFact, Program, PropertyKind, RelationId};
 use dedalus::schedule::Schedule;
 pub use engine::fair::Ending;
-pub use engine::system::asynchronous::variety::Variety;
+pub use engine::system::asynchronous::profile::StateProfile;
 use engine::tables::End;
 use logic::semantic::Semantic;
 use search::system::Stop;
@@ -249,7 +249,7 @@ pub struct Evidence {
     /// Why the latest search or replay is not complete. `None` if it is.
     pub cut: Option<StopReason>,
     /// What varies most in the states of the latest search that a limit on its size has cut.
-    pub variety: Option<Box<Variety>>,
+    pub profile: Option<Box<StateProfile>>,
     /// The search statistics.
     pub figures: SearchStatistics,
 }
@@ -345,8 +345,8 @@ impl Evidence {
     /// Forgets everything about outcomes.
     #[must_use]
     pub fn without_outcome(self) -> Self {
-        let Evidence { properties, examples, busy, cut, variety, figures, .. } = self;
-        Evidence { properties, examples, busy, cut, variety, figures, ..Evidence::default() }
+        let Evidence { properties, examples, busy, cut, profile, figures, .. } = self;
+        Evidence { properties, examples, busy, cut, profile, figures, ..Evidence::default() }
     }
 
     /// Adds another result about the same problem.
@@ -398,7 +398,7 @@ impl Evidence {
         self.attempt = other.attempt.or(self.attempt.take());
         self.findings.append(&mut other.findings);
         self.withdrawn = self.withdrawn.take().or(other.withdrawn);
-        self.variety = other.variety.or(self.variety.take());
+        self.profile = other.profile.or(self.profile.take());
         self.cut = StopReason::worse(self.cut.take(), other.cut);
     }
 

@@ -60,7 +60,7 @@ pub(super) struct FaultsLeft {
 
 /// A message that a fault affects.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Incident {
+pub(super) struct MessageFault {
     pub step: u32,
     pub to: NodeId,
     pub fact: FactId,
@@ -93,7 +93,8 @@ impl Network<'_> {
 
     /// Returns the copies in packets that a step with `size` messages may be able to receive.
     pub fn in_packets(&self, inbox: &Inbox, left: FaultsLeft, size: usize) -> Vec<Delivery> {
-        let (mut copies, mut ahead) = (Vec::new(), BTreeMap::<_, usize>::new());
+        let mut copies = Vec::new();
+        let mut ahead = BTreeMap::<_, usize>::new();
         for (at, packet) in inbox.packets.iter().enumerate() {
             let is_near = |&&fact: &&FactId| {
                 let ahead = ahead.get(&(packet.from, self.connection(fact))).copied().unwrap_or(0);
@@ -112,7 +113,8 @@ impl Network<'_> {
 
     /// Returns the ways to take these messages, which are sorted, from an inbox. Some may need too many faults.
     pub fn ways(&self, inbox: &Inbox, left: FaultsLeft, facts: &[FactId]) -> Vec<Vec<Delivery>> {
-        let (mut ways, in_packets) = (vec![Vec::new()], self.in_packets(inbox, left, facts.len()));
+        let mut ways = vec![Vec::new()];
+        let in_packets = self.in_packets(inbox, left, facts.len());
         for (at, &fact) in facts.iter().enumerate() {
             let before = facts[..at].iter().rev().take_while(|&&other| other == fact).count();
             let choices: Vec<Delivery> = match (before as u32) < self.in_flight(inbox, fact) {
@@ -135,17 +137,17 @@ impl Network<'_> {
         inbox: &mut Inbox,
         left: &mut FaultsLeft,
         copies: &[Delivery],
-        incidents: &mut Vec<Incident>,
+        message_faults: &mut Vec<MessageFault>,
     ) -> Option<()> {
         let in_packets = || copies.iter().filter_map(|copy| Some((copy.fact, copy.packet?)));
         for (fact, (at, is_second)) in in_packets() {
             if is_second && !inbox.packets[at].doubles {
                 left.duplications = left.duplications.checked_sub(1)?;
-                self.double(inbox, at, incidents);
+                self.double(inbox, at, message_faults);
             }
             let packet = &mut inbox.packets[at];
             if is_second && self.connection(fact).is_some() {
-                incidents.push(Incident { step: packet.step, to: self.node, fact, is_lost: false });
+                message_faults.push(MessageFault { step: packet.step, to: self.node, fact, is_lost: false });
             }
             if is_second { &mut packet.second } else { &mut packet.first }.retain(|&other| other != fact);
         }
@@ -168,7 +170,12 @@ impl Network<'_> {
                         left.omissions.checked_sub(1).filter(|_| self.program.faults.can_lose(from, self.node))?;
                 }
                 let step = packet.step;
-                incidents.extend(lost.into_iter().map(|fact| Incident { step, to: self.node, fact, is_lost: true }));
+                message_faults.extend(lost.into_iter().map(|fact| MessageFault {
+                    step,
+                    to: self.node,
+                    fact,
+                    is_lost: true,
+                }));
             }
         }
         for &Delivery { fact, .. } in copies {
@@ -193,11 +200,11 @@ impl Network<'_> {
     }
 
     /// Spends a duplication on a packet. All its unordered messages are doubled at once, because a copy need not arrive.
-    fn double(&mut self, inbox: &mut Inbox, at: usize, incidents: &mut Vec<Incident>) {
+    fn double(&mut self, inbox: &mut Inbox, at: usize, message_faults: &mut Vec<MessageFault>) {
         let packet = &mut inbox.packets[at];
         packet.doubles = true;
         for fact in packet.second.extract_if(.., |fact| self.connection(*fact).is_none()).collect::<Vec<_>>() {
-            incidents.push(Incident { step: packet.step, to: self.node, fact, is_lost: false });
+            message_faults.push(MessageFault { step: packet.step, to: self.node, fact, is_lost: false });
             let copies = self.maps.get(inbox.unordered, fact.0).saturating_add(1);
             inbox.unordered = self.maps.with(inbox.unordered, fact.0, copies);
         }
@@ -227,7 +234,8 @@ impl Network<'_> {
             let omissions = if self.program.faults.can_lose(from, self.node) { left.omissions } else { 0 };
             let mut with_dead = BTreeSet::new();
             for &fact in packet.first.iter().filter(|_| !packet.loses) {
-                let (connection, awaited) = (self.connection(fact), (self.awaited)(fact));
+                let connection = self.connection(fact);
+                let awaited = (self.awaited)(fact);
                 let channel = channels.entry((from, connection)).or_default();
                 channel.dead += u32::from(awaited == 0 && with_dead.insert(connection));
                 let copies = channel.copies.entry(fact).and_modify(|copies| *copies += 1).or_insert(1);

@@ -1,7 +1,7 @@
 //! A program together with a position in a log: its states, and the state after a step.
 
 use super::lines::Lines;
-use super::network::{Delivery, FaultsLeft, Inbox, Incident, Network, Packet};
+use super::network::{Delivery, FaultsLeft, Inbox, MessageFault, Network, Packet};
 use super::{Run, Taken};
 use crate::eval::incremental::{Derived, Incremental, Rules, Store};
 use crate::eval::store::FactId;
@@ -29,7 +29,7 @@ pub(super) struct State {
 
 impl State {
     pub fn at(&self, node: NodeId) -> &Node {
-        &self.nodes[node.0 as usize]
+        &self.nodes[node]
     }
 }
 
@@ -105,7 +105,7 @@ pub(super) struct System<'a> {
     known: FxHashMap<LocalKey, Result<Rc<Local>, EvalError>>,
     /// The index that the packets of the next step get, and the faults so far. Only [`System::run`] needs them.
     index: u32,
-    incidents: Vec<Incident>,
+    message_faults: Vec<MessageFault>,
 }
 
 impl<'a> System<'a> {
@@ -127,7 +127,7 @@ impl<'a> System<'a> {
         }
         for fact in &program.facts {
             if let When::Step(step) = fact.when {
-                given[fact.node.0 as usize].events.entry(step).or_default().push(store.facts.intern(&fact.fact));
+                given[fact.node].events.entry(step).or_default().push(store.facts.intern(&fact.fact));
             }
         }
         let evaluator = |rules, watched: &Vec<bool>| Incremental::new(program, rules, watched.clone(), budget.clone());
@@ -145,7 +145,7 @@ impl<'a> System<'a> {
             observers: evaluator(Rules::Observers, &none),
             known: FxHashMap::default(),
             index: 0,
-            incidents: Vec::new(),
+            message_faults: Vec::new(),
         }
     }
 
@@ -154,7 +154,7 @@ impl<'a> System<'a> {
         for node in self.program.node_ids() {
             let own: Vec<Fact> = events.iter().filter(|one| one.node == node).map(|one| one.fact.clone()).collect();
             let start = Node { kept: [self.store.set_of(&own), Map::default()], ..Node::default() };
-            self.given[node.0 as usize].shown = self.idle_facts(node, &start, None).ok();
+            self.given[node].shown = self.idle_facts(node, &start, None).ok();
         }
     }
 
@@ -175,7 +175,9 @@ impl<'a> System<'a> {
 
     /// Calls `work` with the network of a node that has `done` logged steps behind it.
     pub fn network<T>(&mut self, node: NodeId, done: u32, work: impl FnOnce(&mut Network<'_>) -> T) -> T {
-        let (lines, Store { facts, maps }, complete) = (&self.lines, &mut self.store, self.options.complete);
+        let lines = &self.lines;
+        let Store { facts, maps } = &mut self.store;
+        let complete = self.options.complete;
         let awaited = &|fact| if complete { lines.awaited(node, done, fact) } else { u32::MAX };
         work(&mut Network { program: self.program, facts, maps, node, awaited })
     }
@@ -187,7 +189,7 @@ impl<'a> System<'a> {
 
     fn local_from(&mut self, at: &Node, step: &Step) -> Result<Rc<Local>, EvalError> {
         let node = step.node;
-        let given = &self.given[node.0 as usize];
+        let given = &self.given[node];
         let line = step.logged.map(|logged| &self.lines.all[logged as usize]);
         let events = given.events.get(&(at.clock + 1)).into_iter().chain(line.map(|line| &line.events));
         let events = events.chain(at.boots.then_some(&given.boot)).flatten().copied();
@@ -195,7 +197,9 @@ impl<'a> System<'a> {
         let arriving = self.store.maps.set_of(arriving.map(|fact| fact.0));
         let holds = line.map_or(&[][..], |line| &line.holds);
         let key = (node, at.kept, arriving, step.logged.filter(|_| !holds.is_empty()));
-        let (program, store, [evaluator, _]) = (self.program, &mut self.store, &mut self.evaluators[node.0 as usize]);
+        let program = self.program;
+        let store = &mut self.store;
+        let [evaluator, _] = &mut self.evaluators[node];
         let evaluate = || {
             let derived = evaluator.evaluate(store, &[given.always, at.kept[0], at.kept[1], arriving])?;
             let to_others = evaluator.sent().iter().filter(|(to, _)| *to != node);
@@ -227,7 +231,8 @@ impl<'a> System<'a> {
 
     /// Returns the offers of `may` rules that a node can take.
     pub fn offers(&mut self, state: &State, step: &Step) -> Result<Vec<FactId>, EvalError> {
-        let (program, idle) = (self.program, Step { node: step.node, logged: step.logged, ..Step::default() });
+        let program = self.program;
+        let idle = Step { node: step.node, logged: step.logged, ..Step::default() };
         let has_room = |rule: usize| program.environment.inputs[rule].limit.is_none_or(|max| state.inputs[rule] < max);
         let sent = self.local(state, &idle)?;
         let sent = sent.sent.iter().map(|&(_, fact)| fact);
@@ -236,7 +241,9 @@ impl<'a> System<'a> {
 
     /// Returns the state after a step, or `None` if the step is impossible or not as logged. The state is not observed yet.
     pub fn take(&mut self, from: &State, step: &Step) -> Result<Option<(State, Rc<Local>)>, EvalError> {
-        let (program, node, at) = (self.program, step.node, step.node.0 as usize);
+        let program = self.program;
+        let node = step.node;
+        let at = step.node.0 as usize;
         let is_ahead = program.delivery.drift.is_some_and(|drift| from.at(node).lead >= drift);
         if from.at(node).has_crashed || is_ahead || step.copies.len() > 1 && program.is_serial(node) {
             return Ok(None);
@@ -250,15 +257,17 @@ impl<'a> System<'a> {
                 return Ok(None);
             }
             let rule = program.input_rule(self.store.facts.get(offer).relation);
-            rule.into_iter()
-                .for_each(|rule| state.inputs[rule] += u32::from(program.environment.inputs[rule].limit.is_some()));
+            if let Some(rule) = rule {
+                state.inputs[rule] += u32::from(program.environment.inputs[rule].limit.is_some());
+            }
         }
         let local = self.local(from, step)?;
         if self.differences(step, &local, state.at(node).inbox.timers) > 0 {
             return Ok(None);
         }
         self.send(&mut state, step, &local);
-        let (own, given) = (&mut state.nodes[at], &self.given[at]);
+        let own = &mut state.nodes[at];
+        let given = &self.given[at];
         own.kept = local.derived.kept;
         own.clock = (own.clock + 1).min(given.events.last_key_value().map_or(0, |(&last, _)| last));
         own.lead += u32::from(program.delivery.drift.is_some());
@@ -269,13 +278,15 @@ impl<'a> System<'a> {
             None => {}
         }
         let least = state.nodes.iter().filter(|node| !node.has_crashed).map(|node| node.lead).min().unwrap_or(0);
-        state.nodes.iter_mut().filter(|node| !node.has_crashed).for_each(|node| node.lead -= least);
+        for node in state.nodes.iter_mut().filter(|node| !node.has_crashed) {
+            node.lead -= least;
+        }
         Ok(Some((state, local)))
     }
 
     /// Counts the lines that a step explains. If the log does not have its ending, this uses up a fault.
     fn advance(&self, state: &mut State, step: &Step) -> Option<()> {
-        let done = &mut state.nodes[step.node.0 as usize].done;
+        let done = &mut state.nodes[step.node].done;
         *done += u32::from(step.logged.is_some());
         let Some(ending) = step.ending else { return Some(()) };
         let next = self.lines.of_node(step.node, *done).map(|next| &self.lines.all[next as usize]);
@@ -291,21 +302,24 @@ impl<'a> System<'a> {
     }
 
     fn receive(&mut self, state: &mut State, step: &Step) -> Option<()> {
-        let (Node { inbox, done, .. }, left) = (&mut state.nodes[step.node.0 as usize], &mut state.left);
-        let mut incidents = Vec::new();
-        self.network(step.node, *done, |network| network.receive(inbox, left, &step.copies, &mut incidents))?;
-        self.incidents = incidents;
+        let Node { inbox, done, .. } = &mut state.nodes[step.node];
+        let left = &mut state.left;
+        let mut message_faults = Vec::new();
+        self.network(step.node, *done, |network| network.receive(inbox, left, &step.copies, &mut message_faults))?;
+        self.message_faults = message_faults;
         Some(())
     }
 
     /// Sets and cancels the timers of a step, and sends its messages.
     fn send(&mut self, state: &mut State, step: &Step, local: &Local) {
-        let (program, from, Store { facts, maps }) = (self.program, step.node, &mut self.store);
+        let program = self.program;
+        let from = step.node;
+        let Store { facts, maps } = &mut self.store;
         let own = || local.sent.iter().filter(|(to, _)| *to == from).map(|&(_, id)| (id, facts.get(id)));
-        let timers = &mut state.nodes[from.0 as usize].inbox.timers;
-        own()
-            .filter(|(_, fact)| program.is_timer(fact.relation))
-            .for_each(|(id, _)| *timers = maps.with(*timers, id.0, 1));
+        let timers = &mut state.nodes[from].inbox.timers;
+        for (id, _) in own().filter(|(_, fact)| program.is_timer(fact.relation)) {
+            *timers = maps.with(*timers, id.0, 1);
+        }
         let deletions: Vec<_> = own().filter(|(_, fact)| program.cancellation(fact.relation).is_some()).collect();
         let restarts = step.ending == Some(Ending::Restart);
         for [id, _] in if restarts || !deletions.is_empty() { maps.entries(*timers) } else { Vec::new() } {
@@ -315,8 +329,8 @@ impl<'a> System<'a> {
                 *timers = maps.with(*timers, id, 0);
             }
         }
-        let (crashes, cap) =
-            (step.ending == Some(Ending::Crash), if step.logged.is_some() { u32::MAX } else { self.cap });
+        let crashes = step.ending == Some(Ending::Crash);
+        let cap = if step.logged.is_some() { u32::MAX } else { self.cap };
         for (to, Node { inbox, done, has_crashed, .. }) in program.node_ids().zip(&mut state.nodes) {
             let sent = local.sent.iter().filter(|message| message.0 == to).map(|message| message.1);
             let first: Vec<FactId> = sent.filter(|&id| program.is_message(self.store.facts.get(id).relation)).collect();
@@ -409,13 +423,15 @@ impl<'a> System<'a> {
 
     /// Takes steps again that a search has taken, and gives each fault to the step that sends its messages.
     pub fn run(&mut self, steps: &[&Step], last: Option<&Step>, observes: bool) -> Result<Run, Bound> {
-        let (mut run, mut state, mut incidents) = (Run::default(), self.initial(), Vec::new());
+        let mut run = Run::default();
+        let mut state = self.initial();
+        let mut message_faults = Vec::new();
         let limit = |error: EvalError| error.bound().expect("internal error: a step of the search fails later");
         for (index, &step) in (0..).zip(steps) {
             self.index = index;
             let taken = self.take(&state, step).map_err(limit)?;
             let (mut next, local) = taken.expect("internal error: a step of the search cannot be taken again");
-            incidents.append(&mut self.incidents);
+            message_faults.append(&mut self.message_faults);
             if observes && !run.violates {
                 let observed = self.observe(&state, step, &local, &mut next);
                 run.violates = observed.or_else(|error| error.bound().map_or(Ok(true), Err))?;
@@ -430,10 +446,10 @@ impl<'a> System<'a> {
             run.carried =
                 state.at(step.node).kept.iter().flat_map(|&set| self.store.members(set)).cloned().insert_all();
             if self.receive(&mut state, step).is_some() {
-                incidents.append(&mut self.incidents);
+                message_faults.append(&mut self.message_faults);
             }
         }
-        for Incident { step, to, fact, is_lost } in incidents {
+        for MessageFault { step, to, fact, is_lost } in message_faults {
             let message = LocatedFact { node: to, fact: self.store.facts.get(fact).clone() };
             add_fault(&mut run.steps[step as usize].step.faults, message, is_lost);
         }

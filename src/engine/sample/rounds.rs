@@ -7,9 +7,11 @@
 //! **Why the loop is a fair run** ([`semantics::replay`]). At its start and at its end, the words of the state are equal.
 //! So the nodes are past their events, and carry the same facts. The ordered channels and the timers are the same. The
 //! same other messages are in flight, and the end has at least as many copies; with `timely`, it has equally many. Each
-//! letter at the end has a stamp from the loop. So the loop has delivered or cancelled what was in flight at its start.
+//! envelope at the end has a stamp from the loop. So the loop has delivered or cancelled what was in flight at its start.
 
-use super::run::{Event, Letter, Run};
+use super::run::{Envelope, Event, Run};
+use crate::network::Addressed;
+use crate::system::local::StepKey;
 use dedalus::program::{Feature, NodeId};
 use rustc_hash::FxHashMap;
 use search::sorting::SharedSort;
@@ -53,7 +55,7 @@ impl Run<'_> {
                 start.copies.iter().zip(&now.copies).all(|(start, end)| start == end || start < end && !timely)
             };
             match boundaries.get(&key).filter(repeats) {
-                Some(start) if self.letters.iter().all(|letter| letter.stamp >= 2 * start.clock) => {
+                Some(start) if self.envelopes.iter().all(|envelope| envelope.stamp >= 2 * start.clock) => {
                     let contradicted = contradicted.iter().map(|&clock| clock > start.clock).collect();
                     return Ok(Loop { stem: start.stem, contradicted });
                 }
@@ -75,29 +77,35 @@ impl Run<'_> {
 
     /// Returns what must be equal at both ends of a loop, and the present boundary.
     fn boundary(&mut self) -> (Vec<u32>, Boundary) {
-        let mut sorted: Vec<&Letter> = self.letters.iter().collect();
+        let mut sorted: Vec<&Envelope> = self.envelopes.iter().collect();
         sorted.shared_sort_by_key(|one| (one.channel(), one.connection.map(|_| one.stamp), one.to, one.fact));
-        let (mut key, mut previous) = (self.state.clone(), None);
-        for letter in &sorted {
-            let set = letter.channel().map(|channel| (channel, letter.stamp));
+        let mut key = self.state.clone();
+        let mut previous = None;
+        for envelope in &sorted {
+            let set = envelope.channel().map(|channel| (channel, envelope.stamp));
             let begins_set = std::mem::replace(&mut previous, set) != set;
-            key.extend([letter.to, letter.fact, letter.connection.map_or(0, |_| letter.from), begins_set.into()]);
+            key.extend([
+                envelope.to.0,
+                envelope.fact.0,
+                envelope.connection.map_or(0, |_| envelope.from.0),
+                begins_set.into(),
+            ]);
         }
-        let copies = sorted.iter().map(|letter| letter.copies).collect();
-        self.work += 4 + self.letters.len() / 2;
+        let copies = sorted.iter().map(|envelope| envelope.copies).collect();
+        self.work += 4 + self.envelopes.len() / 2;
         (key, Boundary { stem: self.log.len(), clock: self.clock, copies })
     }
 
     /// Fires the oldest timer if it has stayed set in the loop that began at the clock `since`. Returns whether it did.
     fn fire_overdue(&mut self, since: u32, contradicted: &mut [u32]) -> Result<bool, Stop> {
-        let is_overdue = |timer: &Letter| self.is_timer(timer) && timer.stamp < 2 * since && self.may_step(timer.to);
-        let Some(at) = self.letters.iter().position(is_overdue) else { return Ok(false) };
-        let node = self.letters[at].to;
+        let is_overdue = |timer: &Envelope| self.is_timer(timer) && timer.stamp < 2 * since && self.may_step(timer.to);
+        let Some(at) = self.envelopes.iter().position(is_overdue) else { return Ok(false) };
+        let node = self.envelopes[at].to;
         self.log.push(Event::Waited { steps: self.clock - since });
         self.receive(at, 1);
         self.observed_step(node, contradicted)?;
         // With `drift`, the others have to keep up.
-        for other in 0..self.nodes() {
+        for other in self.node_ids() {
             if other != node && self.system.program.has(Feature::Drift) && self.may_step(other) {
                 self.observed_step(other, contradicted)?;
             }
@@ -106,7 +114,7 @@ impl Run<'_> {
     }
 
     /// Takes a step, and notes which properties the snapshot after it contradicts.
-    fn observed_step(&mut self, node: u32, contradicted: &mut [u32]) -> Result<(), Stop> {
+    fn observed_step(&mut self, node: NodeId, contradicted: &mut [u32]) -> Result<(), Stop> {
         self.step(node)?;
         for index in self.system.contradicted(&self.state)? {
             contradicted[index as usize] = self.clock;
@@ -115,53 +123,54 @@ impl Run<'_> {
     }
 
     /// Returns the steps that `must` rules offer, each as its node and its offer.
-    fn obligations(&mut self) -> Result<Vec<[u32; 2]>, Stop> {
+    fn obligations(&mut self) -> Result<Vec<Addressed>, Stop> {
         let mut all = Vec::new();
-        for node in 0..self.nodes() {
-            if self.system.program.has(Feature::Must) && !self.crashed[node as usize] {
-                all.extend(self.offers(node)?.into_iter().map(|offer| [node, offer]));
+        for node in self.node_ids() {
+            if self.system.program.has(Feature::Must) && !self.crashed[node] {
+                all.extend(self.offers(node)?.into_iter().map(|offer| Addressed { to: node, fact: offer }));
             }
         }
-        all.retain(|&[_, offer]| self.system.program.is_obligation(self.fact(offer).relation));
+        all.retain(|&Addressed { fact: offer, .. }| self.system.program.is_obligation(self.fact(offer).relation));
         Ok(all)
     }
 
     /// Takes a round, and returns whether `timely` has let a timer fire in it.
     fn round(&mut self, apart: bool, contradicted: &mut [u32]) -> Result<bool, Stop> {
-        let (program, start) = (self.system.program, 2 * self.clock);
+        let program = self.system.program;
+        let start = 2 * self.clock;
         let mut obligations = self.obligations()?;
         let fired = if program.environment.timely && obligations.is_empty() { self.timely_timer()? } else { None };
-        let is_due = |run: &Self, letter: &Letter| {
-            let is_early =
-                program.environment.timely && run.is_timer(letter) && Some([letter.to, letter.fact]) != fired;
-            letter.stamp < start && !letter.waits && !is_early
+        let is_due = |run: &Self, envelope: &Envelope| {
+            let is_early = program.environment.timely
+                && run.is_timer(envelope)
+                && Some(Addressed { to: envelope.to, fact: envelope.fact }) != fired;
+            envelope.stamp < start && !envelope.waits && !is_early
         };
         let mut is_first = true;
-        while is_first || !obligations.is_empty() || self.letters.iter().any(|letter| is_due(self, letter)) {
+        while is_first || !obligations.is_empty() || self.envelopes.iter().any(|envelope| is_due(self, envelope)) {
             // The nodes that are too far ahead can step after all others have.
-            let mut nodes: Vec<u32> = (0..self.nodes()).filter(|&node| !self.crashed[node as usize]).collect();
+            let mut nodes: Vec<NodeId> = self.node_ids().filter(|&node| !self.crashed[node]).collect();
             nodes.shared_sort_by_key(|&node| !self.may_step(node));
             for node in nodes {
-                let is_serial = program.is_serial(NodeId(node));
-                let (mut left, logged) = (
-                    if apart {
-                        usize::from(!is_first)
-                    } else if is_serial {
-                        1
-                    } else {
-                        usize::MAX
-                    },
-                    self.log.len(),
-                );
+                let is_serial = program.is_serial(node);
+                let mut left = if apart {
+                    usize::from(!is_first)
+                } else if is_serial {
+                    1
+                } else {
+                    usize::MAX
+                };
+                let logged = self.log.len();
                 while left > 0
-                    && let Some(at) = self.letters.iter().position(|letter| letter.to == node && is_due(self, letter))
+                    && let Some(at) =
+                        self.envelopes.iter().position(|envelope| envelope.to == node && is_due(self, envelope))
                 {
                     self.receive(at, if is_serial { 1 } else { u32::MAX });
                     left -= 1;
                 }
                 let is_free = self.log.len() == logged && !(apart && is_first);
-                if is_free && let Some(at) = obligations.iter().position(|&[at, _]| at == node) {
-                    let [_, offer] = obligations.remove(at);
+                if is_free && let Some(at) = obligations.iter().position(|offer| offer.to == node) {
+                    let Addressed { fact: offer, .. } = obligations.remove(at);
                     if self.offers(node)?.contains(&offer) {
                         self.accept(offer);
                     }
@@ -170,30 +179,30 @@ impl Run<'_> {
                     self.observed_step(node, contradicted)?;
                 }
             }
-            self.work += 1 + self.nodes() as usize * self.letters.len() / 64;
+            self.work += 1 + self.nodes() as usize * self.envelopes.len() / 64;
             is_first = false;
         }
         Ok(fired.is_some())
     }
 
     /// Returns the node and the fact of the oldest timer, if the system is quiet. Idle steps keep it quiet.
-    fn timely_timer(&mut self) -> Result<Option<[u32; 2]>, Stop> {
-        if !self.letters.iter().all(|letter| self.is_timer(letter)) {
+    fn timely_timer(&mut self) -> Result<Option<Addressed>, Stop> {
+        if !self.envelopes.iter().all(|envelope| self.is_timer(envelope)) {
             return Ok(None);
         }
-        for node in 0..self.nodes() {
-            if !self.crashed[node as usize] && !self.rests(node)? {
+        for node in self.node_ids() {
+            if !self.crashed[node] && !self.rests(node)? {
                 return Ok(None);
             }
         }
-        Ok(self.letters.first().map(|timer| [timer.to, timer.fact]))
+        Ok(self.envelopes.first().map(|timer| Addressed { to: timer.to, fact: timer.fact }))
     }
 
     /// Returns for each node the number of the set of output facts that hold in all its steps in the loop.
     pub fn ultimate(&mut self, stem: usize) -> Result<Vec<Option<u32>>, Stop> {
         let mut sets = vec![Vec::new(); self.nodes() as usize];
         for at in stem..self.log.len() {
-            let Event::Step { key: key @ [node, local, _], .. } = self.log[at] else { continue };
+            let Event::Step { key: key @ StepKey { node, local, .. }, .. } = self.log[at] else { continue };
             let set = match self.outputs.get(key) {
                 Some(set) => set,
                 None => {
@@ -201,14 +210,14 @@ impl Run<'_> {
                     self.outputs.put(key, self.system.steps.outputs(node, local, &delivered)?)
                 }
             };
-            if !sets[node as usize].contains(&set) {
-                sets[node as usize].push(set);
+            if !sets[node].contains(&set) {
+                sets[node].push(set);
             }
         }
-        let common = |(node, sets): (u32, Vec<u32>)| match sets[..] {
+        let common = |(node, sets): (NodeId, Vec<u32>)| match sets[..] {
             [] | [_] => sets.first().copied(),
             _ => Some(self.system.steps.common_outputs(node, &sets).intersection),
         };
-        Ok((0..).zip(sets).map(common).collect())
+        Ok(NodeId::enumerate(sets).map(common).collect())
     }
 }

@@ -4,6 +4,7 @@
 
 use super::rounds::Loop;
 use super::run::{Event, Run};
+use crate::system::local::StepKey;
 use dedalus::schedule::Schedule;
 use search::system::Stop;
 
@@ -15,17 +16,19 @@ impl Run<'_> {
     pub fn replay(&mut self, log: &[Event], until: Option<usize>) -> Result<(), Stop> {
         self.reset();
         for events in log.split_inclusive(Event::is_step) {
-            let Some(&Event::Step { key: [node, ..], .. }) = events.last() else { continue };
+            let Some(&Event::Step { key: StepKey { node, .. }, .. }) = events.last() else { continue };
             if !self.may_step(node) {
                 continue;
             }
-            let (mut faults, mut is_missing, logged) = (Vec::new(), false, self.log.len());
+            let mut faults = Vec::new();
+            let mut is_missing = false;
+            let logged = self.log.len();
             for &event in events {
                 match event {
                     Event::Receive { fact, from, copies } => {
-                        let found = self.letters.iter().position(|letter| {
-                            (letter.to, letter.fact, letter.waits) == (node, fact, false)
-                                && from.is_none_or(|from| from == letter.from)
+                        let found = self.envelopes.iter().position(|envelope| {
+                            (envelope.to, envelope.fact, envelope.waits) == (node, fact, false)
+                                && from.is_none_or(|from| from == envelope.from)
                         });
                         is_missing |= found.map(|at| self.receive(at, copies)).is_none();
                     }
@@ -72,7 +75,8 @@ impl Run<'_> {
             if to <= *stem && run.all_work() < end && run.budget.check().is_ok() {
                 let candidate = [&log[..from], &log[to..*stem]].concat();
                 if let Some(shorter) = shows(run, &candidate).filter(|_| run.log.len() < log.len()) {
-                    (*log, *stem) = (run.log.clone(), shorter);
+                    *log = run.log.clone();
+                    *stem = shorter;
                 }
             }
         };

@@ -1,34 +1,34 @@
 //! The transition system of one program on its network (semantics §2), as an implementation of [`System`].
 //!
 //! A state contains, for each node, the number of its local state and the number of its buffer. If a property is about
-//! global snapshots ([`snapshots`]), the state also contains what each node shows, and the
-//! [`history`] if there is one. With faults, `may` or `drift`, it ends with an entry of the [`ledger`]. Two global states are equal
-//! exactly if these numbers are equal, because the future of a node depends on nothing else.
+//! global snapshots ([`snapshots`]), the state also contains what each node shows, and the [`history`] if there is one.
+//! With faults, `may` or `drift`, it ends with a state of the [`adversary`]. Two global states are equal exactly if these
+//! numbers are equal, because the future of a node depends on nothing else.
 
+pub(crate) mod adversary;
 mod history;
-mod incidents;
-pub(crate) mod ledger;
+mod injections;
 mod outcomes;
 pub(crate) mod parts;
+pub mod profile;
 mod pumping;
 mod snapshots;
 mod timers;
 mod transitions;
-pub mod variety;
 
-use super::local::{LocalSteps, Moved};
+use super::local::{LocalId, LocalSteps, Moved};
 use crate::eval::store::FactId;
 use crate::network::fifo::FifoBuffers;
-use crate::network::traffic::{Lanes, Traffic};
+use crate::network::traffic::{Lanes, Link, Traffic};
 use crate::network::{Buffers, Delivery, EMPTY, MAX_DELIVERIES, Pairs};
+use adversary::Adversary;
 use dedalus::program::{Fact, LocatedFact, NodeId, Order, Program, PropertyKind};
 use history::Histories;
-use ledger::Ledger;
 pub use pumping::Counting;
 use rustc_hash::FxHashSet;
 use search::checkpoint::{Reader, Writer};
 use search::sorting::SharedSort;
-use search::system::{Choice, Explorable, Message, MessageKey, Output, OutputSet, Stop, Stored, System};
+use search::system::{BufferId, Choice, Explorable, Message, MessageKey, Output, OutputSet, Stop, Stored, System};
 use semantics::budget::Budget;
 use snapshots::Contradictions;
 use std::io;
@@ -40,10 +40,10 @@ pub struct Asynchronous<'p> {
     pub(crate) program: &'p Program,
     pub(crate) steps: LocalSteps,
     traffic: Traffic,
-    messages: Pairs,
-    outputs: Pairs,
+    messages: Pairs<Link>,
+    outputs: Pairs<NodeId>,
     shown: Vec<FactId>,
-    pumped: FxHashSet<(u32, u32)>,
+    pumped: FxHashSet<MessageKey>,
     /// Whether states contain snapshots.
     pub(crate) observers: bool,
     /// Whether every snapshot is tested, and not only those in fair components.
@@ -51,7 +51,7 @@ pub struct Asynchronous<'p> {
     /// The limits for evaluating observer rules and history rules.
     budget: Budget,
     histories: Option<Histories>,
-    pub(crate) ledger: Option<Ledger>,
+    pub(crate) adversary: Option<Adversary>,
     contradictions: Contradictions,
     /// The number of observer rules and facts that were evaluated, summed over all snapshots and histories.
     pub(crate) observing: usize,
@@ -67,9 +67,9 @@ impl<'p> Asynchronous<'p> {
         let lanes = Lanes::new(program);
         let mut numbered = Vec::new();
         for (sender, message) in &counting.pumped {
-            let fact = steps.fact_id(&message.fact).0;
-            let lane = lanes.of(sender.map_or(0, |node| node.0), message.fact.relation, fact);
-            numbered.push((lane, message.node.0, fact));
+            let fact = steps.fact_id(&message.fact);
+            let lane = lanes.of(sender.unwrap_or_default(), message.fact.relation, fact);
+            numbered.push((lane, message.node, fact));
         }
         let serial = program.delivery.serial.clone();
         let traffic = match program.order {
@@ -81,7 +81,7 @@ impl<'p> Asynchronous<'p> {
         };
         let link = |lane, addressee| traffic.link(addressee, |_| lane);
         let pumped = numbered.iter().map(|&(lane, addressee, fact)| (link(lane, addressee), fact)).collect();
-        let ledger = Ledger::new(program);
+        let adversary = Adversary::new(program);
         Asynchronous {
             program,
             steps,
@@ -94,7 +94,7 @@ impl<'p> Asynchronous<'p> {
             tests_snapshots: observers && snapshots::are_always_needed(program),
             budget: budget.clone(),
             histories,
-            ledger,
+            adversary,
             contradictions: Contradictions::default(),
             observing: 0,
             caches: Caches::default(),
@@ -109,14 +109,14 @@ impl<'p> Asynchronous<'p> {
     /// Returns a message, and its sender if messages of different senders have different keys.
     pub fn sent_message(&self, (link, fact): MessageKey) -> (Option<NodeId>, LocatedFact) {
         let (sender, addressee) = self.traffic.ends(self.nodes(), link);
-        let fact = self.steps.fact(FactId(fact)).clone();
-        (sender.map(NodeId), LocatedFact { node: NodeId(addressee), fact })
+        let fact = self.steps.fact(fact).clone();
+        (sender, LocatedFact { node: addressee, fact })
     }
 
     /// Returns the output fact with this number.
     pub fn output(&self, output: Output) -> LocatedFact {
         let (node, fact) = self.outputs.get(output);
-        LocatedFact { node: NodeId(node), fact: self.steps.fact(FactId(fact)).clone() }
+        LocatedFact { node, fact: self.steps.fact(fact).clone() }
     }
 
     /// Returns the copies that `choice` delivers in `state`, for a schedule: each fact, its sender on ordered
@@ -124,29 +124,30 @@ impl<'p> Asynchronous<'p> {
     pub fn delivered_copies(&self, state: &[u32], choice: Choice) -> Vec<(Fact, Option<NodeId>, u64)> {
         let delivery = Delivery { inbox: choice.inbox, rest: choice.rest };
         let taken = self.traffic.taken(buffer(state, choice.node), delivery);
-        let fact = |fact| self.steps.fact(FactId(fact)).clone();
+        let fact = |fact| self.steps.fact(fact).clone();
         let copies = taken.into_iter();
-        copies.map(|(sender, id, copies)| (fact(id), sender.map(NodeId), u64::from(copies))).collect()
+        copies.map(|(sender, id, copies)| (fact(id), sender, u64::from(copies))).collect()
     }
 
     /// Whether a state has no choices because an ordered channel has too many entries ([`crate::network::fifo`]).
     pub fn overflows(&self, state: &[u32]) -> bool {
-        self.program.node_ids().any(|node| self.traffic.is_overflow(buffer(state, node.0)))
+        self.program.node_ids().any(|node| self.traffic.is_overflow(buffer(state, node)))
     }
 
     /// Appends the choices of one node. Returns `false` if its buffer overflows.
     #[inline(always)]
-    pub(crate) fn add_choices(&mut self, state: &[u32], node: u32, choices: &mut Vec<Choice>) -> Result<bool, Stop> {
-        if let (Some(ledger), Some(&entry)) = (&self.ledger, state.last())
-            && !ledger.may_step(entry, node)
+    pub(crate) fn add_choices(&mut self, state: &[u32], node: NodeId, choices: &mut Vec<Choice>) -> Result<bool, Stop> {
+        if let (Some(adversary), Some(&entry)) = (&self.adversary, state.last())
+            && !adversary.may_step(entry, node)
         {
             return Ok(true);
         }
         let listed = self.traffic.deliveries(buffer(state, node), node)?;
-        let (first, overflows) = (choices.len(), listed.is_empty());
-        choices.extend(listed.iter().map(|&Delivery { inbox, rest }| Choice { node, inbox, rest, incidents: 0 }));
-        if self.ledger.is_some() && !overflows {
-            self.add_incidents(state, first, choices)?;
+        let first = choices.len();
+        let overflows = listed.is_empty();
+        choices.extend(listed.iter().map(|&Delivery { inbox, rest }| Choice { node, inbox, rest, injections: 0 }));
+        if self.adversary.is_some() && !overflows {
+            self.add_injections(state, first, choices)?;
         }
         Ok(!overflows)
     }
@@ -160,9 +161,9 @@ impl<'p> Asynchronous<'p> {
     /// Returns the `never` relations of a node that hold in a step, as indices.
     pub(crate) fn own_violated_invariants(
         &mut self,
-        node: u32,
-        local: u32,
-        delivered: &[u32],
+        node: NodeId,
+        local: LocalId,
+        delivered: &[FactId],
     ) -> Result<Vec<u32>, Stop> {
         let derived = self.steps.derived(node, local, delivered)?;
         let holds = |relation| derived.iter().any(|&id| self.steps.fact(id).relation == relation);
@@ -175,7 +176,7 @@ impl<'p> Asynchronous<'p> {
     }
 
     /// Returns the number of a node's local state.
-    pub fn local_state(&self, state: &[u32], node: u32) -> u32 {
+    pub fn local_state(&self, state: &[u32], node: NodeId) -> LocalId {
         local(state, node)
     }
 
@@ -183,7 +184,7 @@ impl<'p> Asynchronous<'p> {
     ///
     /// # Errors
     /// Returns an error if the step fails.
-    pub fn idle_outputs(&mut self, node: u32, local: u32) -> Result<OutputSet, Stop> {
+    pub fn idle_outputs(&mut self, node: NodeId, local: LocalId) -> Result<OutputSet, Stop> {
         self.steps.outputs(node, local, &[])
     }
 
@@ -193,19 +194,29 @@ impl<'p> Asynchronous<'p> {
     }
 }
 
-pub(crate) fn local(state: &[u32], node: u32) -> u32 {
-    state[2 * node as usize]
+/// Reads the local state of a node from the words of a state.
+pub(crate) fn local(state: &[u32], node: NodeId) -> LocalId {
+    LocalId(state[2 * node.index()])
 }
 
-fn buffer(state: &[u32], node: u32) -> u32 {
-    state[2 * node as usize + 1]
+/// Reads the buffer of a node from the words of a state.
+pub(crate) fn buffer(state: &[u32], node: NodeId) -> BufferId {
+    BufferId(state[2 * node.index() + 1])
+}
+
+pub(crate) fn set_local(state: &mut [u32], node: NodeId, local: LocalId) {
+    state[2 * node.index()] = local.0;
+}
+
+pub(crate) fn set_buffer(state: &mut [u32], node: NodeId, buffer: BufferId) {
+    state[2 * node.index() + 1] = buffer.0;
 }
 
 impl System for Asynchronous<'_> {
     fn width(&self) -> usize {
         self.nodes() * if self.observers { 3 } else { 2 }
             + usize::from(self.histories.is_some())
-            + usize::from(self.ledger.is_some())
+            + usize::from(self.adversary.is_some())
     }
 
     fn nodes(&self) -> usize {
@@ -215,9 +226,9 @@ impl System for Asynchronous<'_> {
     fn initial(&mut self, state: &mut Vec<u32>) {
         state.clear();
         for node in self.program.node_ids() {
-            state.extend([self.steps.initial(node.0), EMPTY]);
+            state.extend([self.steps.initial(node).0, EMPTY.0]);
         }
-        for node in (0..self.nodes() as u32).filter(|_| self.observers) {
+        for node in NodeId::range(self.nodes()).filter(|_| self.observers) {
             // This fails only if the budget is exhausted, and then the search ends at its first step.
             state.push(self.steps.idle_snapshot(node, local(state, node)).unwrap_or(0));
         }
@@ -227,7 +238,7 @@ impl System for Asynchronous<'_> {
     fn enabled(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<(), Stop> {
         choices.clear();
         for node in self.program.node_ids() {
-            if !self.add_choices(state, node.0, choices)? {
+            if !self.add_choices(state, node, choices)? {
                 // Nothing is known about what follows an overflow.
                 choices.clear();
                 break;
@@ -274,14 +285,14 @@ impl Stored for Asynchronous<'_> {
         self.steps.save(to)?;
         self.traffic.save(to)?;
         self.histories.iter().try_for_each(|histories| to.put(&histories.table))?;
-        self.ledger.iter().try_for_each(|ledger| to.put(&ledger.entries))
+        self.adversary.iter().try_for_each(|adversary| to.put(&adversary.entries))
     }
 
     fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
         self.steps.restore(from)?;
         self.traffic.restore(from)?;
         self.histories.iter_mut().try_for_each(|histories| from.get().map(|table| histories.table = table))?;
-        self.ledger.iter_mut().try_for_each(|ledger| from.get().map(|entries| ledger.entries = entries))
+        self.adversary.iter_mut().try_for_each(|adversary| from.get().map(|entries| adversary.entries = entries))
     }
 }
 

@@ -5,7 +5,7 @@ use analysis::infinite::{Counter, Extent};
 use dedalus::program::{Order, Program};
 use semantics::budget::Bound;
 use verify::instance::figures::SearchStatistics;
-use verify::knowledge::Variety;
+use verify::knowledge::StateProfile;
 use verify::{Answer, Basis};
 
 /// Returns the reason for an open question as a clause, for example after "because".
@@ -59,24 +59,24 @@ pub fn no_answer(bound: Bound, meaning: &str) -> String {
 const LARGE: usize = 1_000;
 
 /// Returns what varies most in a large search, if a limit has left the answer inconclusive.
-pub fn large_search(answer: &Answer) -> Option<&Variety> {
+pub fn large_search(answer: &Answer) -> Option<&StateProfile> {
     let is_cut = matches!(answer.basis, Basis::Bound(_)) && answer.known.is_too_large();
-    answer.known.variety.as_deref().filter(|variety| is_cut && variety.states >= LARGE)
+    answer.known.profile.as_deref().filter(|profile| is_cut && profile.states >= LARGE)
 }
 
 /// Returns the counters that may be the reason for a limit. The rules alone suggest many that do not grow.
 pub fn growing_counters(analysis: &Analysis, answer: &Answer, bound: Bound) -> Vec<Counter> {
     let is_blamed = |counter: &&Counter| match (bound, counter.extent) {
         (Bound::Facts | Bound::Integer | Bound::Value, _) | (Bound::Time | Bound::Memory, Extent::OneStep) => true,
-        _ => answer.known.variety.as_ref().is_some_and(|variety| variety.growing.contains(&counter.column)),
+        _ => answer.known.profile.as_ref().is_some_and(|profile| profile.growing.contains(&counter.column)),
     };
     analysis.counters.iter().filter(is_blamed).cloned().collect()
 }
 
 /// Returns how to shrink what has the most variants.
-fn fewer_variants(program: &Program, variety: &Variety) -> Option<String> {
-    let most_states = variety.nodes.first().map_or(0, |&(_, count)| count);
-    Some(match (variety.messages.first(), variety.relations.first()) {
+fn fewer_variants(program: &Program, profile: &StateProfile) -> Option<String> {
+    let most_states = profile.nodes.first().map_or(0, |&(_, count)| count);
+    Some(match (profile.messages.first(), profile.relations.first()) {
         (Some(&(message, count)), _) if count >= most_states => {
             format!("fewer `{}` messages in flight at the same time", program.relation(message).name)
         }
@@ -100,7 +100,7 @@ pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, answer: &Ans
         }
     }
     if advice.is_empty() {
-        advice.extend(large_search(answer).and_then(|variety| fewer_variants(program, variety)));
+        advice.extend(large_search(answer).and_then(|profile| fewer_variants(program, profile)));
     }
     match bound {
         Bound::States => advice.push(raise("--max-states", figures.states)),

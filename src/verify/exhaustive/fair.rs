@@ -33,7 +33,7 @@ pub fn evidence(program: &Program, search: FairSearch<'_>, end: End) -> Evidence
     figures.components = components;
     figures.loop_states = loop_states;
     let mut known =
-        Evidence { figures, variety: search.variety.map(Box::new), ..outcomes(program, comparison, is_final) };
+        Evidence { figures, profile: search.profile.map(Box::new), ..outcomes(program, comparison, is_final) };
     known.cut = StopReason::of_end(end);
     for goal in proved {
         assert!(!violations.contains_key(&goal), "internal error: a run contradicts a search");

@@ -4,10 +4,10 @@ use crate::knowledge::{Divergence, Ending, Evidence, Model, Status, StopReason};
 use crate::statistics::SearchStatistics;
 use crate::task::{LARGE, Task};
 use bitvec::vec::BitVec;
-use dedalus::program::{LocatedFact, NodeId, Property, PropertyKind};
+use dedalus::program::{LocatedFact, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use engine::system::asynchronous::Asynchronous;
-use engine::system::asynchronous::variety::Variety;
+use engine::system::asynchronous::profile::StateProfile;
 use search::explore::{Exploration, Stopped};
 use search::system::{Choice, Counted as _, Outcomes as _, Output, Stop, System};
 use search::ultimate::fairness::{Component, Region};
@@ -35,7 +35,7 @@ impl Judge<'_> {
         let exact = self.exact_part();
         let complete = known.cut.is_none();
         known.properties = self.nevers(exact.as_ref(), complete);
-        known.variety = (known.is_too_large() && !known.has_violation()).then(|| self.variety());
+        known.profile = (known.is_too_large() && !known.has_violation()).then(|| self.profile());
         // The fair parts of a large graph take time, and a violation must not wait for them. If a search with properties is
         // dismissed before its end without one, another job has decided a goal.
         let is_overtaken =
@@ -73,9 +73,9 @@ impl Judge<'_> {
     }
 
     /// Returns what varies most in the states.
-    fn variety(&mut self) -> Box<Variety> {
+    fn profile(&mut self) -> Box<StateProfile> {
         let states = &self.found.graph.states;
-        Box::new(self.system.variety(states.len(), &|state| states.get(state as u32)))
+        Box::new(self.system.profile(states.len(), &|state| states.get(state as u32)))
     }
 
     /// Adds the certain and contested facts and the models. `under` describes runs with exact counts, and `over` all runs
@@ -122,7 +122,7 @@ impl Judge<'_> {
     /// Returns how the runs with a model end.
     fn ending(&mut self, models: &Models, model: usize) -> Ending {
         Ending {
-            crashed: self.task.program.node_ids().filter(|node| models.has_stopped(model, node.0)).collect(),
+            crashed: self.task.program.node_ids().filter(|&node| models.has_stopped(model, node)).collect(),
             inputs: models.inputs(model).map(|number| self.system.inputs_of(number)).unwrap_or_default(),
             model: models.facts(&mut self.system, model).into_iter().map(|output| self.system.output(output)).collect(),
         }
@@ -150,7 +150,7 @@ impl Judge<'_> {
                     let words = self.found.graph.states.get(state).to_vec();
                     let listed = self.system.enabled(&words, &mut Vec::new());
                     let crowded = listed == Err(Stop::Bound(Bound::Transitions));
-                    self.figures.crowd = if crowded { self.system.crowd(&words) } else { None };
+                    self.figures.crowd = if crowded { self.system.fullest_buffer(&words) } else { None };
                 }
                 Some(StopReason::Bound(bound))
             }
@@ -437,10 +437,10 @@ impl Judge<'_> {
     fn steps(&mut self, path: &[(u32, Choice)]) -> Vec<ScheduledStep> {
         let step = |&(state, choice): &(u32, Choice)| {
             let words = self.found.graph.states.get(state);
-            let (input, faults) = self.system.incidents(words, choice);
+            let (input, faults) = self.system.injections(words, choice);
             let copies = self.system.delivered_copies(words, choice).into_iter();
             let deliver = copies.map(|(fact, from, copies)| Delivered { fact, from, copies });
-            ScheduledStep::of(NodeId(choice.node), deliver).with_input(input).with_faults(faults)
+            ScheduledStep::of(choice.node, deliver).with_input(input).with_faults(faults)
         };
         path.iter().map(step).collect()
     }

@@ -37,7 +37,7 @@ pub fn evidence(task: &Task<'_>, mut search: TableSearch<'_>, end: End) -> Optio
         }
     }
     if known.is_too_large() && !known.has_violation() {
-        known.variety = search.variety().map(Box::new);
+        known.profile = search.profile().map(Box::new);
     }
     Some(known)
 }

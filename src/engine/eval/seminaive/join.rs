@@ -3,7 +3,7 @@
 use super::cells::Cells;
 use super::groups::Groups;
 use super::memo::{MAX_FACTS, Memo};
-use crate::eval::plan::{Op, Place, Plan, PlannedRule, Probe, Range, Source};
+use crate::eval::plan::{Location, Op, Plan, PlannedRule, Probe, Range, Source};
 use crate::eval::store::step::{Cursor, StepFacts};
 use crate::eval::store::{FactId, FactTable};
 use dedalus::program::{Destination, Head, HeadTerm, NodeId, Pattern, RelationId, RuleId, RuleKind, Value, VariableId};
@@ -146,7 +146,7 @@ impl Machine {
     }
 
     fn join(&mut self, rule: &PlannedRule, plan: &Plan) -> Result<(), EvalError> {
-        if let Place::Bound(location) = rule.place {
+        if let Location::Bound(location) = rule.location {
             self.registers[location.0 as usize] = self.nodes[self.node.0 as usize];
         }
         let aggregated = rule.head.is_aggregated();
@@ -271,7 +271,9 @@ impl Machine {
             let mut bound = Vec::new();
             match scalar::matches(pattern, candidate, &|variable| self.register(variable), &mut bound) {
                 Ok(true) => {
-                    bound.into_iter().for_each(|(variable, value)| self.registers[variable.0 as usize] = value);
+                    for (variable, value) in bound {
+                        self.registers[variable.0 as usize] = value;
+                    }
                     return true;
                 }
                 Ok(false) => {}
@@ -348,7 +350,9 @@ impl Machine {
             }
             RuleKind::Inductive => self.next.push(id),
             RuleKind::Async if matches!(rule.head.destination, Destination::Everywhere) => {
-                (0..self.nodes.len()).for_each(|node| self.sent.push((NodeId(node as u32), id)));
+                for node in 0..self.nodes.len() {
+                    self.sent.push((NodeId(node as u32), id));
+                }
             }
             RuleKind::Async => self.sent.push((addressee, id)),
         }
@@ -364,7 +368,8 @@ impl Machine {
             match aggregates {
                 Ok(aggregates) => {
                     let (destination, plain) = key.split_at(located);
-                    let (mut plain, mut aggregates) = (plain.iter(), aggregates.iter());
+                    let mut plain = plain.iter();
+                    let mut aggregates = aggregates.iter();
                     self.row.clear();
                     self.row.extend(destination);
                     for term in &head.terms {

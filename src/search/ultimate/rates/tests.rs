@@ -2,7 +2,7 @@
 //! prices by Fourier-Motzkin elimination.
 
 use super::*;
-use crate::system::Choice;
+use crate::system::{BufferId, Choice, NodeId};
 use crate::ultimate::fairness::split;
 use proptest::prelude::*;
 use std::collections::BTreeSet;
@@ -23,7 +23,7 @@ fn part(states: u32, list: &[Plain], marks: &mut Marks) -> Component {
         .map(|(number, (from, to, delivered, sent))| Edge {
             from: *from,
             to: *to,
-            choice: Choice { node: 0, inbox: 0, rest: number, incidents: 0 },
+            choice: Choice { node: NodeId(0), inbox: 0, rest: BufferId(number), injections: 0 },
             delivered: set(delivered),
             sent: set(sent),
             outputs: 0,
@@ -34,7 +34,7 @@ fn part(states: u32, list: &[Plain], marks: &mut Marks) -> Component {
 }
 
 fn names(edges: &[Edge]) -> BTreeSet<u32> {
-    edges.iter().map(|edge| edge.choice.rest).collect()
+    edges.iter().map(|edge| edge.choice.rest.0).collect()
 }
 
 /// Repeats [`usable`] as the search for fair components does. Returns the remaining transitions, and the greatest
@@ -42,7 +42,8 @@ fn names(edges: &[Edge]) -> BTreeSet<u32> {
 fn by_certificates(part: Component, omega: &[bool; MESSAGES], marks: &Marks) -> (BTreeSet<u32>, usize) {
     let in_flight: Vec<(Message, InFlight)> =
         (0u32..).zip(omega).map(|(message, &omega)| (message, InFlight { always: false, omega })).collect();
-    let (mut left, mut most) = (BTreeSet::new(), 0);
+    let mut left = BTreeSet::new();
+    let mut most = 0;
     let mut open: Vec<(Component, usize)> = split(&part).into_iter().map(|part| (part, 0)).collect();
     while let Some((part, rounds)) = open.pop() {
         most = most.max(rounds);
@@ -69,7 +70,7 @@ fn by_definition(part: &Component, list: &[Plain], omega: &[bool; MESSAGES]) -> 
         let gain = |cycle: &Vec<usize>| -> Vec<i128> {
             let mut gain = vec![0; MESSAGES];
             for &edge in cycle {
-                let (_, _, delivered, sent) = list[part.edges[edge].choice.rest as usize];
+                let (_, _, delivered, sent) = list[part.edges[edge].choice.rest];
                 for m in (0..MESSAGES).filter(|&m| omega[m]) {
                     gain[m] += i128::from(sent[m]) - i128::from(delivered[m]);
                 }
@@ -80,7 +81,9 @@ fn by_definition(part: &Component, list: &[Plain], omega: &[bool; MESSAGES]) -> 
         let mut used = vec![false; part.edges.len()];
         for (cycle, gain) in cycles.iter().zip(&gains) {
             if !is_beyond_help(&gains, gain) {
-                cycle.iter().for_each(|&edge| used[edge] = true);
+                for &edge in cycle.iter() {
+                    used[edge] = true;
+                }
             }
         }
         if used.iter().all(|&used| used) {
@@ -98,7 +101,8 @@ fn simple_cycles(part: &Component) -> Vec<Vec<usize>> {
     let mut cycles = Vec::new();
     let mut open: Vec<Vec<usize>> = (0..part.edges.len()).map(|edge| vec![edge]).collect();
     while let Some(path) = open.pop() {
-        let (first, last) = (&part.edges[path[0]], &part.edges[path[path.len() - 1]]);
+        let first = &part.edges[path[0]];
+        let last = &part.edges[path[path.len() - 1]];
         if last.to == first.from {
             cycles.push(path);
             continue;
@@ -128,11 +132,14 @@ fn is_beyond_help(gains: &[Vec<i128>], lost: &[i128]) -> bool {
         let (with, mut next): (BTreeSet<_>, BTreeSet<_>) = system.into_iter().partition(|(row, _)| row[m] != 0);
         for (up, b) in with.iter().filter(|(row, _)| row[m] > 0) {
             for (down, c) in with.iter().filter(|(row, _)| row[m] < 0) {
-                let (x, y) = (-down[m], up[m]);
+                let x = -down[m];
+                let y = up[m];
                 let mut row: Vec<i128> = up.iter().zip(down).map(|(up, down)| x * up + y * down).collect();
                 let mut bound = x * b + y * c;
                 let factor = row.iter().fold(bound.abs(), |a, &b| gcd(a, b.abs())).max(1);
-                row.iter_mut().for_each(|entry| *entry /= factor);
+                for entry in row.iter_mut() {
+                    *entry /= factor;
+                }
                 bound /= factor;
                 next.insert((row, bound));
             }
@@ -183,7 +190,7 @@ proptest! {
         let used = by_definition(&part, &list, &[true; MESSAGES]);
         let certificate = Certificate { prices: (0u32..).zip(prices).collect(), heights: heights[..states as usize].to_vec() };
         if let Some(tight) = certificate.tight(&part, &marks) {
-            let kept = part.edges.iter().zip(&tight).filter(|&(_, &tight)| tight).map(|(edge, _)| edge.choice.rest);
+            let kept = part.edges.iter().zip(&tight).filter(|&(_, &tight)| tight).map(|(edge, _)| edge.choice.rest.0);
             prop_assert!(used.is_subset(&kept.collect()));
         }
     }
@@ -229,7 +236,8 @@ fn prices_other_than_one_are_found() {
         let (losses, wins) = if gains_b { (a, b) } else { (b, a) };
         let count = (losses + wins) as u32;
         let step = |at: u32| {
-            let (from, to) = (at, (at + 1) % count);
+            let from = at;
+            let to = (at + 1) % count;
             if (at as usize) < losses { (from, to, lost, NONE) } else { (from, to, NONE, gained) }
         };
         (0..count).map(step).collect()
