@@ -62,6 +62,8 @@ impl<S: Search> Driver<S> {
             Ok(())
         };
         let is_damaged = slot.as_ref().is_some_and(|slot| !slot.resume(restore));
+        // Counterexamples are not saved, so a search may have to find them again before it is dismissed.
+        progress.violates_invariant &= search.progress().violates_invariant;
         Driver { search, progress, shards, slot, is_damaged }
     }
 
