@@ -282,11 +282,6 @@ impl Evidence {
         self.properties.iter().any(Status::fails)
     }
 
-    /// Returns whether some goal fails, or some rule does.
-    pub(crate) fn is_refuted(&self) -> bool {
-        self.has_violation() || self.outcome.fails() || matches!(self.cut, Some(StopReason::RuntimeError { .. }))
-    }
-
     /// Returns those of some goals that are open.
     pub(crate) fn open_among(&self, goals: &Goals) -> Goals {
         let properties = goals.properties.iter().copied().filter(|&index| self.properties[index].is_open());

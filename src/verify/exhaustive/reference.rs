@@ -100,8 +100,8 @@ impl<'d> Reference<'d> {
         }
         let mut system = Asynchronous::new(program, budget, &self.counting);
         let search = ReferenceSearch::new(&mut system, budget.search_share(), storage.slot(&(program, &self.counting)));
-        // Listing more choices than the search may take would be in vain.
-        system.limit_choices(Some(budget.max_transitions.min(MAX_DELIVERIES as usize)));
+        // Listing far more choices than the search may take would be in vain.
+        system.limit_choices(Some(budget.max_transitions.clamp(FEW_STATES, MAX_DELIVERIES as usize)));
         self.running = Some((system, search));
     }
 

@@ -60,6 +60,7 @@ impl<'d> Job<'d> for RandomInstances<'d> {
     fn advance(&mut self, request: &Request<'_, 'd>, _: &mut Resources<'_>) -> Report {
         let Some((problem, bare)) = unproved(request) else { return Report::default() };
         let search = self.0.get_or_insert_with(|| RandomSearch::new(&problem, bare, request.plan, request.budget));
+        search.problem.goals = problem.goals;
         let start = search.work;
         let counterexample = search.advance(request.work).map(Box::new);
         let found = OtherInstances { counterexample, random: search.seen.len(), small: None };

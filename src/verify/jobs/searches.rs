@@ -53,6 +53,12 @@ fn is_worth_ending(task: &Task<'_>, until: Until, progress: Progress) -> bool {
     }
 }
 
+/// Returns whether evidence has a counterexample that is a reason to end a task. A divergence is none if more outcomes are wanted.
+fn refutes(found: &Evidence, task: &Task<'_>) -> bool {
+    let has_error = matches!(found.cut, Some(StopReason::RuntimeError { .. }));
+    has_error || found.has_violation() || found.outcome.fails() && task.options.detail == Detail::Verdict
+}
+
 /// Displays the progress of a search on top of that of the earlier tasks.
 fn show(progress: Progress, request: &Request<'_, '_>, resources: &mut Resources<'_>) {
     let progress = progress.after(request.known.figures.states, request.known.figures.transitions);
@@ -84,7 +90,7 @@ impl<'d> Job<'d> for Search<'d> {
             match search.step(&mut resources.storage, dismiss) {
                 None => show(search.progress, request, resources),
                 Some(found) if !dismiss => break Found::Searched(found),
-                Some(found) if found.is_refuted() || task.budget.check().is_err() => break Found::Dismissed(found),
+                Some(found) if refutes(&found, task) || task.budget.check().is_err() => break Found::Dismissed(found),
                 Some(_) => {
                     is_false_alarm = true;
                     break Found::Paused(Lead::default());
@@ -172,7 +178,6 @@ impl<'d> Alternative<'d> {
         let Task { options, algorithm, goals, .. } = self.task;
         let has_models = found.models_complete || !options.every_model();
         let has_one_outcome = algorithm == Algorithm::Safety || found.outcome.holds() && has_models;
-        let is_refuted = found.has_violation() || found.outcome.fails() && options.detail == Detail::Verdict;
         let is_unfinished = matches!(found.cut, Some(StopReason::Dismissed | StopReason::Bound(Bound::Transitions)));
         if self.is_relaxed {
             if found.cut.is_none() && has_one_outcome && found.properties.iter().all(Status::holds) {
@@ -183,7 +188,7 @@ impl<'d> Alternative<'d> {
         match found.cut {
             None if found.undecided.is_empty() && !found.has_open_property() => Some(Found::Searched(found)),
             Some(StopReason::RuntimeError { .. }) => Some(Found::Searched(found)),
-            _ if is_refuted && goals.is_some() => {
+            _ if refutes(&found, &self.task) && goals.is_some() => {
                 found.cut = Some(StopReason::Dismissed);
                 Some(Found::Dismissed(found))
             }
