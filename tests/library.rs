@@ -1,7 +1,25 @@
-//! The functions for other programs.
+//! The interface for other programs. These tests use no other crate of the workspace.
+
+mod election;
+
+use std::time::Duration;
+use watershed::{Basis, Bound, Checker, Replay, Scope, Verdict};
+
+const REGISTER: &str = "nodes c1, c2, reg; output value;
+    client(#c1, red)@1; client(#c2, blue)@1;
+    write(#reg, V)@async :- client(#C, V);
+    overwritten() :- write(_);
+    value(V)@next :- write(V);
+    value(V)@next :- value(V), notin overwritten();";
+
+const PING: &str = "nodes a, b; finally got; reachable ping;
+    start(#a)@1;
+    ping(#b)@async :- start(#a);
+    got() :- ping();
+    got()@next :- got();";
 
 fn warnings(text: &str) -> Vec<&'static str> {
-    watershed::check(text).expect("a valid program").warnings.iter().map(|warning| warning.code).collect()
+    Checker::from_text(text).check().expect("a valid program").warnings.iter().map(|warning| warning.code).collect()
 }
 
 #[test]
@@ -9,4 +27,120 @@ fn an_answer_has_the_warnings_that_the_program_does_not_allow() {
     assert_eq!(warnings(include_str!("cases/answers/typo-passes-test.ded")), ["W0201", "W0707"]);
     assert_eq!(warnings(include_str!("cases/answers/same-variable.ded")), ["W0709"]);
     assert!(warnings(include_str!("cases/vacuous/allowed.ded")).is_empty());
+}
+
+#[test]
+fn the_runs_of_a_divergence_replay_to_outcomes_that_explore_lists() {
+    let checker = Checker::from_text(REGISTER);
+    let explored = checker.explore().expect("an answer");
+    assert!(explored.has_all_outcomes);
+    assert_eq!(explored.outcomes.len(), 3);
+    for answer in [checker.check(), checker.prove()] {
+        let divergence = answer.expect("an answer").divergence.expect("two runs");
+        for (run, has_fact) in [(divergence.with, true), (divergence.without, false)] {
+            let Ok(Replay::Reproduced { outcome: Some(outcome), .. }) = checker.replay(&run.schedule) else {
+                panic!("not a fair run: {}", run.schedule);
+            };
+            assert_eq!(outcome.contains(&divergence.fact), has_fact);
+            assert!(explored.outcomes.contains(&outcome));
+        }
+    }
+    assert!(matches!(checker.replay("c1 loop: c1"), Ok(Replay::NotReproduced(_))));
+    assert!(checker.replay("reg{write(#reg, red)}").is_err());
+}
+
+#[test]
+fn each_property_has_its_own_verdict_and_run() {
+    let checker = Checker::from_text(PING).omissions(1).keep_going(true);
+    let answer = checker.check().expect("an answer");
+    assert_eq!(answer.property("got").verdict, Verdict::Violated);
+    assert!(!answer.property("got").run.as_ref().expect("a counterexample").cycle.is_empty());
+    assert_eq!(answer.property("reachable ping").verdict, Verdict::Holds);
+    let selected = checker.property("ping").check().expect("an answer");
+    selected.assert_holds();
+    assert!(selected.property("ping").run.is_some());
+    assert_eq!(selected.property("got").verdict, Verdict::Inconclusive);
+}
+
+#[test]
+fn a_proof_covers_all_instances() {
+    let text =
+        "nodes a, b; output got; peer(#a, b); ping(#M)@async :- peer(#N, M); got() :- ping(); got()@next :- got();";
+    let answer = Checker::from_text(text).prove().expect("an answer");
+    answer.assert_holds();
+    assert_eq!(answer.scope, Scope::AllInstances);
+}
+
+#[test]
+fn each_limit_is_enforced() {
+    let checker = || Checker::from_files(["benchmarks/protocols/raft.ded"]).theorems(false).threads(1);
+    for (limited, bound) in [
+        (checker().max_states(5), Bound::States),
+        (checker().max_transitions(5), Bound::Transitions),
+        (checker().max_facts(1), Bound::Facts),
+        (checker().timeout(Duration::ZERO), Bound::Time),
+        (checker().max_memory(1, || 2), Bound::Memory),
+    ] {
+        assert_eq!(limited.check().expect("an answer").basis, Basis::Bound(bound));
+    }
+}
+
+#[test]
+#[should_panic(expected = "inconclusive")]
+fn an_inconclusive_answer_does_not_pass() {
+    Checker::from_text(PING).timeout(Duration::ZERO).check().expect("an answer").assert_holds();
+}
+
+#[test]
+#[should_panic(expected = "no property `gto`")]
+fn a_misspelled_property_has_no_result() {
+    Checker::from_text(PING).check().expect("an answer").property("gto");
+}
+
+#[test]
+fn settings_without_an_effect_are_errors() {
+    let ping = || Checker::from_text(PING);
+    for checker in [
+        ping().property("gto"),
+        ping().constant("m", 1),
+        ping().faulty(["a"]),
+        ping().crashes(1).faulty(["c"]),
+        ping().valuation("?v == 1"),
+    ] {
+        assert!(checker.check().is_err(), "{checker:?}");
+        assert!(checker.prove().is_err(), "{checker:?}");
+        assert!(checker.replay("a").is_err(), "{checker:?}");
+    }
+}
+
+#[test]
+fn verdicts_and_refusals_are_those_of_the_command_line() {
+    let file = tempfile::NamedTempFile::new().expect("a temporary file");
+    for text in [
+        REGISTER,
+        "",
+        "nodes a; p(X) :- ;",
+        "nodes a; output q; p(#a, 0); q(Y) :- p(X), Y = 1 / X;",
+        "nodes a; never bad; p(#a, ?v); bad() :- p(3);",
+        include_str!("cases/side-conditions/law-with-nothing.ded"),
+    ] {
+        std::fs::write(&file, text).expect("a writable file");
+        let checker = Checker::from_files([file.path()]);
+        for (name, result) in [("check", checker.check()), ("explore", checker.explore()), ("prove", checker.prove())] {
+            let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_watershed"));
+            let output = command.args([name, "--format=json"]).arg(file.path()).output().expect("the command runs");
+            let json: serde_json::Value = serde_json::from_slice(&output.stdout).expect("an object");
+            match result {
+                Ok(answer) => {
+                    assert_eq!(json["verdict"], answer.verdict.name(), "{name} {text}");
+                    assert_eq!(json["basis"], answer.basis.to_string(), "{name} {text}");
+                }
+                Err(error) => {
+                    assert_eq!(output.status.code(), Some(2), "{name} {text}");
+                    assert!(json["diagnostics"].to_string().contains(error.codes()[0]), "{name} {text}");
+                    assert_eq!(json["schedule"].as_str(), error.schedule(), "{name} {text}");
+                }
+            }
+        }
+    }
 }

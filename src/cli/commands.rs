@@ -1,7 +1,7 @@
 //! The command line, with one file for each subcommand (docs/interface.md, *Commands*).
 //!
 //! Only this crate prints and exits. A command reads its program through a [`Session`], which collects the diagnostics, and
-//! hands it an [`Answer`](crate::session::answer::Answer). It returns `None` after it has reported an error.
+//! hands it an [`Answer`](crate::session::answer::Answer). If it returns an [`Error`] instead, [`main`] reports that.
 //!
 //! To add a command, write a file with `Arguments` (clap) and `run`. Then add it to [`Command`], to its `run`, and to a group of
 //! the help.
@@ -28,8 +28,8 @@ pub mod reproduce;
 mod run;
 mod serve;
 pub mod test;
-mod valuations;
 
+use crate::Error;
 use crate::session::console::{Color, Verbosity};
 use crate::session::format::Request;
 use crate::session::{Session, checkpoint, outputs, usage};
@@ -128,8 +128,8 @@ impl Command {
         }
     }
 
-    /// Runs the subcommand. Returns `None` after it has reported an error.
-    fn run(&self, session: &mut Session) -> Option<Exit> {
+    /// Runs the subcommand.
+    fn run(&self, session: &mut Session) -> Result<Exit, Error> {
         match self {
             Command::Check(arguments) => check::run(arguments, session),
             Command::Classify(arguments) => classify::run(arguments, session),
@@ -137,7 +137,7 @@ impl Command {
             Command::Prove(arguments) => prove::run(arguments, session),
             Command::Run(arguments) => run::run(arguments, session),
             Command::Replay(arguments) => replay::run(arguments, session),
-            Command::Serve(arguments) => Some(serve::run(arguments, session)),
+            Command::Serve(arguments) => serve::run(arguments, session),
             Command::Equiv(arguments) => equiv::run(arguments, session),
             Command::Coordinate(arguments) => coordinate::run(arguments, session),
             Command::Reclaim(arguments) => reclaim::run(arguments, session),
@@ -146,12 +146,12 @@ impl Command {
             Command::Flow(arguments) => flow::run(arguments, session),
             Command::Reproduce(arguments) => reproduce::run(arguments, session),
             Command::Test(arguments) => test::run(arguments, session),
-            Command::Fmt(arguments) => Some(fmt::run(arguments, session)),
+            Command::Fmt(arguments) => fmt::run(arguments, session),
             Command::Expand(arguments) => expand::run(arguments, session),
-            Command::Lsp(arguments) => Some(lsp::run(arguments, session)),
+            Command::Lsp(arguments) => lsp::run(arguments, session),
             Command::Explain(arguments) => explain::run(arguments, session),
-            Command::Completions(arguments) => Some(completions::run(arguments, session)),
-            Command::Man(arguments) => Some(man::run(arguments, session)),
+            Command::Completions(arguments) => Ok(completions::run(arguments, session)),
+            Command::Man(arguments) => man::run(arguments, session),
         }
     }
 }
@@ -331,11 +331,14 @@ pub fn main(arguments: Vec<OsString>, meter: Meter) -> Exit {
         session.watch();
     }
     let outputs = outputs::named(subcommand, matches, &session.request);
-    let answered = session.valid(outputs).and_then(|outputs| {
+    let answered = outputs.map_err(Error::from).and_then(|outputs| {
         session.outputs = outputs;
         cli.command.run(&mut session)
     });
-    let exit = answered.unwrap_or_else(|| session.refuse());
+    let exit = answered.unwrap_or_else(|error| {
+        session.report_error(&error);
+        session.refuse(error.schedule)
+    });
     let exit = session.output().unless_denied(exit);
     session.output().answered = Some(exit);
     exit

@@ -4,9 +4,9 @@
 //! for the next step. Here, two clients write to a register, and the last write wins:
 //!
 //! ```
-//! use watershed::{Verdict, check};
+//! use watershed::{Checker, Verdict};
 //!
-//! let answer = check(
+//! let checker = Checker::from_text(
 //!     "nodes c1, c2, reg;
 //!      output value;
 //!      client(#c1, red)@1;
@@ -15,13 +15,16 @@
 //!      overwritten() :- write(_);
 //!      value(V)@next :- write(V);
 //!      value(V)@next :- value(V), notin overwritten();",
-//! )?;
+//! );
+//! let answer = checker.check()?;
 //! assert_eq!(answer.verdict, Verdict::Diffluent);
 //! assert_eq!(answer.contested, ["value(#reg, blue)", "value(#reg, red)"]);
 //! assert!(answer.warnings.is_empty());
 //! println!("{answer}"); // two runs with different outcomes
 //! # Ok::<(), watershed::Error>(())
 //! ```
+//!
+//! Start with [`Checker`], which also sets constants, faults and limits. The book has a longer example, under *In your Rust tests*.
 
 #[doc(hidden)]
 pub mod commands;
@@ -29,5 +32,11 @@ mod library;
 #[doc(hidden)]
 pub mod session;
 
-pub use library::{Answer, Error, Warning, check, explore};
-pub use verify::{Scope, Verdict};
+pub use dedalus::program::Order;
+pub use library::Checker;
+pub use library::answer::{Answer, Divergence, Property, Replay, Run, Warning};
+pub use library::error::Error;
+pub use questions::answer::Statistics;
+pub use semantics::budget::Bound;
+pub use verify::{Basis, Scope, Verdict};
+pub use witness::file::StepObject as Step;

@@ -1,123 +1,290 @@
-//! The functions for other programs.
+//! The interface for other programs, on which the commands are built too.
+//!
+//! A command fills a [`Checker`] from its options, and calls the same two stages as the public methods do: [`load`] and
+//! [`decide`]. It adds only what needs a process of its own, such as signals, checkpoints and other machines.
 
-use dedalus::diagnostic::render::render;
-use dedalus::diagnostic::{Diagnostic, Severity};
-use dedalus::program::resolve;
+pub mod answer;
+pub mod decide;
+pub mod error;
+pub mod limits;
+pub mod load;
+pub mod machine;
+pub mod replay;
+
+use crate::{Answer, Error, Replay};
+use decide::Silent;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::{Order, resolve};
 use dedalus::syntax::load::Input;
-use questions::answer::Statistics;
-use questions::check::vacuous::examine;
-use questions::check::warnings::warnings;
-use questions::check::{Case, view};
-use report::style::Style;
-use report::terminal;
-use report::words::shown;
-use semantics::budget::Budget;
-use std::fmt;
-use verify::read::{Read, read};
-use verify::{Plan, Problem, Scope, Verdict, decide};
+use engine::reduce::Reductions;
+use limits::{Limits, MAX_FAULTS};
+use load::Subject;
+use questions::check::{Case, vacuous, warnings::warnings};
+use questions::prove::proof::Proof;
+use replay::Stop;
+use std::fmt::Display;
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+use verify::Plan;
+use verify::read::Model;
 
-/// The answer to a question about a program.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Answer {
-    /// Whether the outcome depends on when messages arrive, and whether the properties hold.
-    pub verdict: Verdict,
-    /// Whether the verdict holds for every network and every input, or only for those in the program.
-    pub scope: Scope,
-    /// The reason for the verdict: `theorem:…`, `proof:…`, `explored`, `runs`, or `bound:…` with the limit that was
-    /// reached.
-    pub basis: String,
-    /// The facts that become permanently true in some fair runs, but not in others. Sorted.
-    pub contested: Vec<String>,
-    /// The facts that become permanently true in every fair run, if they are known. Sorted.
-    pub certain: Option<Vec<String>>,
-    /// The schedules that prove the verdict: one for each violated invariant, then two with different outcomes.
-    /// If nothing is refuted, there is one for each `reachable` property that holds. `watershed replay` runs them.
-    pub schedules: Vec<String>,
-    /// The warnings that the program does not allow. They often mean that the verdict says less than it seems to.
-    pub warnings: Vec<Warning>,
-    text: String,
+/// A program together with the constants, faults and limits under which to check it.
+///
+/// By default, there are no faults, and no limits on time, states and memory. The program is read when you ask a question, so
+/// that is also when mistakes in it or in the settings are reported.
+///
+/// ```
+/// use watershed::{Checker, Verdict};
+///
+/// let checker = Checker::from_text(
+///     "nodes a, b; finally got;
+///      start(#a)@1;
+///      ping(#b)@async :- start(#a);
+///      got() :- ping();
+///      got()@next :- got();",
+/// );
+/// checker.check()?.assert_holds();
+/// assert_eq!(checker.omissions(1).check()?.verdict, Verdict::Violated);
+/// # Ok::<(), watershed::Error>(())
+/// ```
+#[derive(Debug, Clone)]
+#[must_use = "a checker does nothing until you ask it a question"]
+pub struct Checker {
+    pub(crate) inputs: Vec<Input>,
+    pub(crate) options: resolve::Options,
+    pub(crate) instance: Option<String>,
+    pub(crate) valuation: Option<String>,
+    pub(crate) properties: Vec<String>,
+    pub(crate) theorems: bool,
+    pub(crate) keep_going: bool,
+    pub(crate) limits: Limits,
 }
 
-/// A warning about a program, or about its answer.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Warning {
-    /// The code, such as `W0707`.
-    pub code: &'static str,
-    /// The warning with its place, as the command prints it.
-    pub text: String,
-}
-
-impl fmt::Display for Answer {
-    /// Writes the text that `watershed check` prints.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
+impl Checker {
+    /// Creates a checker for the program that these files make up together.
+    pub fn from_files(paths: impl IntoIterator<Item = impl Into<PathBuf>>) -> Self {
+        Checker::new(paths.into_iter().map(|path| Input::Path(path.into())).collect(), resolve::Options::default())
     }
-}
 
-/// The reason why a question has no answer. A limit is not an error: it gives the verdict `inconclusive`.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Error {
-    /// The text is not a valid program.
-    #[error("{text}")]
-    InvalidProgram {
-        /// The codes of the errors, such as `E0201`.
-        codes: Vec<String>,
-        /// The errors with their places, as the command prints them.
-        text: String,
-    },
-    /// A rule fails in a reachable step, for example with a division by zero.
-    #[error("a rule fails in the last step of this schedule: {schedule}")]
-    RuntimeError {
-        /// A schedule that leads to the failure.
-        schedule: String,
-    },
-}
+    /// Creates a checker for the text of a program, which messages call `program.ded`.
+    pub fn from_text(text: impl Into<String>) -> Self {
+        let input = Input::Text { name: "program.ded".to_string(), text: text.into() };
+        Checker::new(vec![input], resolve::Options::default())
+    }
 
-/// Checks whether the outcome of a program depends on when messages arrive. `text` is the text of the program.
-///
-/// The search has the same limits as the command `watershed check` without options, but no time limit.
-///
-/// # Errors
-/// Returns an error if the text is not a valid program, or if a rule fails in a reachable step.
-pub fn check(text: &str) -> Result<Answer, Error> {
-    ask("check", Plan::CHECK, text)
-}
+    pub(crate) fn new(inputs: Vec<Input>, options: resolve::Options) -> Self {
+        Checker {
+            inputs,
+            options,
+            instance: None,
+            valuation: None,
+            properties: Vec::new(),
+            theorems: true,
+            keep_going: false,
+            limits: Limits::default(),
+        }
+    }
 
-/// Finds all outcomes of a program by exhaustive search, without theorems.
-///
-/// # Errors
-/// Returns the same errors as [`check`].
-pub fn explore(text: &str) -> Result<Answer, Error> {
-    ask("explore", Plan::EXPLORE, text)
-}
+    /// Allows the program to include files below this directory (`--include`).
+    pub fn include(mut self, directory: impl Into<PathBuf>) -> Self {
+        self.inputs.push(Input::Includes(directory.into()));
+        self
+    }
 
-fn ask(command: &str, plan: Plan, text: &str) -> Result<Answer, Error> {
-    let input = Input::Text { name: "program.ded".to_string(), text: text.to_string() };
-    let Read { sources, program, mut diagnostics, .. } = read(&[input], &resolve::Options::default());
-    let Some((program, analysis)) = program else {
-        diagnostics.retain(Diagnostic::is_error);
-        let codes = diagnostics.iter().map(|error| error.code.0.to_string()).collect();
-        return Err(Error::InvalidProgram { codes, text: render(&sources, &diagnostics, false) });
-    };
-    let found = decide(&Problem::new(&program, &analysis), plan, &Budget::default(), &mut |_| {})
-        .map_err(|failure| Error::RuntimeError { schedule: failure.schedule.show(&program) })?;
-    let files = ["program.ded".to_string()];
-    let case = Case::new(command, [&files, &files], &sources, (&program, &analysis), &found);
-    let vacuity = examine(&case, plan.search.reductions, false, &Budget::default());
-    let case = Case { vacuity: Some(&vacuity), ..case };
-    diagnostics.extend(warnings(&case, &[]));
-    diagnostics.retain(|finding| finding.severity() == Severity::Warning);
-    let warning = |finding: Diagnostic| Warning { code: finding.code.0, text: render(&sources, &[finding], false) };
-    let pair = found.witness.iter().flat_map(|witness| &witness.schedules);
-    let schedules = found.property_runs().iter().map(|violation| &violation.schedule).chain(pair);
-    Ok(Answer {
-        verdict: found.verdict,
-        scope: found.scope,
-        basis: found.basis.to_string(),
-        contested: shown(&program, &found.known.contested),
-        certain: found.known.certain.as_ref().map(|certain| shown(&program, certain)),
-        schedules: schedules.map(|schedule| schedule.show(&program)).collect(),
-        warnings: diagnostics.into_iter().map(warning).collect(),
-        text: terminal::print(&view::document(&case, &Statistics::default(), false), Style::plain(), false),
-    })
+    /// Gives another value to a `const`, replacing an earlier call (`--const`). It is an error if the program has no such constant.
+    pub fn constant(mut self, name: &str, value: impl Display) -> Self {
+        let prefix = format!("{name}=");
+        self.inputs.retain(|input| !matches!(input, Input::Constant(text) if text.starts_with(&prefix)));
+        self.inputs.push(Input::Constant(format!("{prefix}{value}")));
+        self
+    }
+
+    /// Replaces the network and the input facts by a text such as `nodes a, b; r(#a, 1);` (`--instance`).
+    pub fn instance(mut self, text: impl Into<String>) -> Self {
+        self.instance = Some(text.into());
+        self
+    }
+
+    /// Gives values to the unknown inputs, such as `?v == 1, notin q(#a)` (`--valuation`). By default, all values are checked.
+    pub fn valuation(mut self, text: impl Into<String>) -> Self {
+        self.valuation = Some(text.into());
+        self
+    }
+
+    /// Replaces the declared order in which the network delivers messages (`--network`).
+    pub fn network(mut self, order: Order) -> Self {
+        self.options.order = Some(order);
+        self
+    }
+
+    /// Allows this many omissions in a run. Each loses some of the messages that one node sends another in one step.
+    pub fn omissions(mut self, count: u32) -> Self {
+        self.options.faults.omissions = count.min(MAX_FAULTS);
+        self
+    }
+
+    /// Allows this many duplications in a run. Each doubles some of the messages that one node sends another in one step.
+    pub fn duplications(mut self, count: u32) -> Self {
+        self.options.faults.duplications = count.min(MAX_FAULTS);
+        self
+    }
+
+    /// Allows this many crashes in a run. Each stops a node forever.
+    pub fn crashes(mut self, count: u32) -> Self {
+        self.options.faults.crashes = count.min(MAX_FAULTS);
+        self
+    }
+
+    /// Allows this many restarts in a run. Each leaves a node only its `durable` facts and timers.
+    pub fn restarts(mut self, count: u32) -> Self {
+        self.options.faults.restarts = count.min(MAX_FAULTS);
+        self
+    }
+
+    /// Lets only these nodes or roles fail (`--faulty`). It is an error if no faults are allowed.
+    pub fn faulty(mut self, names: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        self.options.faults.nodes = Some(names.into_iter().map(Into::into).collect());
+        self
+    }
+
+    /// Checks only this property, such as `two` or `never two`, and not the outcome (`--property`). Further calls add to the
+    /// selection. It is an error if the program has no such property.
+    pub fn property(mut self, name: impl Into<String>) -> Self {
+        self.properties.push(name.into());
+        self
+    }
+
+    /// Sets whether a check goes on after a violation, until all properties are decided (`--all`). The default is `false`.
+    pub fn keep_going(mut self, enabled: bool) -> Self {
+        self.keep_going = enabled;
+        self
+    }
+
+    /// Sets whether theorems and proofs may answer instead of a search (`--no-theorems`). The default is `true`.
+    pub fn theorems(mut self, enabled: bool) -> Self {
+        self.theorems = enabled;
+        self
+    }
+
+    /// Sets whether the search may reduce the state space (`--no-reduction`). The default is `true`.
+    pub fn reductions(mut self, enabled: bool) -> Self {
+        self.limits.reductions = if enabled { Reductions::ALL } else { Reductions::NONE };
+        self
+    }
+
+    /// Limits the time of each question. Searches check the clock as they go, but unlike the command line, a library cannot end
+    /// the process, so reading a program, a call of the solver, or the replay of a counterexample may overrun the limit.
+    pub fn timeout(mut self, duration: Duration) -> Self {
+        self.limits.timeout = Some(duration);
+        self
+    }
+
+    /// Limits the number of states to explore.
+    pub fn max_states(mut self, count: usize) -> Self {
+        self.limits.max_states = Some(count);
+        self
+    }
+
+    /// Limits the number of transitions to explore.
+    pub fn max_transitions(mut self, count: usize) -> Self {
+        self.limits.max_transitions = Some(count);
+        self
+    }
+
+    /// Limits the number of facts in one step of a node. The default is 1,000,000.
+    pub fn max_facts(mut self, count: usize) -> Self {
+        self.limits.max_facts = Some(count);
+        self
+    }
+
+    /// Limits the number of outcomes that an answer lists (`--max-models`). The default is 1,000.
+    pub fn max_outcomes(mut self, count: usize) -> Self {
+        self.limits.max_models = Some(count);
+        self
+    }
+
+    /// Stops when `allocated` returns more than `bytes`. Only the global allocator of your program can count memory, so you
+    /// have to supply this function, for example with the crate `cap`. It is called often, and should be cheap.
+    pub fn max_memory(mut self, bytes: usize, allocated: fn() -> usize) -> Self {
+        self.limits.max_memory = Some(bytes);
+        self.limits.allocated = Some(allocated);
+        self
+    }
+
+    /// Sets the number of threads, which does not change the answer. The default, 0, means one for each processor.
+    pub fn threads(mut self, count: usize) -> Self {
+        self.limits.threads = NonZeroUsize::new(count);
+        self
+    }
+
+    /// Checks the properties, and whether the outcome depends on when messages arrive, like `watershed check`.
+    ///
+    /// # Errors
+    /// Returns an error if the program or a setting is invalid, if there are no nodes to run, if a rule fails in a reachable
+    /// step, or if a declared type breaks its laws.
+    pub fn check(&self) -> Result<Answer, Error> {
+        self.ask("check", Plan::CHECK)
+    }
+
+    /// Finds all outcomes by exhaustive search, like `watershed explore`.
+    ///
+    /// # Errors
+    /// Returns the same errors as [`Self::check`].
+    pub fn explore(&self) -> Result<Answer, Error> {
+        self.ask("explore", Plan::EXPLORE)
+    }
+
+    /// Proves what the program asks for every network and every input, or finds a counterexample, like `watershed prove`.
+    ///
+    /// # Errors
+    /// Returns an error if the program or a setting is invalid, or if a rule fails in a reachable step. [`Self::property`],
+    /// [`Self::keep_going`] and [`Self::theorems`] do not apply to proofs, so changing them is an error too.
+    pub fn prove(&self) -> Result<Answer, Error> {
+        if !self.properties.is_empty() || self.keep_going || !self.theorems {
+            let message = "`prove` does not accept the settings `property`, `keep_going` and `theorems`";
+            return Err(Diagnostic::new(codes::USAGE, message).into());
+        }
+        let start = Instant::now();
+        let budget = self.limits.starting_at(start);
+        let mut checker = self.clone();
+        let subject = checker.load_for_proof(&budget)?;
+        let found = checker.find_proof(&subject, &budget, &mut |_| ())?;
+        let Model { sources, program, analysis } = &subject.model;
+        let proof = Proof { files: &[], shell_words: &[], sources, program, analysis, found: &found };
+        let warnings = [subject.warnings, proof.warnings(&budget)].concat();
+        Ok(Answer::of_proof(&proof, checker.valuation, &warnings, start))
+    }
+
+    /// Runs one schedule, such as `n1 ; s{m(#s, a)} loop: n1 ; s`, with the reference evaluator, like `watershed replay`.
+    /// The schedule names its own faults, and all properties are evaluated on it.
+    ///
+    /// # Errors
+    /// Returns an error if the program, a setting or the schedule is invalid, or if a step is impossible.
+    pub fn replay(&self, schedule: &str) -> Result<Replay, Error> {
+        let budget = self.limits.starting_at(Instant::now());
+        let model = Subject::closed(self.read()?)?.runnable()?;
+        // This refuses a misspelled property.
+        self.problem(&model)?;
+        let schedule = replay::read_schedule(&model.program, "<schedule>", schedule)?;
+        match replay::alone(&model.program, &schedule, &budget) {
+            Ok(replayed) => Ok(Replay::new(&model.program, replayed)),
+            Err(Stop::Bound(bound)) => Ok(Replay::Inconclusive(bound)),
+            Err(Stop::Wrong(error)) => Err(Error::new(&model.sources, [*error])),
+        }
+    }
+
+    fn ask(&self, command: &str, plan: Plan) -> Result<Answer, Error> {
+        let start = Instant::now();
+        let budget = self.limits.starting_at(start);
+        let subject = self.load()?;
+        let mut host = Silent(subject.warnings.clone());
+        let decided = self.decide(&subject, plan, &budget, &mut host)?;
+        let names = Default::default();
+        let case = decided.case(command, &names);
+        // With unknown inputs, the facts of the model are only one case, which says nothing about vacuity.
+        let vacuity = subject.open.is_none().then(|| vacuous::examine(&case, self.limits.reductions, false, &budget));
+        let case = Case { vacuity: vacuity.as_ref(), ..case };
+        Ok(Answer::of_case(&case, &[host.0, warnings(&case, &[])].concat(), start))
+    }
 }

@@ -6,7 +6,6 @@ pub(crate) mod cluster;
 pub(crate) mod console;
 pub(crate) mod format;
 pub(crate) mod list;
-mod machine;
 pub(crate) mod options;
 pub mod outputs;
 pub(crate) mod progress;
@@ -16,19 +15,22 @@ pub(crate) mod usage;
 mod watchdog;
 
 use crate::commands::{Exit, Meter};
+use crate::library::load::Subject;
+use crate::library::machine;
 use crate::session::console::{Color, Verbosity, width, write_stderr, write_stdout};
 use crate::session::format::Request;
 use crate::session::options::ProgramOptions;
 use crate::session::outputs::Output as OutputFile;
 use crate::session::watchdog::{Output, Watchdog};
+use crate::{Checker, Error};
+use verify::read::Model;
 
-use analysis::Analysis;
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Code, Diagnostic, codes};
 use dedalus::escape;
 use dedalus::files;
 use dedalus::program::gap::Gap;
-use dedalus::program::{Program, resolve};
+use dedalus::program::resolve;
 use dedalus::source::SourceMap;
 use questions::answer::{DiagnosticObject, Statistics};
 use report::style::Style;
@@ -39,9 +41,6 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 use verify::instance::figures::SearchStatistics;
-use verify::read::bare::Bare;
-use verify::read::open::Open;
-use verify::read::{Read, read, read_bare, read_given};
 
 /// The state of one invocation.
 #[derive(Debug)]
@@ -58,8 +57,6 @@ pub struct Session {
     pub request: Request,
     /// What the command does not support.
     pub gap: Option<&'static Gap>,
-    /// The schedule in whose last step a rule fails, for the JSON object of the error.
-    pub failing_schedule: Option<String>,
     /// The output files that options name.
     pub outputs: Vec<OutputFile>,
     /// All diagnostics so far, in the form that reports use.
@@ -74,35 +71,6 @@ pub struct Session {
     allowed: Vec<Code>,
 }
 
-/// A valid program with its sources and its analysis.
-#[derive(Debug)]
-pub struct Loaded {
-    /// The files of the program.
-    pub sources: SourceMap,
-    /// The program.
-    pub program: Program,
-    /// The results of static analysis.
-    pub analysis: Analysis,
-}
-
-impl Loaded {
-    /// Replaces the program by the same program with another instance.
-    pub fn replace(&mut self, read: Read) {
-        if let Some((program, analysis)) = read.program {
-            *self = Loaded { sources: read.sources, program, analysis };
-        }
-    }
-}
-
-/// A program, with or without unknown inputs.
-#[derive(Debug)]
-pub enum Input {
-    /// A program without unknown inputs.
-    Closed(Box<Loaded>),
-    /// A program with unknown inputs, and its sources.
-    Open(Box<Open>, SourceMap),
-}
-
 impl Session {
     /// Creates a session that starts now.
     pub fn new(color: Color, verbosity: Verbosity, meter: Meter) -> Self {
@@ -113,7 +81,6 @@ impl Session {
             interrupted: Arc::new(AtomicBool::new(false)),
             request: Request::default(),
             gap: None,
-            failing_schedule: None,
             failed_to_write: false,
             allowed: Vec::new(),
             outputs: Vec::new(),
@@ -186,23 +153,6 @@ impl Session {
         self.report(&SourceMap::new(), diagnostics);
     }
 
-    /// Reports an error without a place in a file. Returns `None`, which ends a command.
-    pub fn reject<T>(&mut self, error: Diagnostic) -> Option<T> {
-        self.report_without_span(&[error]);
-        None
-    }
-
-    /// Returns a value, or reports the errors of the options that it comes from.
-    pub fn valid<T>(&mut self, parsed: Result<T, Vec<Diagnostic>>) -> Option<T> {
-        parsed.map_err(|wrong| self.report_without_span(&wrong)).ok()
-    }
-
-    /// Reports diagnostics about a program. Returns `None` if one of them is an error.
-    pub fn require(&mut self, sources: &SourceMap, diagnostics: &[Diagnostic]) -> Option<()> {
-        self.report(sources, diagnostics);
-        (!diagnostics.iter().any(Diagnostic::is_error)).then_some(())
-    }
-
     /// Returns the line that shows the progress of a search, until it is dropped.
     pub fn progress(&self) -> progress::Watch {
         progress::Watch::new(self.verbosity > Verbosity::Quiet)
@@ -213,75 +163,36 @@ impl Session {
         resolve::Options { gap: self.gap, ..options.resolving() }
     }
 
-    /// Loads, resolves and analyzes a program, and reports its diagnostics. Returns `None` if there are errors.
-    pub fn load(&mut self, options: &ProgramOptions) -> Option<Loaded> {
-        let (inputs, resolving) = (options.inputs(), self.resolving(options));
-        match &options.reading.instance {
-            None => self.loaded(valued(read(&inputs, &resolving), options)),
-            Some(instance) => self.loaded(read_given(&inputs, &resolving, instance)),
+    /// Returns the checker for the program that these options name.
+    pub fn checker(&self, options: &ProgramOptions) -> Checker {
+        let mut checker = Checker::new(options.inputs(), self.resolving(options));
+        checker.instance.clone_from(&options.reading.instance);
+        checker.valuation.clone_from(&options.reading.valuation);
+        checker
+    }
+
+    /// Reports the warnings about a program that was loaded. It is an error if an output would replace one of its files.
+    pub fn accept(&mut self, subject: Subject) -> Result<Subject, Error> {
+        self.report(&subject.model.sources, &subject.warnings);
+        self.check_outputs_are_not_inputs(&subject.model.sources)?;
+        Ok(subject)
+    }
+
+    /// Loads a program that is to run. Unknown inputs and a network without nodes are errors.
+    pub fn load_instance(&mut self, options: &ProgramOptions) -> Result<Model, Error> {
+        self.accept(Subject::closed(self.checker(options).read()?)?)?.runnable()
+    }
+
+    /// Reports the diagnostics of an error.
+    pub fn report_error(&mut self, error: &Error) {
+        for (sources, diagnostics) in &error.reports {
+            self.report(sources, diagnostics);
         }
-    }
-
-    /// Loads a program that may have unknown inputs. Returns `None` if there are errors.
-    pub fn load_open(&mut self, options: &ProgramOptions) -> Option<Input> {
-        if options.reading.instance.is_some() {
-            return self.load(options).map(|loaded| Input::Closed(Box::new(loaded)));
-        }
-        let read = valued(read(&options.inputs(), &self.resolving(options)), options);
-        if !self.check_outputs_are_not_inputs(&read.sources) {
-            return None;
-        }
-        let Some(open) = read.open else { return self.loaded(read).map(|loaded| Input::Closed(Box::new(loaded))) };
-        let others: Vec<Diagnostic> =
-            read.diagnostics.into_iter().filter(|finding| finding.code != codes::VALUES_NEEDED).collect();
-        self.report(&read.sources, &others);
-        Some(Input::Open(open, read.sources))
-    }
-
-    /// Loads a program, and also returns it without its instance.
-    pub fn load_bare(&mut self, options: &ProgramOptions) -> Option<(Loaded, Bare)> {
-        let (read, bare) = read_bare(&options.inputs(), &self.resolving(options));
-        let loaded = self.loaded(read)?;
-        self.allows_all_instances(&loaded, "a search of all instances").then_some((loaded, bare?))
-    }
-
-    /// Returns whether `what` can answer for all instances of a program. If not, reports an error.
-    pub fn allows_all_instances(&mut self, loaded: &Loaded, what: &str) -> bool {
-        let refusal = loaded.program.refuses_all_instances(what);
-        self.report(&loaded.sources, refusal.as_slice());
-        refusal.is_none()
-    }
-
-    /// Reports the diagnostics of a program that was read. Returns `None` if there are errors.
-    pub fn loaded(&mut self, read: Read) -> Option<Loaded> {
-        self.report(&read.sources, &read.diagnostics);
-        let (program, analysis) = read.program?;
-        self.check_outputs_are_not_inputs(&read.sources).then_some(Loaded { sources: read.sources, program, analysis })
-    }
-
-    /// Returns whether no output file is one of the files of a program. If one is, reports an error.
-    pub fn check_outputs_are_not_inputs(&mut self, sources: &SourceMap) -> bool {
-        self.spares(sources.files().map(|(_, file)| file.name.as_str()))
-    }
-
-    /// Loads a program that is to run. A network without nodes is an error.
-    pub fn load_instance(&mut self, options: &ProgramOptions) -> Option<Loaded> {
-        let loaded = self.load(options)?;
-        if loaded.program.nodes.is_empty() { self.reject(no_nodes()) } else { Some(loaded) }
     }
 
     /// Returns the search statistics, the time and the memory so far.
     pub fn statistics(&self, figures: &SearchStatistics) -> Statistics {
-        Statistics {
-            states: figures.states,
-            transitions: figures.transitions,
-            local_steps: figures.local_steps,
-            schedules: figures.components,
-            duplicates: figures.duplicates,
-            solver_calls: figures.solver_calls,
-            wall_seconds: self.started.elapsed().as_secs_f64(),
-            peak_bytes: machine::peak_resident().unwrap_or_else(self.meter.peak),
-        }
+        machine::statistics(figures, self.started, self.meter.peak)
     }
 
     /// Prints text for people on standard output. Returns `exit`, or [`Exit::Wrong`] if printing fails.
@@ -339,46 +250,7 @@ impl Session {
     }
 }
 
-/// Applies the values of `--valuation` to the program, if there are any.
-fn valued(read: Read, options: &ProgramOptions) -> Read {
-    let Some(text) = &options.reading.valuation else { return read };
-    let wrong = |read: Read, findings: Vec<Diagnostic>| {
-        let diagnostics = read.diagnostics.into_iter().filter(|finding| finding.code != codes::VALUES_NEEDED);
-        Read { program: None, diagnostics: diagnostics.chain(findings).collect(), open: None, ..read }
-    };
-    match &read.open {
-        Some(open) => match open.valuation(text) {
-            Ok(valuation) => {
-                let of_program =
-                    read.diagnostics.iter().filter(|finding| finding.code != codes::VALUES_NEEDED).cloned();
-                let mut valued = open.with(&valuation);
-                if let Some(excluded) =
-                    valued.program.as_ref().and_then(|(program, _)| semantics::assumptions::broken(program))
-                {
-                    (valued.program, valued.diagnostics) = (None, vec![excluded]);
-                }
-                Read { diagnostics: of_program.chain(valued.diagnostics).collect(), ..valued }
-            }
-            Err(findings) => wrong(read, findings),
-        },
-        None if read.program.is_some() => {
-            let finding = Diagnostic::new(codes::BAD_VALUATION, "`--valuation`: the program has no unknowns");
-            wrong(
-                read,
-                vec![finding.help("remove `--valuation`, and write the values into any other program that needs them")],
-            )
-        }
-        None => read,
-    }
-}
-
 /// Returns the text of a JSON object.
 pub fn json_text(object: &impl Serialize) -> String {
     escape::json(&serde_json::to_string_pretty(object).expect("strings, numbers and lists are always JSON")) + "\n"
-}
-
-/// Returns the error for a network without nodes.
-pub fn no_nodes() -> Diagnostic {
-    Diagnostic::new(codes::NO_NODES, "the network has no nodes, so there is nothing to run")
-        .help("declare nodes in the program, `nodes a, b;`, or on the command line, `--nodes a,b`")
 }

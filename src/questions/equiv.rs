@@ -3,7 +3,8 @@
 pub mod question;
 pub mod view;
 
-use crate::equiv::question::{Compared, Side};
+use crate::equiv::question::Compared;
+use verify::read::Model;
 
 /// Two programs and the answer of `equiv`, with everything that the output shows.
 #[derive(Debug)]
@@ -13,7 +14,7 @@ pub struct EquivCase {
     /// The arguments that pass each program to another command, quoted for a shell.
     pub shell_words: [Vec<String>; 2],
     /// The programs.
-    pub sides: [Side; 2],
+    pub sides: [Model; 2],
     /// The answer.
     pub compared: Compared,
 }

@@ -12,10 +12,21 @@ use dedalus::program::{Program, resolve};
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
 use dedalus::syntax::load::{Input, Loaded, load};
-use dedalus::syntax::unknowns::Unknowns;
+use dedalus::syntax::unknowns::{Unknowns, Valuation};
 use logic::laws;
 use rustc_hash::FxHashMap;
 use semantics::assumptions;
+
+/// A valid program with its sources and its analysis.
+#[derive(Debug, Clone)]
+pub struct Model {
+    /// The texts of the program.
+    pub sources: SourceMap,
+    /// The program.
+    pub program: Program,
+    /// The results of static analysis.
+    pub analysis: Analysis,
+}
 
 /// The result of reading a program.
 #[derive(Debug)]
@@ -28,6 +39,14 @@ pub struct Read {
     pub diagnostics: Vec<Diagnostic>,
     /// The program if it has unknown inputs. Then `program` is `None`, and a diagnostic says that values are needed.
     pub open: Option<Box<Open>>,
+}
+
+impl Read {
+    /// Returns the model, or `None` if there are errors or unknown inputs.
+    pub fn into_model(self) -> Option<Model> {
+        let (program, analysis) = self.program?;
+        Some(Model { sources: self.sources, program, analysis })
+    }
 }
 
 /// Loads `inputs` as one program, checks it and analyzes it.
@@ -123,16 +142,8 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
                 && diagnostic.primary.as_ref().is_some_and(|label| sources.text(label.span).starts_with('?'))
         };
         diagnostics.retain(|diagnostic| !of_unknown(diagnostic));
-        let is_node = |program: &Program, name| {
-            program.value(&stand_ins.constants[name]).and_then(|value| program.node_of(value)).is_some()
-        };
-        let address = program
-            .as_ref()
-            .and_then(|(program, _)| unknowns.constants.iter().find(|(name, _)| is_node(program, name)));
-        if let Some((name, span)) = address {
-            let message = format!("the network cannot be inferred, because a message can be sent to `?{name}`");
-            let finding = Diagnostic::at(codes::MISPLACED_UNKNOWN, *span, message, "may be an address");
-            diagnostics.push(finding.help("declare the network, such as `nodes a, b;`"));
+        if let Some(error) = program.as_ref().and_then(|(program, _)| unknown_address(program, &unknowns, &stand_ins)) {
+            diagnostics.push(error);
             program = None;
         } else if let Some((program, analysis)) = program.take() {
             diagnostics.push(values_needed(&unknowns));
@@ -141,6 +152,15 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
     }
     diagnostics.retain(|finding| !sources.silences(finding));
     Read { sources, program, diagnostics, open }
+}
+
+/// Returns an error if the inferred network has a node that only stands in for an unknown constant.
+fn unknown_address(program: &Program, unknowns: &Unknowns, stand_ins: &Valuation) -> Option<Diagnostic> {
+    let is_node = |name| program.value(&stand_ins.constants[name]).and_then(|value| program.node_of(value)).is_some();
+    let (name, span) = unknowns.constants.iter().find(|(name, _)| is_node(name))?;
+    let message = format!("the network cannot be inferred, because a message can be sent to `?{name}`");
+    let finding = Diagnostic::at(codes::MISPLACED_UNKNOWN, *span, message, "may be an address");
+    Some(finding.help("declare the network, such as `nodes a, b;`"))
 }
 
 /// Returns a warning if several files declare a network, because they are probably separate programs.

@@ -7,7 +7,7 @@ use super::library::{self, Named};
 use super::model::Model;
 use super::{Facts, random};
 use dedalus::program::Program;
-use questions::equiv::question::{Comparison, Side, align, compare};
+use questions::equiv::question::{Comparison, align, compare};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use std::collections::BTreeSet;
@@ -31,9 +31,9 @@ fn variant(model: &Model) -> Option<Model> {
     Some(variant)
 }
 
-fn side(model: &Model) -> Option<Side> {
+fn side(model: &Model) -> Option<verify::read::Model> {
     let program = library::program(&model.text()).ok()?;
-    Some(Side { analysis: analysis::analyse(&program), program })
+    Some(verify::read::Model { sources: Default::default(), analysis: analysis::analyse(&program), program })
 }
 
 /// Converts facts to names, because two programs number their relations and values differently.

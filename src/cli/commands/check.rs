@@ -3,29 +3,30 @@
 pub(super) mod show;
 
 use crate::commands::Exit;
+use crate::library::decide::Host;
+use crate::library::error::both;
+use crate::session::Session;
 use crate::session::checkpoint::{CheckpointOptions, resumed};
 use crate::session::cluster::{Cluster, ClusterOptions, Role, Shape, join};
 use crate::session::console::Verbosity;
 use crate::session::format::{Format, PageOptions};
 use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
-use crate::session::{Input, Loaded, Session, no_nodes};
-use analysis::Analysis;
+use crate::session::progress::Watch;
+use crate::{Checker, Error};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::Program;
 use dedalus::program::gap;
-use dedalus::schedule::Schedule;
+use dedalus::source::SourceMap;
 use questions::check::Case;
-use search::system::Stop;
+use search::explore::Progress;
 use semantics::budget::Budget;
-use semantics::eval::RuntimeError;
-use semantics::violation::failing_step;
-use show::{Decided, secure, show};
+use show::{secure, show};
 use std::path::PathBuf;
-use verify::decision::{Context, decide_by_rules, decide_in};
+use verify::decision::{Context, decide_in};
+use verify::family::{Watcher, readable};
 use verify::instance::searcher::{Alone, Searcher as _};
-use verify::methods::Turn;
-use verify::plan::Until;
-use verify::{Answer, Plan, Problem, RuntimeFailure};
+use verify::read::Model;
+use verify::read::Read;
+use verify::{Answer, Plan, Problem};
 
 /// The arguments of `watershed check`.
 #[derive(Debug, clap::Args)]
@@ -98,21 +99,15 @@ impl QuestionOptions {
     fn explains(&self) -> bool {
         self.why || self.page.format == Format::Html
     }
-
-    /// Returns whether an option is set that works for a single instance only.
-    pub(super) fn needs_one_instance(&self) -> bool {
-        self.checkpoint.is_asked() || !matches!(self.cluster.shape(), Ok(None))
-    }
 }
 
 /// Runs `watershed check`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
-    let plan = if arguments.no_theorems { Plan::CHECK.without_theorems() } else { Plan::CHECK };
-    let plan = if arguments.all { plan.until(Until::AllDecided) } else { plan };
-    let asking = Asking::new("check", &arguments.program, &arguments.question, plan, session)?;
-    let asking = Asking { selected: &arguments.property, ..asking };
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
+    let mut asking = Asking::new("check", &arguments.program, &arguments.question, Plan::CHECK, session)?;
+    asking.checker = arguments.property.iter().fold(asking.checker, Checker::property);
+    asking.checker = asking.checker.theorems(!arguments.no_theorems).keep_going(arguments.all);
     match &arguments.instances {
-        Some(bounds) => show(&asking, super::instances::decide(&asking, bounds, session)?, session),
+        Some(bounds) => super::instances::answer(&asking, bounds, session),
         None => asking.answer(session),
     }
 }
@@ -123,189 +118,134 @@ pub(super) struct Asking<'a> {
     /// The program, with the limits on faults.
     pub program: ProgramOptions,
     pub question: &'a QuestionOptions,
+    /// The plan of the command, before the settings of the checker apply.
     pub plan: Plan,
     pub budget: Budget,
-    /// The names after `--property`.
-    selected: &'a [String],
+    pub checker: Checker,
     shape: Option<Shape>,
 }
 
 impl<'a> Asking<'a> {
-    /// Reads the options. Reports invalid ones, and then returns `None`.
+    /// Reads the options. Returns an error if one is invalid.
     pub fn new(
         command: &'a str,
         program: &ProgramOptions,
         question: &'a QuestionOptions,
         plan: Plan,
         session: &mut Session,
-    ) -> Option<Self> {
-        let program = session.valid(question.faults.apply(program))?;
-        let (limits, shape) = (session.valid(question.limits.limits()), session.valid(question.cluster.shape()));
-        let (limits, shape) = (limits?, shape?);
+    ) -> Result<Self, Error> {
+        let program = question.faults.apply(program)?;
+        let (limits, shape) = both(question.limits.limits(), question.cluster.shape())?;
         if shape.as_ref().is_some_and(|shape| shape.process > 0) {
             // Process 0 prints the warnings and the answer.
-            (session.verbosity, session.request.format) = (Verbosity::Quiet, Format::Text);
+            session.verbosity = Verbosity::Quiet;
+            session.request.format = Format::Text;
             session.request.denied.clear();
         }
         session.gap = question.points.then_some(&gap::POINTS);
-        let plan = plan.searching(limits.instance());
-        Some(Asking { command, program, question, plan, budget: limits.budget(session), selected: &[], shape })
-    }
-
-    /// Returns what is asked about a program. Reports a name after `--property` that it does not have.
-    pub fn problem<'p>(
-        &self,
-        program: &'p Program,
-        analysis: &'p Analysis,
-        session: &mut Session,
-    ) -> Option<Problem<'p>> {
-        let is_declared = |name: &str| program.properties.iter().any(|property| program.is_named(property, name));
-        if let Some(name) = self.selected.iter().find(|name| !is_declared(name)) {
-            let all: Vec<String> =
-                program.properties.iter().map(|one| format!("`{}`", program.show_property(one))).collect();
-            let help = if all.is_empty() {
-                "the program has none; declare one with `never` or `finally`".to_string()
-            } else {
-                format!("the program has {}", all.join(", "))
-            };
-            let message = format!("expected a property after `--property`, found `{name}`");
-            return session.reject(Diagnostic::new(codes::NO_SUCH_PROPERTY, message).help(help));
-        }
-        let problem = Problem::new(program, analysis);
-        let is_selected = |property: &_| self.selected.iter().any(|name| program.is_named(property, name));
-        Some(if self.selected.is_empty() { problem } else { problem.without_outcome().with_properties(is_selected) })
+        let budget = limits.budget(session);
+        let checker = Checker { limits, ..session.checker(&program) };
+        Ok(Asking { command, program, question, plan, budget, checker, shape })
     }
 
     /// Answers for the program's own instance, or for all values of its unknown inputs.
-    pub fn answer(&self, session: &mut Session) -> Option<Exit> {
-        match session.load_open(&self.program)? {
-            Input::Closed(loaded) => self.answer_instance(*loaded, session),
-            Input::Open(open, sources) => {
-                show(self, super::valuations::decide(self, *open, sources, session)?, session)
-            }
+    pub fn answer(&self, session: &mut Session) -> Result<Exit, Error> {
+        let subject = session.accept(self.checker.load()?)?;
+        if subject.open.is_some() && (self.question.checkpoint.is_asked() || self.shape.is_some()) {
+            let message = "`--checkpoint`, `--workers` and `--processes` need values for the unknown inputs";
+            return Err(Diagnostic::new(codes::NOT_SYMBOLIC, message)
+                .help("give the values with `--valuation`")
+                .into());
         }
-    }
-
-    fn answer_instance(&self, loaded: Loaded, session: &mut Session) -> Option<Exit> {
-        let problem = self.problem(&loaded.program, &loaded.analysis, session)?;
-        let mut cluster = match self.cluster(&problem, &loaded, session)? {
+        let cluster = match self.role(&subject.model, session)? {
             Role::Answers(cluster) => cluster,
-            Role::Ended(exit) => return Some(exit).filter(|&exit| exit != Exit::Wrong),
+            Role::Ended(exit) => return Ok(exit),
         };
-        let exit = match self.decide(&problem, &loaded, &mut cluster, session)? {
-            Ok(answer) => show(self, Decided { loaded, answer, instances: None, valuations: None }, session),
-            Err(error) => reject_failing_rule(&loaded, &error, session),
-        };
-        Some(cluster.finish(exit.unwrap_or(Exit::Wrong))).filter(|_| exit.is_some())
+        let mut host = CommandHost::new(self, session, |options| &mut options.reading.valuation);
+        host.cluster = cluster;
+        let decided = self.checker.decide(&subject, self.plan, &self.budget, &mut host);
+        let CommandHost { cluster, watch, .. } = host;
+        drop(watch);
+        let exit = decided.and_then(|decided| show(self, decided, session));
+        cluster.finish(*exit.as_ref().unwrap_or(&Exit::Wrong));
+        exit
     }
 
     /// Returns who makes the searches: this process with its checkpoints, or several workers.
-    fn cluster(&self, problem: &Problem<'_>, loaded: &Loaded, session: &mut Session) -> Option<Role> {
+    fn role(&self, model: &Model, session: &mut Session) -> Result<Role, Error> {
         // Limits may change between two runs, except `max_facts`, which changes what a local step derives.
-        let Asking { command, plan, budget: Budget { max_facts, .. }, .. } = self;
-        let asked = format!("{command} {:?} {plan:?} {max_facts}", problem.goals);
-        let opened = self.question.checkpoint.open(&asked, loaded, self.shape.is_some());
-        let checkpoints = opened.map_err(|wrong| session.report_without_span(&[*wrong])).ok()?;
+        let Asking { command, budget: Budget { max_facts, .. }, .. } = self;
+        let plan = self.checker.plan(self.plan);
+        let asked = format!("{command} {:?} {plan:?} {max_facts}", self.checker.problem(model)?.goals);
+        let checkpoints = self.question.checkpoint.open(&asked, model, self.shape.is_some())?;
         session.output().checkpoints.clone_from(&checkpoints);
         let asked = format!("{command} {:?} {} {max_facts}", plan.methods, plan.search.reductions);
-        Some(match &self.shape {
-            Some(shape) => join(shape, loaded, &asked, &self.budget, session),
-            None => Role::Answers(Cluster::Alone(Alone { checkpoints })),
-        })
+        match &self.shape {
+            Some(shape) => join(shape, model, &asked, &self.budget, session),
+            None => Ok(Role::Answers(Cluster::Alone(Alone { checkpoints }))),
+        }
+    }
+}
+
+/// Finds the option that takes the text of a case in a family of instances.
+type CaseOption = fn(&mut ProgramOptions) -> &mut Option<String>;
+
+/// What a command adds to a check: a progress line, checkpoints, other machines, and early answers for the watchdog.
+pub(super) struct CommandHost<'a> {
+    asking: &'a Asking<'a>,
+    session: &'a mut Session,
+    watch: Watch,
+    cluster: Cluster,
+    option: CaseOption,
+}
+
+impl<'a> CommandHost<'a> {
+    pub fn new(asking: &'a Asking<'a>, session: &'a mut Session, option: CaseOption) -> Self {
+        CommandHost { asking, watch: session.progress(), session, cluster: Cluster::Alone(Alone::default()), option }
+    }
+}
+
+impl Watcher for CommandHost<'_> {
+    fn progress(&mut self, progress: Progress) {
+        self.watch.update(progress);
     }
 
-    /// Decides the problem. Returns `None` after it has reported an error of the options or the checkpoint.
-    fn decide(
-        &self,
-        problem: &Problem<'_>,
-        loaded: &Loaded,
-        cluster: &mut Cluster,
-        session: &mut Session,
-    ) -> Option<Result<Answer, Box<RuntimeFailure>>> {
-        let Asking { question, plan, ref budget, .. } = *self;
-        if loaded.program.nodes.is_empty() {
-            let answer =
-                decide_by_rules(problem, plan, Turn::First, budget).filter(|_| !loaded.program.rules.is_empty());
-            session.report_without_span(answer.is_none().then(no_nodes).as_slice());
-            return answer.map(Ok);
-        }
+    fn violation(&mut self, answer: &Answer, text: &str, read: &Read) {
+        let (program, analysis) = readable(read, text);
+        let mut options = self.asking.program.clone();
+        *(self.option)(&mut options) = Some(text.to_string());
+        let names = [options.names(), options.shell_words()];
+        let case = Case::new(self.asking.command, [&names[0], &names[1]], &read.sources, (program, analysis), answer);
+        secure(self.asking, &case, self.session);
+    }
+}
+
+impl Host for CommandHost<'_> {
+    fn warn(&mut self, sources: &SourceMap, warning: Diagnostic) {
+        self.session.report(sources, &[warning]);
+    }
+
+    fn search(&mut self, model: &Model, problem: &Problem<'_>, plan: Plan, budget: &Budget) -> Result<Answer, Error> {
+        let CommandHost { asking, session, watch, cluster, .. } = self;
         let checkpoints = session.output().checkpoints.clone();
-        let mut watch = session.progress();
         let watch = &mut |progress| watch.update(progress);
-        let names = [self.program.names(), self.program.shell_words()];
+        let names = [asking.program.names(), asking.program.shell_words()];
         let on_violation = &mut |answer: &Answer| {
-            let program = (&loaded.program, &loaded.analysis);
-            secure(self, &Case::new(self.command, [&names[0], &names[1]], &loaded.sources, program, answer), session);
+            let program = (&model.program, &model.analysis);
+            let case = Case::new(asking.command, [&names[0], &names[1]], &model.sources, program, answer);
+            secure(asking, &case, session);
         };
         let mut decide = || decide_in(problem, plan, Context { budget, searcher: cluster, watch, on_violation });
         let rests_on_file = checkpoints.as_ref().is_some_and(|checkpoints| !checkpoints.is_empty());
-        let Some(answer) = (if rests_on_file { resumed(decide) } else { Some(decide()) }) else {
-            return session.reject(question.checkpoint.misfit());
-        };
+        let file = &asking.question.checkpoint;
+        let answer = if rests_on_file { resumed(decide).ok_or_else(|| file.misfit())? } else { decide() };
         session.report_without_span(&cluster.diagnostics());
         if let Some(checkpoints) = &checkpoints {
             if budget.check().is_err() || answer.as_ref().is_ok_and(Answer::needs_greater_limits) {
                 cluster.note_limit();
             }
-            let warning =
-                question.checkpoint.close(checkpoints).map_err(|wrong| session.report_without_span(&[*wrong]));
-            session.report_without_span(warning.ok()?.as_slice());
+            session.report_without_span(file.close(checkpoints)?.as_slice());
         }
-        Some(answer)
+        answer.map_err(|failure| Error::with_failing_run(model, &failure))
     }
-}
-
-/// Reports a rule that fails with a runtime error in a reachable step. Returns `None`, which ends a command.
-pub fn reject_failing_rule<T>(loaded: &Loaded, report: &RuntimeFailure, session: &mut Session) -> Option<T> {
-    session.failing_schedule = Some(report.schedule.show(&loaded.program));
-    session.report(&loaded.sources, &[runtime_error_diagnostic(&loaded.program, report)]);
-    None
-}
-
-/// Returns the diagnostic for a rule that fails with a runtime error in the last step of a schedule.
-pub fn runtime_error_diagnostic(program: &Program, report: &RuntimeFailure) -> Diagnostic {
-    let Stop::RuntimeError { rule, error } = report.error else {
-        unreachable!("internal error: a limit that is reported as the error of a rule")
-    };
-    // Observer rules have numbers of their own. The replay tells whether an observer rule failed.
-    let replayed = failing_step(program, &report.schedule);
-    let rule = replayed.as_ref().and_then(|step| step.failing_rule(program)).or(program.rules.get(rule.0 as usize));
-    runtime_error_finding(program, error, rule.map(|rule| rule.span), &report.schedule)
-}
-
-/// Returns the code of the diagnostic for a runtime error.
-pub fn runtime_error_code(error: RuntimeError) -> codes::Code {
-    match error {
-        RuntimeError::DivisionByZero => codes::DIVISION_BY_ZERO,
-        RuntimeError::ArithmeticOnSymbol => codes::ARITHMETIC_MEETS_SYMBOL,
-        RuntimeError::OrdersIntegerAndSymbol => codes::ORDERING_MEETS_SYMBOL,
-        RuntimeError::TimerElsewhere => codes::TIMER_ELSEWHERE,
-        RuntimeError::NotASet
-        | RuntimeError::NegativeElement
-        | RuntimeError::KeyTwice
-        | RuntimeError::NoClause
-        | RuntimeError::OtherType => codes::WRONG_VALUE,
-        RuntimeError::IntegerBeyond64Bits | RuntimeError::ValueTooLarge => {
-            unreachable!("internal error: a limit that is reported as the error of a rule")
-        }
-    }
-}
-
-/// Returns the diagnostic for a runtime error, with the schedule of a run that leads to it.
-pub fn runtime_error_finding(
-    program: &Program,
-    error: RuntimeError,
-    rule: Option<dedalus::source::Span>,
-    schedule: &Schedule,
-) -> Diagnostic {
-    let code = runtime_error_code(error);
-    let message = format!("a rule {error} in a reachable step");
-    let finding = match rule {
-        Some(span) => Diagnostic::at(code, span, message, error.to_string()),
-        None => Diagnostic::new(code, message),
-    };
-    if schedule.stem.is_empty() && schedule.cycle.is_empty() {
-        return finding.help("it fails in the initial state, before any node takes a step");
-    }
-    finding.help(format!("it fails in the last step of this schedule: {}", schedule.show(program)))
 }

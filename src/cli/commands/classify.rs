@@ -1,16 +1,18 @@
 //! `watershed classify`: the smallest sublanguage that contains a program, with the reasons why it is not smaller.
 
+use crate::Error;
 use crate::commands::Exit;
+use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::GraphOptions;
 use crate::session::options::{ProgramOptions, ResourceOptions};
-use crate::session::{Input, Loaded, Session};
 use analysis::dot::to_dot;
 use questions::answer::ClassificationObject;
 use questions::answer::{DiagnosticObject, Statistics};
 use questions::view::classification;
 use report::document::Document;
 use serde::Serialize;
+use verify::read::Model;
 
 /// The arguments of `watershed classify`.
 #[derive(Debug, clap::Args)]
@@ -24,19 +26,16 @@ pub struct Arguments {
 }
 
 /// Runs `watershed classify`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     arguments.resources.budget(session)?;
-    let loaded = match session.load_open(&arguments.program)? {
-        Input::Closed(loaded) => *loaded,
-        // The class does not depend on the values of unknown inputs.
-        Input::Open(open, sources) => Loaded { sources, program: open.program, analysis: open.analysis },
-    };
-    session.report(&loaded.sources, &loaded.analysis.warnings(&loaded.program));
-    Some(session.answer(&Classified(arguments.program.names(), loaded)))
+    // The class does not depend on the values of unknown inputs.
+    let model = session.accept(session.checker(&arguments.program).load()?)?.model;
+    session.report(&model.sources, &model.analysis.warnings(&model.program));
+    Ok(session.answer(&Classified(arguments.program.names(), model)))
 }
 
 /// The names of the files, and their program.
-struct Classified(Vec<String>, Loaded);
+struct Classified(Vec<String>, Model);
 
 impl Answer for Classified {
     fn exit(&self) -> Exit {
@@ -48,7 +47,7 @@ impl Answer for Classified {
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        let Classified(files, Loaded { sources, program, analysis }) = self;
+        let Classified(files, Model { sources, program, analysis }) = self;
         ClassificationObject::new(files.clone(), program, sources, analysis, diagnostics, statistics)
     }
 

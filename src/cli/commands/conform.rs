@@ -1,6 +1,8 @@
 //! `watershed conform`: is there a run of the program that explains what a real system logged?
 
+use crate::Error;
 use crate::commands::Exit;
+use crate::library::error::both;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::FormatOptions;
@@ -52,22 +54,20 @@ pub struct Arguments {
 }
 
 /// Runs `watershed conform`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let given = arguments.source.options();
     let names = given.names();
     if arguments.log == "-" && given.files.iter().any(|file| file == "-") {
         let message = "`-` stands for both the program and the log, but there is only one standard input";
-        return session.reject(Diagnostic::new(codes::USAGE, message).help("name a file for one of them"));
+        return Err(Diagnostic::new(codes::USAGE, message).help("name a file for one of them").into());
     }
-    let limits = session.valid(arguments.limits.limits());
-    let options = session.valid(arguments.faults.apply(&given));
-    let log = read_log(&arguments.log, session);
-    let (limits, mut options, (log_name, log)) = (limits?, options?, log?);
+    let parsed = both(arguments.limits.limits(), arguments.faults.apply(&given));
+    let ((limits, mut options), (log_name, log)) = both(parsed, read_log(&arguments.log, session))?;
     let budget = limits.budget(session);
     options.reading.symbols = log.symbols();
-    let loaded = session.load_instance(&options)?;
-    let program = &loaded.program;
-    let steps = log.steps(program).map_err(|wrong| session.report(&log.sources, &wrong)).ok()?;
+    let model = session.load_instance(&options)?;
+    let program = &model.program;
+    let steps = log.steps(program).map_err(|wrong| Error::new(&log.sources, wrong))?;
     session.report_without_span(log.emptiness().as_slice());
     let which = Options {
         ordered: arguments.ordered,
@@ -79,9 +79,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     let mut watch = session.progress();
     let answer = conform(program, &steps, which, &budget, &mut |progress| watch.update(progress));
     drop(watch);
-    let report =
-        |failure: Box<Failure>| session.report(&loaded.sources, &[failure_diagnostic(&failure, &steps, &log_name)]);
-    let answer = answer.map_err(report).ok()?;
+    let answer =
+        answer.map_err(|failure| Error::new(&model.sources, [failure_diagnostic(&failure, &steps, &log_name)]))?;
     if let Conformance::Accepted(run) = &answer.result
         && let Some((logged, property)) = violation_in_order(program, &steps, which, run, &budget)
     {
@@ -104,7 +103,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         steps: &steps,
         answer: &answer,
     };
-    Some(session.answer(&case))
+    Ok(session.answer(&case))
 }
 
 impl Answer for ConformCase<'_> {
@@ -131,7 +130,7 @@ impl Answer for ConformCase<'_> {
 
 /// Returns the diagnostic for a rule that fails, with what `replay` needs to repeat the error.
 fn failure_diagnostic(failure: &Failure, steps: &[LoggedStep], log_name: &str) -> Diagnostic {
-    let mut finding = super::check::runtime_error_diagnostic(&failure.program, &failure.report);
+    let mut finding = crate::library::error::runtime_error_diagnostic(&failure.program, &failure.report);
     if let Some(instance) = &failure.instance {
         finding = finding
             .help(format!("to replay it with the inputs of the log, add --instance {}", escape::shell(instance)));
@@ -143,10 +142,9 @@ fn failure_diagnostic(failure: &Failure, steps: &[LoggedStep], log_name: &str) -
 }
 
 /// Reads the log. If it cannot be read, reports that and returns `None`.
-fn read_log(argument: &OsString, session: &mut Session) -> Option<(String, Log)> {
-    let (name, text) =
-        read_text(&Input::from_argument(argument)).map_err(|wrong| session.report_without_span(&[*wrong])).ok()?;
-    let log = Log::read(&name, &text).map_err(|(sources, wrong)| session.report(&sources, &wrong)).ok()?;
+fn read_log(argument: &OsString, session: &mut Session) -> Result<(String, Log), Error> {
+    let (name, text) = read_text(&Input::from_argument(argument))?;
+    let log = Log::read(&name, &text)?;
     session.report(&log.sources, &log.warnings);
-    Some((name, log))
+    Ok((name, log))
 }

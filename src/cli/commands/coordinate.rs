@@ -1,11 +1,14 @@
 //! `watershed coordinate`: the cheapest coordination that makes a program confluent.
 
+use crate::Error;
 use crate::commands::Exit;
 use crate::commands::instances::read_bounds;
+use crate::library::limits::Limits;
+use crate::library::load::Subject;
+use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::Format;
-use crate::session::options::{FaultOptions, LimitOptions, Limits, ProgramOptions};
-use crate::session::{Session, no_nodes};
+use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
 use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, gap, resolve};
@@ -27,6 +30,7 @@ use std::path::{Path, PathBuf};
 use verify::Basis;
 use verify::instance::figures::SearchStatistics;
 use verify::instances::Bounds;
+use verify::read::Model;
 use verify::read::read_trees_bare;
 
 /// The arguments of `watershed coordinate`.
@@ -66,23 +70,19 @@ pub struct Arguments {
 }
 
 /// Runs `watershed coordinate`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
-    let (limits, prices, bounds, faults) = parsed(arguments, session)?;
+    let (limits, prices, bounds, faults) = parsed(arguments)?;
     let budget = limits.budget(session);
     session.gap = Some(&gap::COORDINATE);
     let resolving = resolve::Options { faults, ..session.resolving(&arguments.program) };
     let (read, trees, bare) = read_trees_bare(&arguments.program.inputs(), &resolving);
-    session.report(&read.sources, &read.diagnostics);
-    let (program, analysis) = read.program.filter(|_| session.check_outputs_are_not_inputs(&read.sources))?;
-    if program.nodes.is_empty() {
-        return session.reject(no_nodes());
-    }
+    let Model { sources, program, analysis } = session.accept(Subject::closed(read)?)?.runnable()?;
     let small = bare.as_ref().zip(bounds).map(|(bare, bounds)| Small { bare, bounds });
     if let Some(Err(why)) = small.map(|small| coordinate::searchable(&program, small, &budget)) {
-        return session.reject(Diagnostic::new(codes::MALFORMED_LIMIT, format!("`--up-to`: {why}")));
+        return Err(Diagnostic::new(codes::MALFORMED_LIMIT, format!("`--up-to`: {why}")).into());
     }
-    let wanted = aims(arguments, &program, session)?;
+    let wanted = aims(arguments, &program)?;
     let options = limits.instance();
     let mut watch = session.progress();
     let update = &mut |progress| watch.update(progress);
@@ -100,24 +100,22 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         _ => None,
     };
     drop(watch);
-    let answered = answered
-        .map_err(|error| session.report(&read.sources, &[super::check::runtime_error_diagnostic(&program, &error)]))
-        .ok()?;
+    let answered = answered.map_err(|error| Error::failing_rule(&sources, &program, &error))?;
     if arguments.full && full.is_none() {
         let message = "the program has no stratified model, so there is no rewrite P(S)";
         let finding = Diagnostic::new(codes::NO_STRATIFIED_MODEL, message);
-        return session.reject(finding.help("without `--full`, `coordinate` also tries other coordination"));
+        return Err(finding.help("without `--full`, `coordinate` also tries other coordination").into());
     }
     let shell_words = arguments.program.shell_words();
     let is_replaced = arguments.program.reading.nodes.is_some() || arguments.program.compare.is_some();
-    let unchanged = match &read.sources.files().map(|(_, file)| &file.text).collect::<Vec<_>>()[..] {
+    let unchanged = match &sources.files().map(|(_, file)| &file.text).collect::<Vec<_>>()[..] {
         [only] if !is_replaced => (*only).clone(),
         _ => rewrite(&program, &trees, &answered.channels, &Plan::Nothing).text,
     };
     let mut case = CoordinateCase {
         files: &names,
         shell_words: &shell_words,
-        sources: &read.sources,
+        sources: &sources,
         program: &program,
         class: analysis.classification.class,
         prices,
@@ -137,36 +135,30 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
     if let Some((path, text)) = file.zip(case.text()) {
         session.write_file(path, text);
     }
-    Some(session.answer(&Coordinated(case, &analysis)))
+    Ok(session.answer(&Coordinated(case, &analysis)))
 }
 
 /// Parses the options. Returns `None` after it has reported those that are invalid.
-fn parsed(arguments: &Arguments, session: &mut Session) -> Option<(Limits, Prices, Option<Bounds>, resolve::Faults)> {
+fn parsed(arguments: &Arguments) -> Result<(Limits, Prices, Option<Bounds>, resolve::Faults), Error> {
     let mut wrong = Vec::new();
-    let limits = arguments.limits.limits().map_err(|more| wrong.extend(more));
-    let prices = match &arguments.prices {
-        None => Ok(Prices::default()),
-        Some(path) => read_prices(path).map_err(|finding| wrong.push(*finding)),
-    };
-    let bounds = match &arguments.instances {
-        None => Ok(None),
-        Some(text) => read_bounds(text).map(Some).map_err(|finding| wrong.push(*finding)),
-    };
+    let limits = arguments.limits.parse(&mut wrong);
+    let prices = arguments.prices.as_ref().and_then(|path| read_prices(path).map_err(|error| wrong.push(*error)).ok());
+    let bounds =
+        arguments.instances.as_ref().and_then(|text| read_bounds(text).map_err(|error| wrong.push(*error)).ok());
     let faults = arguments.faults.limits().map_err(|more| wrong.extend(more)).unwrap_or_default();
     let reading = &arguments.program.reading;
     if reading.instance.is_some() || reading.valuation.is_some() {
         let message = "`coordinate` does not accept `--instance` and `--valuation`, because it rewrites the files";
         wrong.push(Diagnostic::new(codes::USAGE, message).help("write the facts into a file of the program"));
     }
-    session.report_without_span(&wrong);
-    wrong.is_empty().then_some((limits.ok()?, prices.ok()?, bounds.ok()?, faults))
+    Error::if_any(wrong)?;
+    Ok((limits, prices.unwrap_or_default(), bounds, faults))
 }
 
 /// Returns the facts after `--aim`, as answers write them.
-fn aims(arguments: &Arguments, program: &Program, session: &mut Session) -> Option<Vec<String>> {
+fn aims(arguments: &Arguments, program: &Program) -> Result<Vec<String>, Error> {
     let shown = |text| parse_fact(program, "--aim", text, None).map(|fact| program.show_fact(fact.node, &fact.fact));
-    let facts: Result<_, _> = arguments.aim.iter().map(|text| shown(text)).collect();
-    facts.map_err(|(sources, findings)| session.report(&sources, &findings)).ok()
+    arguments.aim.iter().map(|text| Ok(shown(text)?)).collect()
 }
 
 /// The answer, and the analysis of the original program.

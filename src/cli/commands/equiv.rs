@@ -1,22 +1,24 @@
 //! `watershed equiv P… -- Q…`: whether two programs have the same ultimate models.
 
+use crate::Error;
 use crate::commands::Exit;
+use crate::library::error::both;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::FormatOptions;
 use crate::session::options::{LimitOptions, ProgramOptions, ReadingOptions};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::gap;
-use dedalus::source::SourceMap;
 use questions::answer::EquivObject;
 use questions::answer::{DiagnosticObject, Statistics};
-use questions::equiv::question::{Comparison, NotComparable, Side, align, compare};
+use questions::equiv::question::{Comparison, NotComparable, align, compare};
 use questions::equiv::{EquivCase, view};
 use report::document::Document;
 use serde::Serialize;
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
 use verify::instance::figures::SearchStatistics;
+use verify::read::Model;
 
 /// The arguments of `watershed equiv`.
 #[derive(Debug, clap::Args)]
@@ -40,38 +42,31 @@ pub struct Arguments {
 }
 
 /// Runs `watershed equiv`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
-    let misplaced: Vec<Diagnostic> = arguments.second.iter().filter_map(|word| misplaced_option(word)).collect();
-    session.require(&SourceMap::new(), &misplaced)?;
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
+    Error::if_any(arguments.second.iter().filter_map(|word| misplaced_option(word)).collect())?;
     session.gap = Some(&gap::EQUIV);
     let programs = [&arguments.first, &arguments.second].map(|files| ProgramOptions {
         files: files.clone(),
         compare: arguments.compare.clone(),
         reading: arguments.reading.clone(),
     });
-    let limits = session.valid(arguments.limits.limits())?;
+    let limits = arguments.limits.limits()?;
     let budget = limits.budget(session);
     let [first, second] = programs.each_ref().map(|program| session.load_instance(program));
-    let loaded = [first?, second?];
-    let sources = loaded.each_ref().map(|loaded| loaded.sources.clone());
-    let mut sides = loaded.map(|loaded| Side { program: loaded.program, analysis: loaded.analysis });
-    if let Err(why) = align(&mut sides) {
-        return session.reject(not_comparable(&why));
-    }
+    let mut sides: [Model; 2] = both(first, second)?.into();
+    align(&mut sides).map_err(|why| not_comparable(&why))?;
     let mut watch = session.progress();
     let compared = compare(&sides, &budget, limits.instance(), &mut |progress| watch.update(progress));
     drop(watch);
-    let compared = compared.map_err(|(side, error)| {
-        let finding = super::check::runtime_error_diagnostic(&sides[side].program, &error);
-        session.report(&sources[side], &[finding]);
-    });
+    let compared =
+        compared.map_err(|(side, error)| Error::failing_rule(&sides[side].sources, &sides[side].program, &error))?;
     let case = EquivCase {
         files: programs.each_ref().map(ProgramOptions::names),
         shell_words: programs.each_ref().map(ProgramOptions::shell_words),
         sides,
-        compared: compared.ok()?,
+        compared,
     };
-    Some(session.answer(&case))
+    Ok(session.answer(&case))
 }
 
 /// Returns an error for an option after `--`, where all words are files. Returns `None` if there is a file with that

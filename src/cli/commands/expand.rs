@@ -1,6 +1,8 @@
 //! `watershed expand`: prints the plain program that shorthands stand for.
 
+use crate::Error;
 use crate::commands::Exit;
+use crate::library::load::Subject;
 use crate::session::Session;
 use crate::session::options::{ProgramOptions, ReadingOptions, ResourceOptions};
 use dedalus::program::{Program, RuleKind};
@@ -9,6 +11,7 @@ use dedalus::syntax::expand::promises;
 use dedalus::syntax::print::print;
 use std::ffi::OsString;
 use std::path::PathBuf;
+use verify::read::Model;
 use verify::read::read_trees;
 
 /// The arguments of `watershed expand`.
@@ -31,20 +34,16 @@ pub struct Arguments {
 }
 
 /// Runs `watershed expand`. All files become one program without includes.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     arguments.resources.budget(session)?;
     let Arguments { files, nodes, constants, include, .. } = arguments.clone();
     let reading = ReadingOptions { nodes, constants, include, ..ReadingOptions::default() };
     let options = ProgramOptions { files, compare: None, reading };
     let (read, trees) = read_trees(&options.inputs(), &options.resolving());
     // Unknown inputs are printed as they are.
-    let program = read.program.map(|(program, _)| program).or(read.open.map(|open| open.program));
-    let Some(program) = program else {
-        session.report(&read.sources, &read.diagnostics);
-        return None;
-    };
-    let denied: Vec<_> = read.diagnostics.into_iter().filter(|finding| session.request.denies(finding.code)).collect();
-    session.report(&read.sources, &denied);
+    let Subject { model: Model { sources, program, .. }, warnings, .. } = Subject::new(read)?;
+    let denied: Vec<_> = warnings.into_iter().filter(|finding| session.request.denies(finding.code)).collect();
+    session.report(&sources, &denied);
     let mut items = outputs(&program, &trees);
     let is_input = |name: &str| program.relation_named(name).is_some_and(|id| program.relation(id).is_edb());
     items.extend(
@@ -55,7 +54,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         questions::rewrite::locate_heads(&program, &mut items);
     }
     let closing_comments = trees.into_iter().flat_map(|tree| tree.closing_comments).collect();
-    Some(session.print_exactly(&print(&Ast { items, closing_comments, ..Ast::default() }), Exit::Yes))
+    Ok(session.print_exactly(&print(&Ast { items, closing_comments, ..Ast::default() }), Exit::Yes))
 }
 
 /// Declares the outputs if the plain program would have others without a declaration.

@@ -1,5 +1,6 @@
 //! `watershed explain`: the meaning of an error code, with a wrong and a right example, or the list of all codes.
 
+use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::format::Format;
@@ -20,18 +21,15 @@ pub struct Arguments {
 }
 
 /// Runs `watershed explain`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let codes = match &arguments.code {
         None => all(),
-        Some(text) => match lookup(text) {
-            Some(code) => vec![code],
-            None => return session.reject(unknown(text)),
-        },
+        Some(text) => vec![lookup(text).ok_or_else(|| unknown(text))?],
     };
     if arguments.format == Format::Json {
         let codes = codes.into_iter().map(object).collect();
         let object = ExplanationObject { schema: SCHEMA, command: "explain", codes };
-        return Some(session.print_json(&object, Exit::Yes));
+        return Ok(session.print_json(&object, Exit::Yes));
     }
     let text: String = match codes.as_slice() {
         [code] => {
@@ -40,7 +38,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         }
         all => all.iter().map(|&code| format!("{}  {}\n", code.0, object(code).title)).collect(),
     };
-    Some(session.print(&text, Exit::Yes))
+    Ok(session.print(&text, Exit::Yes))
 }
 
 /// Returns all codes, sorted: errors, notes, warnings.

@@ -1,5 +1,6 @@
 //! `watershed explore`: all ultimate models of an instance, by exhaustive search.
 
+use crate::Error;
 use crate::commands::Exit;
 use crate::commands::check::{Asking, QuestionOptions};
 use crate::session::Session;
@@ -16,6 +17,6 @@ pub struct Arguments {
 }
 
 /// Runs `watershed explore`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     Asking::new("explore", &arguments.program, &arguments.question, Plan::EXPLORE, session)?.answer(session)
 }

@@ -1,13 +1,17 @@
 //! `watershed faults`: lineage-driven fault injection in synchronous rounds.
 
+use crate::Error;
 use crate::commands::Exit;
+use crate::library::error::no_nodes;
+use crate::library::limits::Limits;
+use crate::library::load::Subject;
+use crate::session::Session;
 use crate::session::answer;
 use crate::session::format::{Format, PageOptions};
-use crate::session::options::{Limits, RoundLimitOptions, SourceOptions, count};
-use crate::session::{Session, no_nodes};
+use crate::session::options::{RoundLimitOptions, SourceOptions, count};
 use clap::ValueEnum;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Expr, Fact, HeadTerm, NegatedTerm, Program, Rule, Spelling, Term, Value, resolve};
+use dedalus::program::{Expr, Fact, HeadTerm, NegatedTerm, Program, Rule, Spelling, Term, Value};
 use dedalus::schedule::parse::parse_global_fact;
 use dedalus::source::SourceMap;
 use questions::answer::{DiagnosticObject, Statistics};
@@ -26,7 +30,7 @@ use semantics::budget::Budget;
 use semantics::eval::EvalError;
 use serde::Serialize;
 use std::collections::BTreeSet;
-use verify::read::{read, read_given};
+use verify::read::Model;
 
 /// The default of `--eot` for a sweep.
 const SWEPT_ROUNDS: u64 = 10;
@@ -98,19 +102,15 @@ pub enum Judging {
 }
 
 /// Runs `watershed faults`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.options().names();
     let mut wrong = Vec::new();
     let specification = specification(arguments, &mut wrong);
     let limits = arguments.limits.limits(&mut wrong);
-    session.report_without_span(&wrong);
-    let specification = specification.filter(|_| wrong.is_empty())?;
+    let specification = specification.filter(|_| wrong.is_empty()).ok_or(wrong)?;
     let budget = limits.budget(session);
-    let options = resolve::Options { synchronous: true, ..session.resolving(&arguments.program.options()) };
-    let (sources, program) = read_as(arguments, &options, session)?;
-    session.require(&sources, &unfit(&program, options.nodes.is_some()))?;
-    let asked = arguments.why.as_deref().map(|text| parse_global_fact(&program, "--why", text)).transpose();
-    let asked = asked.map_err(|(text, mistakes)| session.report(&text, &mistakes)).ok()?;
+    let Model { sources, program, .. } = load(arguments, session)?;
+    let asked = arguments.why.as_deref().map(|text| parse_global_fact(&program, "--why", text)).transpose()?;
     let rule = match arguments.verdict {
         Judging::Invariant => VerdictRule::Invariant,
         Judging::Baseline => VerdictRule::Baseline,
@@ -123,27 +123,28 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         investigate(&program, &question, &budget).map(|answer| (question, answer, None))
     };
     let (question, answer, sweep) =
-        answered.map_err(|failure| session.report(&sources, &[runtime_error_diagnostic(&program, &failure)])).ok()?;
+        answered.map_err(|failure| Error::new(&sources, [runtime_error_diagnostic(&program, &failure)]))?;
     let asked = asked.or_else(|| missing(&answer).filter(|_| arguments.page.format == Format::Html));
     let why = asked.and_then(|fact| explained(&program, &question, &answer, fact, &budget, session));
     session.report_without_span(&findings(&program, &question, &answer));
-    Some(session.answer(&Found { files: names, sources, program, question, answer, sweep, why }))
+    Ok(session.answer(&Found { files: names, sources, program, question, answer, sweep, why }))
 }
 
-/// Reads the program, with the instance that `--instance` gives.
-fn read_as(arguments: &Arguments, options: &resolve::Options, session: &mut Session) -> Option<(SourceMap, Program)> {
+/// Loads the program for synchronous rounds.
+fn load(arguments: &Arguments, session: &mut Session) -> Result<Model, Error> {
     if arguments.program.reading.valuation.is_some() {
         let finding = Diagnostic::new(codes::USAGE, "`faults` does not accept `--valuation`");
-        return session.reject(finding.help("write the values into the program"));
+        return Err(finding.help("write the values into the program").into());
     }
-    let inputs = arguments.program.options().inputs();
-    let read = match &arguments.program.reading.instance {
-        None => read(&inputs, options),
-        Some(instance) => read_given(&inputs, options, instance),
-    };
-    session.report(&read.sources, &read.diagnostics);
-    let (program, _) = read.program.filter(|_| session.check_outputs_are_not_inputs(&read.sources))?;
-    Some((read.sources, program))
+    let mut checker = session.checker(&arguments.program.options());
+    checker.options.synchronous = true;
+    let model = session.accept(Subject::closed(checker.read()?)?)?.model;
+    let findings = unfit(&model.program, checker.options.nodes.is_some());
+    if findings.iter().any(Diagnostic::is_error) {
+        return Err(Error::new(&model.sources, findings));
+    }
+    session.report(&model.sources, &findings);
+    Ok(model)
 }
 
 fn most(limits: &Limits) -> usize {
@@ -238,7 +239,7 @@ pub fn runtime_error_diagnostic(program: &Program, failure: &Failure) -> Diagnos
     let EvalError::RuntimeError { error, .. } = failure.error.error else {
         unreachable!("internal error: a limit that is reported as the error of a rule")
     };
-    let (code, what) = (super::check::runtime_error_code(error), error.to_string());
+    let (code, what) = (crate::library::error::runtime_error_code(error), error.to_string());
     let round = failure.error.round;
     let faults = view::fault_list(program, &failure.faults);
     let how = if faults.is_empty() { "without any fault".to_string() } else { format!("after {}", faults.join(", ")) };

@@ -1,7 +1,7 @@
 //! `watershed flow`: the labels of a component graph, and where the graph needs coordination.
 
+use crate::Error;
 use crate::commands::Exit;
-use crate::commands::check::runtime_error_diagnostic;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::console::Verbosity;
@@ -41,29 +41,26 @@ pub struct Arguments {
 const TRANSITIONS: usize = 1 << 21;
 
 /// Runs `watershed flow`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let input = Input::from_argument(&arguments.file);
-    let limits = session.valid(arguments.limits.limits())?;
+    let limits = arguments.limits.limits()?;
     let limits = limits.with_transitions(TRANSITIONS);
     let budget = limits.budget(session);
     let Read { sources, described, diagnostics } = read(&input, &arguments.include);
+    let Some(described) = described else { return Err(Error::new(&sources, diagnostics)) };
     session.report(&sources, &diagnostics);
-    let described = described?;
     let plan = Plan::CHECK.without_proofs().searching(limits.instance());
     let mut watch = session.progress();
     let examined = examine(&described, &budget, plan, &mut |progress| watch.update(progress));
     drop(watch);
     let examined = match (examined, &described) {
         (Ok(examined), _) => examined,
-        (Err(error), Described::Derived(white)) => {
-            session.report(&sources, &[runtime_error_diagnostic(&white.program, &error)]);
-            return None;
-        }
+        (Err(error), Described::Derived(white)) => return Err(Error::failing_rule(&sources, &white.program, &error)),
         (Err(_), Described::Annotated(_)) => unreachable!("internal error: a rule fails in a graph without rules"),
     };
     session.report(&sources, &examined.warnings(described.graph()));
     let (files, is_verbose) = (session.request.files.clone(), session.verbosity == Verbosity::Verbose);
-    Some(session.answer(&Labelled { files, sources, described, examined, is_verbose }))
+    Ok(session.answer(&Labelled { files, sources, described, examined, is_verbose }))
 }
 
 /// A graph with its labels.

@@ -1,5 +1,6 @@
 //! `watershed fmt`: formats files, each on its own. Comments are kept, and included files are not read.
 
+use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::options::ResourceOptions;
@@ -27,10 +28,8 @@ pub struct Arguments {
 }
 
 /// Runs `watershed fmt`. A file with syntax errors is reported and not changed. The other files are still formatted.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
-    if arguments.resources.budget(session).is_none() {
-        return Exit::Wrong;
-    }
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
+    arguments.resources.budget(session)?;
     let mut shown = String::new();
     let mut differing = false;
     let mut wrong = false;
@@ -63,5 +62,5 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
     if arguments.check && differing {
         session.print_aside("These files are not formatted. Run `watershed fmt --write` to format them.\n");
     }
-    printed
+    Ok(printed)
 }

@@ -1,30 +1,37 @@
 //! `watershed check --up-to`: all small instances of a program instead of one.
 
-use crate::commands::check::Asking;
-use crate::commands::check::show::{Decided, FamilyWatcher};
+use crate::Error;
+use crate::commands::Exit;
+use crate::commands::check::show::show;
+use crate::commands::check::{Asking, CommandHost};
+use crate::library::decide::Decided;
+use crate::library::load::Subject;
 use crate::session::{Session, list, quantity};
 use dedalus::diagnostic::{Diagnostic, codes};
 use verify::instances::{Bounds, search};
+use verify::read::read_bare;
 
 /// The maximum of each bound. A search with a larger bound would not end.
 const MAX_BOUND: usize = 64;
 
-/// Decides the questions for all small instances. Returns `None` after it has reported an error.
-pub(super) fn decide(asking: &Asking<'_>, bounds: &str, session: &mut Session) -> Option<Decided> {
-    let bounds = read_bounds(bounds).map_err(|wrong| session.report_without_span(&[*wrong])).ok()?;
-    let (mut loaded, bare) = session.load_bare(&asking.program)?;
-    let problem = asking.problem(&loaded.program, &loaded.analysis, session)?;
-    let mut watcher = FamilyWatcher::new(asking, session, |options| &mut options.reading.instance);
-    let outcome = search(&problem, &bare, bounds, asking.plan, &asking.budget, &mut watcher);
-    drop(watcher);
-    let refusal = |why| [Diagnostic::new(codes::MALFORMED_LIMIT, format!("`--up-to`: {why}"))];
-    let outcome = outcome.map_err(|why| session.report_without_span(&refusal(why))).ok()?;
-    let instance = outcome.found.map(|found| {
-        loaded.replace(found.read);
-        found.text
-    });
+/// Answers for all small instances.
+pub(super) fn answer(asking: &Asking<'_>, bounds: &str, session: &mut Session) -> Result<Exit, Error> {
+    let Asking { checker, budget, .. } = asking;
+    let bounds = read_bounds(bounds)?;
+    let (read, bare) = read_bare(&checker.inputs, &checker.options);
+    let model = session.accept(Subject::closed(read)?)?.model;
+    let bare = bare.expect("a valid program has a form without its instance");
+    if let Some(refusal) = model.program.refuses_all_instances("a search of all instances") {
+        return Err(Error::new(&model.sources, [refusal]));
+    }
+    let problem = checker.problem(&model)?;
+    let mut host = CommandHost::new(asking, session, |options| &mut options.reading.instance);
+    let outcome = search(&problem, &bare, bounds, checker.plan(asking.plan), budget, &mut host);
+    drop(host);
+    let outcome = outcome.map_err(|why| Diagnostic::new(codes::MALFORMED_LIMIT, format!("`--up-to`: {why}")))?;
+    let (instance, read) = outcome.found.map(|found| (found.text, found.read)).unzip();
     let instances = outcome.searched.map(|searched| (searched, instance));
-    Some(Decided { loaded, answer: outcome.answer, instances, valuations: None })
+    show(asking, Decided { instances, ..Decided::new(&model, read, outcome.answer)? }, session)
 }
 
 /// Parses bounds such as `nodes<=2, values<=2, facts<=4, steps<=1`. These are also the defaults.

@@ -1,5 +1,6 @@
 //! `watershed lsp`: the language server for editors.
 
+use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::options::ResourceOptions;
@@ -27,15 +28,14 @@ pub struct Arguments {
 
 /// Runs `watershed lsp` until the editor ends the session.
 #[expect(clippy::disallowed_methods, reason = "the editor reads standard output")]
-pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let Arguments { max_memory, timeout, analyze, .. } = arguments.clone();
     let resources = ResourceOptions { max_memory: Some(max_memory.clone()), timeout: Some(timeout.clone()) };
-    if resources.budget(session).is_none() {
-        return Exit::Wrong;
-    }
+    resources.budget(session)?;
     if analyze {
-        return worker::answer(&mut std::io::stdin())
-            .map_or(Exit::Wrong, |text| session.print_exactly(&text, Exit::Yes));
+        return Ok(
+            worker::answer(&mut std::io::stdin()).map_or(Exit::Wrong, |text| session.print_exactly(&text, Exit::Yes))
+        );
     }
     if std::io::stdin().is_terminal() {
         session.print_aside("Editors start this command. It reads messages of the Language Server Protocol.\n");
@@ -44,15 +44,6 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
         let worker = Worker { executable, timeout, max_memory };
         editor::server::serve(Box::new(BufReader::new(std::io::stdin())), &mut std::io::stdout(), worker)
     });
-    match served {
-        Ok(true) => Exit::Yes,
-        Ok(false) => Exit::No,
-        Err(error) => {
-            session.report_without_span(&[Diagnostic::new(
-                codes::CANNOT_WRITE,
-                format!("cannot answer the editor: {error}"),
-            )]);
-            Exit::Wrong
-        }
-    }
+    let failed = |error| Diagnostic::new(codes::CANNOT_WRITE, format!("cannot answer the editor: {error}"));
+    Ok(if served.map_err(failed)? { Exit::Yes } else { Exit::No })
 }

@@ -1,5 +1,6 @@
 //! `watershed man`: the manual page of the tool or of a command, from the same definitions as `--help`.
 
+use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use clap::Args;
@@ -16,22 +17,16 @@ pub struct Arguments {
 }
 
 /// Runs `watershed man`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let mut tool = super::command();
     tool.build();
     let command = match &arguments.command {
         None => tool,
-        Some(name) => match tool.find_subcommand(name) {
-            Some(command) => command.clone(),
-            None => {
-                session.report_without_span(&[unknown(&tool, name)]);
-                return Exit::Wrong;
-            }
-        },
+        Some(name) => tool.find_subcommand(name).ok_or_else(|| unknown(&tool, name))?.clone(),
     };
     let mut page = Vec::new();
     Man::new(command).render(&mut page).expect("writing to memory does not fail");
-    session.print_exactly(&String::from_utf8_lossy(&page), Exit::Yes)
+    Ok(session.print_exactly(&String::from_utf8_lossy(&page), Exit::Yes))
 }
 
 fn unknown(tool: &clap::Command, name: &str) -> Diagnostic {

@@ -2,29 +2,26 @@
 
 use crate::commands::Exit;
 use crate::commands::check::show::witness_file;
-use crate::commands::valuations::no_solver;
+use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::cluster::read_option;
 use crate::session::format::PageOptions;
 use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
-use crate::session::{Loaded, Session};
-use dedalus::diagnostic::codes;
+use crate::{Checker, Error};
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use questions::answer::{DiagnosticObject, ProofObject, RecheckObject, Statistics};
 use questions::prove::proof::Proof;
-use questions::prove::question;
 use questions::prove::recheck::{Objection, recheck};
 use questions::prove::view;
 use questions::view::runs;
 use report::document::Document;
 use report::formats::Drawable;
-use semantics::budget::{Bound, Budget};
+use semantics::budget::Bound;
 use serde::Serialize;
 use std::path::PathBuf;
 use verify::instance::figures::SearchStatistics;
-use verify::read::bare::Bare;
-use verify::read::{Read, read_bare};
+use verify::read::Model;
 use verify::{Problem, Verdict};
 use witness::file::WitnessFile;
 
@@ -56,71 +53,44 @@ pub struct Arguments {
 }
 
 /// Runs `watershed prove`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
-    let limits = session.valid(arguments.limits.limits())?;
-    let mut described = session.valid(arguments.faults.apply(&arguments.program))?;
+    let limits = arguments.limits.limits()?;
+    let mut described = arguments.faults.apply(&arguments.program)?;
     let budget = limits.budget(session);
-    let (loaded, bare) = load(&mut described, &budget, session)?;
+    let mut checker = Checker { limits, ..session.checker(&described) };
+    let subject = session.accept(checker.load_for_proof(&budget)?)?;
+    described.reading.valuation.clone_from(&checker.valuation);
+    let model = &subject.model;
     if let Some(path) = &arguments.recheck {
-        let (_, text) = session.valid(read_option(path).map_err(|wrong| vec![*wrong]))?;
-        let problem = Problem::new(&loaded.program, &loaded.analysis).for_any_inputs();
-        let result = recheck(&problem, &loaded.sources, &text, &budget);
+        let (_, text) = read_option(path)?;
+        let problem = Problem::new(&model.program, &model.analysis).for_any_inputs();
+        let result = recheck(&problem, &model.sources, &text, &budget);
         let exit = match result {
             Ok(_) => Exit::Yes,
             Err(Objection::Refused(_)) => Exit::No,
             Err(Objection::Inconclusive(bound)) => Exit::at(bound),
         };
-        let object = RecheckObject::new(names, &loaded.program, &loaded.sources, result);
-        return Some(session.answer(&Rechecked { object, exit }));
+        let object = RecheckObject::new(names, &model.program, &model.sources, result);
+        return Ok(session.answer(&Rechecked { object, exit }));
     }
     let mut watch = session.progress();
-    let (program, options) = (&loaded.program, limits.instance());
-    let update = &mut |progress| watch.update(progress);
-    let found = question::prove(program, &loaded.analysis, bare.as_ref(), &budget, options, update);
+    let found = checker.find_proof(&subject, &budget, &mut |progress| watch.update(progress))?;
     drop(watch);
-    let found = found.map_or_else(|error| super::check::reject_failing_rule(&loaded, &error, session), Some)?;
     if let Some((refuting, _)) = found.refuting() {
         described.reading.instance = Some(refuting.text.clone());
     }
     let shell_words = described.shell_words();
-    let proof = Proof {
-        files: &names,
-        shell_words: &shell_words,
-        sources: &loaded.sources,
-        program: &loaded.program,
-        analysis: &loaded.analysis,
-        found: &found,
-    };
-    session.report(&loaded.sources, &proof.warnings(&budget));
+    let Model { sources, program, analysis } = model;
+    let proof = Proof { files: &names, shell_words: &shell_words, sources, program, analysis, found: &found };
+    session.report(&model.sources, &proof.warnings(&budget));
     if let Some((path, file)) = arguments.witness.as_ref().and_then(|path| Some((path, witness_file(&proof.case())?))) {
         session.write_file(path, &WitnessFile { valuation: described.reading.valuation, ..file }.to_json());
     }
     if let Some(path) = &arguments.certificate {
         session.write_file(path, &proof.certificate());
     }
-    Some(session.answer(&proof))
-}
-
-/// Loads the program. If no option sets the instance, also returns the program without its instance, for a search of
-/// other instances. Unknown inputs get values, which `options` then has.
-fn load(options: &mut ProgramOptions, budget: &Budget, session: &mut Session) -> Option<(Loaded, Option<Bare>)> {
-    let reading = &options.reading;
-    if reading.instance.is_some() || reading.nodes.is_some() || reading.valuation.is_some() {
-        return Some((session.load(options)?, None));
-    }
-    let (mut read, bare) = read_bare(&options.inputs(), &session.resolving(options));
-    let Some(open) = read.open.take() else { return Some((session.loaded(read)?, bare)) };
-    read.diagnostics.retain(|finding| finding.code != codes::VALUES_NEEDED);
-    let valued = if cfg!(feature = "z3") { question::choose_values(&open, budget) } else { Err(Box::new(no_solver())) };
-    match valued {
-        Ok((text, valued)) => {
-            options.reading.valuation = Some(text);
-            read = Read { diagnostics: [read.diagnostics, valued.diagnostics].concat(), ..valued };
-        }
-        Err(refusal) => read.diagnostics.push(*refusal),
-    }
-    Some((session.loaded(read)?, None))
+    Ok(session.answer(&proof))
 }
 
 /// The answer of `--recheck`.

@@ -1,10 +1,12 @@
 //! `watershed reclaim`: rules by which a program that only adds facts drops those that can no longer matter.
 
+use crate::Error;
 use crate::commands::Exit;
+use crate::library::load::Subject;
+use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::FormatOptions;
 use crate::session::options::{LimitOptions, ProgramOptions, count};
-use crate::session::{Session, no_nodes};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::gap;
 use questions::answer::ReclaimObject;
@@ -15,6 +17,7 @@ use report::document::Document;
 use report::document::Headline;
 use serde::Serialize;
 use std::path::PathBuf;
+use verify::read::Model;
 use verify::read::read_trees;
 
 /// The arguments of `watershed reclaim`.
@@ -43,10 +46,10 @@ pub struct Arguments {
 }
 
 /// Runs `watershed reclaim`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
     let mut wrong = Vec::new();
-    let limits = arguments.limits.limits().map_err(|more| wrong.extend(more));
+    let limits = arguments.limits.parse(&mut wrong);
     let mut limit = |option, text| {
         let number = count(option, text, &mut wrong).unwrap_or(1);
         u32::try_from(number).unwrap_or(u32::MAX)
@@ -57,36 +60,24 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         let message = "`reclaim` does not accept `--instance` and `--valuation`, because it rewrites the files";
         wrong.push(Diagnostic::new(codes::USAGE, message).help("write the facts into a file of the program"));
     }
-    session.report_without_span(&wrong);
-    let (Ok(limits), true) = (limits, wrong.is_empty()) else { return None };
+    Error::if_any(wrong)?;
     let budget = limits.budget(session);
     session.gap = Some(&gap::RECLAIM);
     let (read, trees) = read_trees(&arguments.program.inputs(), &session.resolving(&arguments.program));
-    session.report(&read.sources, &read.diagnostics);
-    let (program, analysis) = read.program.filter(|_| session.check_outputs_are_not_inputs(&read.sources))?;
-    if program.nodes.is_empty() {
-        return session.reject(no_nodes());
-    }
+    let Model { sources, program, analysis } = session.accept(Subject::closed(read)?)?.runnable()?;
     let options = Options { faults, instance: limits.instance(), mutation: None };
     let mut watch = session.progress();
     let update = &mut |progress| watch.update(progress);
     let answer = reclaim(&program, &analysis, &trees, options, &budget, update);
     drop(watch);
-    let answer = answer
-        .map_err(|error| session.report(&read.sources, &[super::check::runtime_error_diagnostic(&program, &error)]))
-        .ok()?;
+    let answer = answer.map_err(|error| Error::failing_rule(&sources, &program, &error))?;
     let shell_words = arguments.program.shell_words();
-    let case = ReclaimCase {
-        files: &names,
-        shell_words: &shell_words,
-        sources: &read.sources,
-        program: &program,
-        answer: &answer,
-    };
+    let case =
+        ReclaimCase { files: &names, shell_words: &shell_words, sources: &sources, program: &program, answer: &answer };
     if let Some((path, text)) = arguments.output_file.as_ref().zip(answer.text()) {
         session.write_file(path, &text);
     }
-    Some(session.answer(&case))
+    Ok(session.answer(&case))
 }
 
 impl Answer for ReclaimCase<'_> {

@@ -3,14 +3,16 @@
 //! A step that is impossible and a text that is not a schedule are errors (exit code 2). If the schedule is possible
 //! but does not prove what the file claims, the check fails (exit code 1).
 
+use crate::Error;
 use crate::commands::Exit;
+use crate::library::replay::{Replayed, Stop, alone, read_schedule, stop};
+use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::PageOptions;
 use crate::session::options::{ProgramOptions, StepLimitOptions};
-use crate::session::{Loaded, Session};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{LocatedFact, Program, Property, PropertyKind};
-use dedalus::schedule::{Schedule, parse};
+use dedalus::program::{Program, PropertyKind};
+use dedalus::schedule::Schedule;
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::{Input, read_text};
 use questions::answer::{DiagnosticObject, Statistics};
@@ -27,11 +29,11 @@ use report::words::{listed, shown};
 use semantics::StepRecord;
 use semantics::budget::{Bound, Budget};
 use semantics::divergence::check_faults;
-use semantics::replay::{ClaimError, ImpossibleStep, LassoError, LassoRun, check_claim, check_lasso, replay};
-use semantics::violation::{check_violation, violating_part};
+use semantics::replay::{ClaimError, LassoRun, check_claim};
 use serde::Serialize;
 use std::ffi::OsString;
 use std::path::Path;
+use verify::read::Model;
 use witness::file;
 use witness::file::restrictions::Restrictions;
 use witness::file::{Claims, StepObject, check_claimed_violation, read};
@@ -58,51 +60,26 @@ enum Given {
     Schedule(Schedule),
 }
 
-/// A schedule and the result of its replay.
-struct Replayed {
-    /// What the schedule is supposed to prove, in words.
-    claim: String,
-    schedule: Schedule,
-    records: Vec<StepRecord>,
-    stem: usize,
-    fact: Option<LocatedFact>,
-    /// The run, if it is fair.
-    lasso: Option<LassoRun>,
-    /// The facts that violate a property, or the property if it is violated because there is no fact.
-    violations: Vec<String>,
-    /// The facts that show `reachable` properties.
-    reached: Vec<String>,
-    /// Why the schedule does not prove the claim.
-    failure: Option<Diagnostic>,
-}
-
-/// Why a replay has no result.
-enum Stop {
-    Wrong(Box<Diagnostic>),
-    Bound(Bound),
-}
-
 /// Runs `watershed replay`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
-    let limits = session.valid(arguments.limits.limits())?;
+    let limits = arguments.limits.limits()?;
     let budget = limits.budget(session);
-    let mut loaded = session.load_instance(&with_instance(arguments))?;
-    let given = given(arguments, &mut loaded.program, session)?;
+    let mut model = session.load_instance(&with_instance(arguments))?;
+    let given = given(arguments, &mut model.program, session)?;
     let replayed = match given {
-        Given::Schedule(schedule) => alone(&loaded.program, &schedule, &budget).map(|replayed| vec![replayed]),
-        Given::Claims(claims) => claimed(&loaded.program, &claims, &budget),
+        Given::Schedule(schedule) => alone(&model.program, &schedule, &budget).map(|replayed| vec![replayed]),
+        Given::Claims(claims) => claimed(&model.program, &claims, &budget),
     };
     let (runs, bound) = match replayed {
         Ok(runs) => (runs, None),
         Err(Stop::Bound(bound)) => (Vec::new(), Some(bound)),
         Err(Stop::Wrong(finding)) => {
-            session.report(&loaded.sources, &[*finding]);
-            return None;
+            return Err(Error::new(&model.sources, [*finding]));
         }
     };
-    session.report(&loaded.sources, &runs.iter().filter_map(|run| run.failure.clone()).collect::<Vec<_>>());
-    Some(session.answer(&Replay { files: names, loaded, runs, bound }))
+    session.report(&model.sources, &runs.iter().filter_map(|run| run.failure.clone()).collect::<Vec<_>>());
+    Ok(session.answer(&Replay { files: names, model, runs, bound }))
 }
 
 /// Returns the program with the instance, the values and the constants from the witness file, unless options give them.
@@ -128,17 +105,12 @@ fn with_instance(arguments: &Arguments) -> ProgramOptions {
 ///
 /// Without options, the restrictions on deliveries and steps are those of the witness file. So are the
 /// limits on faults.
-fn given(arguments: &Arguments, program: &mut Program, session: &mut Session) -> Option<Given> {
+fn given(arguments: &Arguments, program: &mut Program, session: &mut Session) -> Result<Given, Error> {
     let (argument, reading) = (&arguments.schedule, &arguments.program.reading);
     let path = Path::new(argument);
     let name = argument.to_string_lossy();
     if path.exists() || argument == "-" {
-        let text = match read_text(&Input::from_argument(argument)) {
-            Ok((_, text)) => text,
-            Err(wrong) => {
-                return session.reject(*wrong);
-            }
-        };
+        let (_, text) = read_text(&Input::from_argument(argument))?;
         // A witness file has a JSON object. Any other file has a schedule as text.
         if text.trim_start().starts_with('{') {
             let restrictions = Restrictions::read(&text);
@@ -154,21 +126,15 @@ fn given(arguments: &Arguments, program: &mut Program, session: &mut Session) ->
                 program.order = order;
                 program.delivery.connections.clear();
             }
-            return match read(program, &name, &text) {
-                Ok(claims) => Some(Given::Claims(claims)),
-                Err((sources, diagnostics)) => {
-                    session.report(&sources, &diagnostics);
-                    None
-                }
-            };
+            return Ok(Given::Claims(read(program, &name, &text)?));
         }
-        return schedule(program, &name, &text, session);
+        return read_schedule(program, &name, &text).map(Given::Schedule);
     }
     if name.ends_with(".json") {
         let message = format!("there is no witness file `{name}`");
-        return session.reject(Diagnostic::new(codes::CANNOT_READ, message));
+        return Err(Diagnostic::new(codes::CANNOT_READ, message).into());
     }
-    schedule(program, "<schedule>", &name, session)
+    read_schedule(program, "<schedule>", &name).map(Given::Schedule)
 }
 
 /// Warns if the runs of a witness file were found without restrictions that the program declares.
@@ -183,60 +149,6 @@ fn ignored(restrictions: &Restrictions, program: &Program) -> Option<Diagnostic>
     });
     let help = format!("to see whether the program allows them, replay with {}", options.collect::<Vec<_>>().join(" "));
     (!names.is_empty()).then(|| Diagnostic::new(codes::OTHER_RESTRICTIONS, message).help(help))
-}
-
-fn schedule(program: &Program, name: &str, text: &str, session: &mut Session) -> Option<Given> {
-    let fails_at_start = |property: &Property| {
-        check_violation(program, &Schedule::default(), &property.as_searched(), &Budget::default()).is_ok()
-    };
-    match parse::parse(program, name, text) {
-        Ok(schedule) if schedule.steps().next().is_none() && !program.properties.iter().any(fails_at_start) => {
-            let message = format!("expected a schedule in `{name}`, found no step");
-            session.report_without_span(&[Diagnostic::new(codes::EMPTY_SCHEDULE, message)
-                .help("a step names a node and the messages that it receives: `n1 ; s{m(#s, a)}`")]);
-            None
-        }
-        Ok(schedule) => Some(Given::Schedule(schedule)),
-        Err((sources, diagnostics)) => {
-            session.report(&sources, &diagnostics);
-            None
-        }
-    }
-}
-
-/// Replays a schedule without a claim. It must be possible and, if it has a loop, a fair run.
-fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<Replayed, Stop> {
-    let records = replay(program, schedule, budget).map_err(|step| stop(program, &step))?;
-    let (mut violations, mut reached) = (Vec::new(), Vec::new());
-    for declared in &program.properties {
-        let property = &declared.as_searched();
-        let Ok(Some(part)) = violating_part(program, schedule, property, budget) else { continue };
-        match check_violation(program, &part, property, budget) {
-            Ok(example) if declared.kind == PropertyKind::Reachable => reached.extend(example.facts),
-            Ok(violation) if violation.facts.is_empty() => violations.push(program.show_property(property)),
-            Ok(violation) => violations.extend(violation.facts),
-            Err(_) => {}
-        }
-    }
-    let replayed = |claim: &str| Replayed {
-        claim: claim.to_string(),
-        schedule: schedule.clone(),
-        stem: schedule.stem.len(),
-        records: records.clone(),
-        fact: None,
-        lasso: None,
-        violations: violations.clone(),
-        reached: reached.clone(),
-        failure: None,
-    };
-    if schedule.cycle.is_empty() {
-        return Ok(replayed("a possible run"));
-    }
-    match check_lasso(program, schedule, budget) {
-        Ok(lasso) => Ok(Replayed { lasso: Some(lasso), ..replayed("a fair run") }),
-        Err(LassoError::Impossible(step)) => Err(stop(program, &step)),
-        Err(error) => Ok(Replayed { failure: Some(error.diagnostic(program)), ..replayed("a fair run") }),
-    }
 }
 
 /// Replays all schedules of a witness file and checks what the file claims about them.
@@ -283,15 +195,10 @@ fn failure(program: &Program, error: Option<ClaimError>) -> Result<Option<Diagno
     }
 }
 
-/// Returns why a step is impossible: a limit was reached, or the schedule or the program has a mistake.
-fn stop(program: &Program, step: &ImpossibleStep) -> Stop {
-    step.why.bound().map_or_else(|| Stop::Wrong(Box::new(step.diagnostic(program))), Stop::Bound)
-}
-
 /// The runs with their claims, or the limit that ended the replay.
 struct Replay {
     files: Vec<String>,
-    loaded: Loaded,
+    model: Model,
     runs: Vec<Replayed>,
     bound: Option<Bound>,
 }
@@ -312,7 +219,7 @@ impl Answer for Replay {
     }
 
     fn document(&self, _: &Statistics, is_page: bool) -> Document<'_> {
-        let Loaded { sources, program, analysis } = &self.loaded;
+        let Model { sources, program, analysis } = &self.model;
         let mut rows = Vec::new();
         for run in &self.runs {
             if !run.violations.is_empty() {
@@ -335,12 +242,12 @@ impl Answer for Replay {
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        let program = &self.loaded.program;
+        let program = &self.model.program;
         ReplayObject {
             schema: SCHEMA,
             command: "replay",
             program: self.files.clone(),
-            class: self.loaded.analysis.classification.class.name(),
+            class: self.model.analysis.classification.class.name(),
             verdict: self.verdict().0,
             basis: self.bound.map_or_else(|| "explored".to_string(), |bound| format!("bound:{bound}")),
             nodes: nodes(program),
@@ -362,11 +269,11 @@ impl Answer for Replay {
     }
 
     fn runs(&self) -> Option<(&Program, Vec<Drawable<'_>>)> {
-        Some((&self.loaded.program, shown_runs(&self.runs).into_iter().map(Drawable::Run).collect()))
+        Some((&self.model.program, shown_runs(&self.runs).into_iter().map(Drawable::Run).collect()))
     }
 
     fn sources(&self) -> Option<&SourceMap> {
-        Some(&self.loaded.sources)
+        Some(&self.model.sources)
     }
 }
 

@@ -1,5 +1,6 @@
 //! `watershed reproduce`: published results of papers compared with the results of this executable.
 
+use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::Answer;
@@ -64,29 +65,29 @@ const DIRECTORY: &str = "./paper-artifacts";
 const EMBEDDED: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/artifacts.rs"));
 
 /// Runs `watershed reproduce`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let mut wrong = Vec::new();
     let timeout = options::seconds("--timeout", &arguments.timeout, &mut wrong).unwrap_or(Duration::from_secs(120));
     let at_a_time = options::count("--threads", &arguments.threads, &mut wrong).unwrap_or(2);
-    session.require(&SourceMap::new(), &wrong)?;
+    Error::if_any(wrong)?;
     let has_own =
         arguments.artifacts.is_some() || arguments.write || Path::new(DIRECTORY).exists() || EMBEDDED.is_empty();
-    let unpacked = if has_own { None } else { Some(session.valid(unpack())?) };
+    let unpacked = if has_own { None } else { Some(unpack()?) };
     let directory = match &unpacked {
         Some(temporary) => temporary.path().join(DIRECTORY),
         None => arguments.artifacts.clone().unwrap_or(DIRECTORY.into()),
     };
-    let names = session.valid(names(&directory, arguments))?;
+    let names = names(&directory, arguments)?;
     let lost =
         |error| vec![Diagnostic::new(codes::CANNOT_READ, format!("cannot find the file of this executable: {error}"))];
-    let file = session.valid(std::env::current_exe().map_err(lost))?;
+    let file = std::env::current_exe().map_err(lost)?;
     let tool = super::command();
     let has_threads = |option: &clap::Arg| option.get_long() == Some("threads");
     let threaded = tool.get_subcommands().filter(|command| command.get_arguments().any(has_threads));
     let threaded: Vec<&str> = threaded.map(clap::Command::get_name).collect();
-    let artifacts = load(&directory, &names, arguments, &answering(&tool), session)?;
+    let artifacts = load(&directory, &names, arguments, &answering(&tool))?;
     if arguments.list {
-        return Some(list(&artifacts, arguments.format, session));
+        return Ok(list(&artifacts, arguments.format, session));
     }
     let interrupted = session.interrupted.clone();
     let executable = Executable { file: &file, threaded: &threaded, timeout, at_a_time, interrupted: &interrupted };
@@ -102,7 +103,9 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         }
         if arguments.format == Format::Text && session.verbosity > Verbosity::Quiet {
             let part = view::artifact(&reproduced, session.verbosity == Verbosity::Verbose);
-            (session.print(&terminal::parts(&[part], session.style(), false), Exit::Yes) == Exit::Yes).then_some(())?;
+            if session.print(&terminal::parts(&[part], session.style(), false), Exit::Yes) != Exit::Yes {
+                return Ok(Exit::Wrong);
+            }
         }
         // Neither a clone of the authors' programs nor the unpacked artifacts have files to update.
         if arguments.programs.is_none() && unpacked.is_none() {
@@ -124,7 +127,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         Verdict::Agree => Exit::Yes,
         Verdict::NotYet => Exit::Inconclusive,
     };
-    Some(session.answer(&Results(all, exit)))
+    Ok(session.answer(&Results(all, exit)))
 }
 
 struct Results(Vec<Reproduced>, Exit);
@@ -204,13 +207,7 @@ fn no_artifacts(message: String) -> Diagnostic {
 }
 
 /// Reads the artifacts. If one of them has errors, reports all errors and returns `None`.
-fn load(
-    directory: &Path,
-    names: &[String],
-    arguments: &Arguments,
-    commands: &[&str],
-    session: &mut Session,
-) -> Option<Vec<Artifact>> {
+fn load(directory: &Path, names: &[String], arguments: &Arguments, commands: &[&str]) -> Result<Vec<Artifact>, Error> {
     let (mut sources, mut findings, mut artifacts) = (SourceMap::new(), Vec::new(), Vec::new());
     for name in names {
         match read(directory, name, arguments.programs.as_deref(), commands, &mut sources) {
@@ -218,8 +215,7 @@ fn load(
             Err(wrong) => findings.extend(wrong),
         }
     }
-    session.report(&sources, &findings);
-    findings.is_empty().then_some(artifacts)
+    if findings.is_empty() { Ok(artifacts) } else { Err(Error::new(&sources, findings)) }
 }
 
 fn list(artifacts: &[Artifact], format: Format, session: &mut Session) -> Exit {

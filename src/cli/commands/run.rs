@@ -2,12 +2,13 @@
 
 mod stratified;
 
+use crate::Error;
 use crate::commands::Exit;
-use crate::commands::check::runtime_error_finding;
+use crate::library::error::runtime_error_finding;
+use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::{Format, PageOptions};
 use crate::session::options::{ProgramOptions, RunLimitOptions, count};
-use crate::session::{Loaded, Session};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
 use dedalus::program::gap;
@@ -32,6 +33,7 @@ use semantics::simulate::{Impossible, StepRecord};
 use semantics::violation::{check_violation, may_violate, violating_part};
 use serde::Serialize;
 use verify::answer::ReplayedViolation;
+use verify::read::Model;
 use witness::file::{InvariantObject, StepObject};
 use witness::run::{End, Policy, Run, run as take};
 
@@ -75,10 +77,10 @@ impl Semantics {
 }
 
 /// Runs `watershed run`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let mut wrong = Vec::new();
     let seed = count("--seed", &arguments.seed, &mut wrong);
-    let limits = arguments.limits.limits().map_err(|more| wrong.extend(more));
+    let limits = arguments.limits.parse(&mut wrong);
     let stratified = arguments.semantics == Semantics::Stratified;
     if stratified && (arguments.fifo || arguments.seed.is_some()) {
         let message = "`--semantics stratified` has no schedule, so it does not accept `--seed` and `--fifo`";
@@ -88,38 +90,35 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         let message = "`--semantics stratified` has no schedule, so there is no run to write in this format";
         wrong.push(Diagnostic::new(codes::USAGE, message).help("choose the format `text`, `json` or `html`"));
     }
-    session.report_without_span(&wrong);
-    let (Ok(limits), true) = (limits, wrong.is_empty()) else { return None };
+    Error::if_any(wrong)?;
     let budget = limits.budget(session);
     session.gap = stratified.then_some(&gap::STRATIFIED);
-    let loaded = session.load_instance(&arguments.program)?;
+    let model = session.load_instance(&arguments.program)?;
     if stratified {
-        return stratified::run(arguments, &loaded, &budget, session);
+        return stratified::run(arguments, &model, &budget, session);
     }
     let policy = seed.map_or(Policy::Fifo, |seed| Policy::Seeded(seed as u64));
-    let run = take(&loaded.program, policy, &budget);
+    let run = take(&model.program, policy, &budget);
     if let End::RuntimeError(step, error) = &run.end {
         let mut schedule = run.schedule.clone();
         schedule.stem.push(step.clone());
-        report_failing_rule(&loaded, &schedule, error, &budget, session);
-        return None;
+        return Err(failing_rule(&model, &schedule, error, &budget));
     }
-    let (run, violations) = match violations(&loaded.program, &run, &budget) {
+    let (run, violations) = match violations(&model.program, &run, &budget) {
         Ok(violations) => {
             if matches!(run.end, End::Stopped(_)) && violations.is_empty() {
-                session.report(&loaded.sources, &loaded.analysis.warnings(&loaded.program));
+                session.report(&model.sources, &model.analysis.warnings(&model.program));
             }
             (run, violations)
         }
         Err(step) => {
             let Some(bound) = step.why.bound() else {
-                session.report(&loaded.sources, &[step.diagnostic(&loaded.program)]);
-                return None;
+                return Err(Error::new(&model.sources, [step.diagnostic(&model.program)]));
             };
             (Run { end: End::Stopped(bound), ..run }, Vec::new())
         }
     };
-    Some(session.answer(&Ran { arguments, loaded, run, violations }))
+    Ok(session.answer(&Ran { arguments, model, run, violations }))
 }
 
 /// Returns the properties that a run violates, each with the part of the run that does.
@@ -138,43 +137,37 @@ fn violations(program: &Program, run: &Run, budget: &Budget) -> Result<Vec<Repla
     Ok(found)
 }
 
-/// Reports a rule that fails with a runtime error in the last step of `schedule`.
-fn report_failing_rule(
-    loaded: &Loaded,
-    schedule: &Schedule,
-    error: &EvalError,
-    budget: &Budget,
-    session: &mut Session,
-) {
+/// Returns the error for a rule that fails with a runtime error in the last step of `schedule`.
+fn failing_rule(model: &Model, schedule: &Schedule, error: &EvalError, budget: &Budget) -> Error {
     let EvalError::RuntimeError { error, .. } = *error else {
         unreachable!("internal error: a limit that is reported as the error of a rule")
     };
     // The replay tells whether an operational or an observer rule failed.
-    let replayed = semantics::replay::replay(&loaded.program, schedule, budget).err();
+    let replayed = semantics::replay::replay(&model.program, schedule, budget).err();
     let rule = match &replayed {
         Some(step @ ImpossibleStep { why: Impossible::Eval(_) | Impossible::Observe(_), .. }) => {
-            step.failing_rule(&loaded.program)
+            step.failing_rule(&model.program)
         }
         _ => None,
     };
-    let finding = runtime_error_finding(&loaded.program, error, rule.map(|rule| rule.span), schedule);
-    session.report(&loaded.sources, &[finding]);
+    let finding = runtime_error_finding(&model.program, error, rule.map(|rule| rule.span), schedule);
+    Error::new(&model.sources, [finding])
 }
 
 /// Returns the cost of a run whose loop starts after `stem` steps.
-fn cost(loaded: &Loaded, run: &Run, stem: usize) -> CostObject {
+fn cost(model: &Model, run: &Run, stem: usize) -> CostObject {
     let sent = |records: &[StepRecord]| records.iter().map(|record| record.sent.len()).sum();
     CostObject {
         messages: sent(&run.records[..stem]),
         resent: sent(&run.records[stem..]),
-        rounds: stem.div_ceil(loaded.program.nodes.len()),
+        rounds: stem.div_ceil(model.program.nodes.len()),
     }
 }
 
 /// Returns the JSON object of an answer without a run.
 fn object(
     arguments: &Arguments,
-    loaded: &Loaded,
+    model: &Model,
     (verdict, basis): (&'static str, String),
     diagnostics: Vec<DiagnosticObject>,
     statistics: Statistics,
@@ -183,15 +176,15 @@ fn object(
         schema: SCHEMA,
         command: "run",
         program: arguments.program.names(),
-        class: loaded.analysis.classification.class.name(),
+        class: model.analysis.classification.class.name(),
         semantics: arguments.semantics.name(),
         verdict,
         basis,
-        nodes: nodes(&loaded.program),
-        outputs: outputs(&loaded.program),
+        nodes: nodes(&model.program),
+        outputs: outputs(&model.program),
         diagnostics,
         statistics,
-        network: loaded.program.order.name(),
+        network: model.program.order.name(),
         schedule: None,
         stem: Vec::new(),
         cycle: Vec::new(),
@@ -204,7 +197,7 @@ fn object(
 /// A run, with the properties that it violates.
 struct Ran<'a> {
     arguments: &'a Arguments,
-    loaded: Loaded,
+    model: Model,
     run: Run,
     violations: Vec<ReplayedViolation>,
 }
@@ -217,7 +210,7 @@ impl Ran<'_> {
 
     fn outcome(&self) -> Option<Vec<String>> {
         let End::Closed(lasso) = &self.run.end else { return None };
-        Some(shown(&self.loaded.program, &lasso.ultimate_model(&self.loaded.program)))
+        Some(shown(&self.model.program, &lasso.ultimate_model(&self.model.program)))
     }
 
     fn recorded(&self) -> Recorded<'_> {
@@ -227,7 +220,7 @@ impl Ran<'_> {
 
     /// Returns the verdict, its tone, its meaning and the exit code.
     fn verdict(&self) -> (&'static str, Tone, String, Exit) {
-        let (program, stem, steps) = (&self.loaded.program, self.stem(), |steps: usize| counted(steps as u64, "step"));
+        let (program, stem, steps) = (&self.model.program, self.stem(), |steps: usize| counted(steps as u64, "step"));
         match self.run.end {
             _ if !self.violations.is_empty() => {
                 let names: Vec<String> = self
@@ -256,7 +249,7 @@ impl Answer for Ran<'_> {
     }
 
     fn document(&self, _: &Statistics, is_page: bool) -> Document<'_> {
-        let Loaded { sources, program, analysis } = &self.loaded;
+        let Model { sources, program, analysis } = &self.model;
         let outcome = |facts| Row::new("outcome", view::facts(facts, "permanently true at the end of this run"));
         let requested = Requested {
             headline: self.headline(),
@@ -273,7 +266,7 @@ impl Answer for Ran<'_> {
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        let (Ran { arguments, loaded, run, violations }, program, stem) = (self, &self.loaded.program, self.stem());
+        let (Ran { arguments, model, run, violations }, program, stem) = (self, &self.model.program, self.stem());
         let basis = match run.end {
             End::Stopped(bound) if violations.is_empty() => format!("bound:{bound}"),
             _ => "explored".to_string(),
@@ -287,8 +280,8 @@ impl Answer for Ran<'_> {
             cycle: steps(&run.records[stem..]),
             ultimate_model: self.outcome(),
             invariants: violations.iter().map(invariant).collect(),
-            cost: Some(cost(loaded, run, stem)),
-            ..object(arguments, loaded, (self.verdict().0, basis), diagnostics, statistics)
+            cost: Some(cost(model, run, stem)),
+            ..object(arguments, model, (self.verdict().0, basis), diagnostics, statistics)
         }
     }
 
@@ -298,10 +291,10 @@ impl Answer for Ran<'_> {
     }
 
     fn runs(&self) -> Option<(&Program, Vec<Drawable<'_>>)> {
-        Some((&self.loaded.program, vec![Drawable::Run(self.recorded())]))
+        Some((&self.model.program, vec![Drawable::Run(self.recorded())]))
     }
 
     fn sources(&self) -> Option<&SourceMap> {
-        Some(&self.loaded.sources)
+        Some(&self.model.sources)
     }
 }

@@ -2,6 +2,7 @@
 
 pub(super) mod answer;
 
+use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::options::ResourceOptions;
@@ -45,35 +46,33 @@ pub struct Arguments {
 }
 
 /// Runs `watershed serve` until a signal ends it.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Exit {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let Arguments { max_memory, timeout, port, .. } = arguments;
     let resources = ResourceOptions { max_memory: Some(max_memory.clone()), timeout: Some(timeout.clone()) };
-    let Some(budget) = resources.budget(session) else { return Exit::Wrong };
+    let budget = resources.budget(session)?;
     let limits = [format!("--max-memory={max_memory}"), format!("--timeout={timeout}")];
     if arguments.answer {
-        return answer::run(&limits, &budget, session);
+        return Ok(answer::run(&limits, &budget, session));
     }
-    let Some(files) = texts(arguments, session) else { return Exit::Wrong };
-    serve(arguments, &files, &limits, session).unwrap_or_else(|error| {
+    let files = texts(arguments)?;
+    serve(arguments, &files, &limits, session).map_err(|error| {
         let finding = Diagnostic::new(codes::CANNOT_SERVE, format!("cannot serve on 127.0.0.1:{port}: {error}"));
-        session.report_without_span(&[finding.help("use another port, or `--port 0` for any free port")]);
-        Exit::Wrong
+        finding.help("use another port, or `--port 0` for any free port").into()
     })
 }
 
 /// Returns the names and texts of the file and its includes. The page shows mistakes in the texts.
-fn texts(arguments: &Arguments, session: &mut Session) -> Option<Vec<(String, String)>> {
-    let Some(file) = &arguments.file else { return Some(vec![("example.ded".to_string(), EXAMPLE.to_string())]) };
+fn texts(arguments: &Arguments) -> Result<Vec<(String, String)>, Error> {
+    let Some(file) = &arguments.file else { return Ok(vec![("example.ded".to_string(), EXAMPLE.to_string())]) };
     let mut inputs = vec![Input::from_argument(file)];
     inputs.extend(arguments.include.iter().cloned().map(Input::Includes));
     let loaded = load(&inputs);
     let own = loaded.sources.files().filter(|(_, file)| !is_ready_made(&file.name));
     let texts: Vec<_> = own.map(|(_, file)| (file.name.clone(), file.text.to_string())).collect();
     if texts.is_empty() || loaded.lacks_file() {
-        session.report(&loaded.sources, &loaded.diagnostics);
-        return None;
+        return Err(Error::new(&loaded.sources, loaded.diagnostics));
     }
-    Some(texts)
+    Ok(texts)
 }
 
 #[expect(clippy::disallowed_methods, reason = "this only asks whether a person is watching")]

@@ -7,6 +7,7 @@ pub mod examine;
 mod expectation;
 mod faults;
 
+use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::Answer;
@@ -53,10 +54,10 @@ pub struct Arguments {
 }
 
 /// Runs `watershed test`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
+pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let names: Vec<String> = arguments.files.iter().map(|file| file.to_string_lossy().into_owned()).collect();
-    let limits = session.valid(arguments.limits.limits())?;
-    let files = programs(&arguments.files).map_err(|finding| session.report_without_span(&[*finding])).ok()?;
+    let limits = arguments.limits.limits()?;
+    let files = programs(&arguments.files)?;
     let mut tested = Vec::new();
     let (mut figures, mut broken) = (SearchStatistics::default(), false);
     let directories = arguments.files.iter().map(PathBuf::from).filter(|path| path.is_dir());
@@ -73,12 +74,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         let interrupted = examined.bound == Some(Bound::Interrupt);
         tested.push(object(&examined));
         if interrupted {
-            return Some(session.answer(&Tested {
-                names,
-                programs: tested,
-                figures,
-                stopped: Some(Exit::Interrupted),
-            }));
+            return Ok(session.answer(&Tested { names, programs: tested, figures, stopped: Some(Exit::Interrupted) }));
         }
     }
     if !broken && tested.iter().all(|program| program.expectations == 0) {
@@ -90,7 +86,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Option<Exit> {
         }
         broken = true;
     }
-    Some(session.answer(&Tested { names, programs: tested, figures, stopped: broken.then_some(Exit::Wrong) }))
+    Ok(session.answer(&Tested { names, programs: tested, figures, stopped: broken.then_some(Exit::Wrong) }))
 }
 
 /// Returns the programs to test. The programs of a directory are sorted by name.

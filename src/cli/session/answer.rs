@@ -121,14 +121,14 @@ impl Session {
     }
 
     /// Ends a command whose input is invalid. The diagnostics are already on standard error. For JSON and SARIF, they
-    /// are also printed on standard output.
-    pub fn refuse(&mut self) -> Exit {
+    /// are also printed on standard output. `schedule` is the run in which a rule fails, if that is the error.
+    pub fn refuse(&mut self, schedule: Option<String>) -> Exit {
         match self.request.format {
             Format::Json => {
                 let (statistics, request) = (self.statistics(&SearchStatistics::default()), &self.request);
                 let refusal =
                     Refusal::new(&request.command, request.files.clone(), self.diagnostics.clone(), statistics);
-                self.print_json(&Refusal { schedule: self.failing_schedule.clone(), ..refusal }, Exit::Wrong)
+                self.print_json(&Refusal { schedule, ..refusal }, Exit::Wrong)
             }
             Format::Sarif => self.print_json(&sarif::log(&self.diagnostics, Vec::new()), Exit::Wrong),
             _ => Exit::Wrong,

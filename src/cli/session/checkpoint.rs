@@ -1,6 +1,5 @@
 //! `--checkpoint`: saves a search, so that the same command can resume it after an interruption.
 
-use crate::session::Loaded;
 use crate::session::options::seconds;
 use dedalus::diagnostic::{Diagnostic, codes};
 use search::checkpoint::Checkpoints;
@@ -8,6 +7,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+use verify::read::Model;
 
 /// Options that save a search.
 #[derive(Debug, Clone, clap::Args)]
@@ -34,12 +34,7 @@ impl CheckpointOptions {
     ///
     /// # Errors
     /// Returns an error if the search cannot resume from the file, or if `--checkpoint-every` is invalid.
-    pub fn open(
-        &self,
-        question: &str,
-        loaded: &Loaded,
-        is_shared: bool,
-    ) -> Result<Option<Checkpoints>, Box<Diagnostic>> {
+    pub fn open(&self, question: &str, model: &Model, is_shared: bool) -> Result<Option<Checkpoints>, Box<Diagnostic>> {
         let mut wrong = Vec::new();
         let every = seconds("--checkpoint-every", &self.checkpoint_every, &mut wrong).unwrap_or(EVERY);
         if let Some(wrong) = wrong.pop() {
@@ -51,7 +46,7 @@ impl CheckpointOptions {
             let finding = Diagnostic::new(codes::CHECKPOINT_REFUSED, message);
             return Err(Box::new(finding.help("remove `--checkpoint`, or remove `--workers` and `--processes`")));
         }
-        let opened = Checkpoints::open(path, &[question, &format!("{:?}", loaded.program)], every);
+        let opened = Checkpoints::open(path, &[question, &format!("{:?}", model.program)], every);
         opened.map(Some).map_err(|why| Box::new(not_resumed(&path.display().to_string(), &why.to_string())))
     }
 

@@ -4,9 +4,10 @@
 //! `-h` of timely. All processes are started with the same program and options. Process 0 prints the answer. The other
 //! processes work for it, print nothing on standard output, and end with its exit code.
 
+use crate::Error;
 use crate::commands::Exit;
+use crate::session::Session;
 use crate::session::options::count;
-use crate::session::{Loaded, Session};
 use dedalus::diagnostic::{Diagnostic, codes};
 #[cfg(feature = "timely")]
 use dedalus::escape;
@@ -18,6 +19,7 @@ use semantics::budget::Budget;
 use std::fmt::Debug;
 use std::path::{Path, PathBuf};
 use verify::instance::searcher::{Alone, Searcher};
+use verify::read::Model;
 
 /// Options that distribute a search among processes and machines.
 #[derive(Debug, Clone, Default, clap::Args)]
@@ -155,7 +157,7 @@ pub enum Cluster {
 pub enum Role {
     /// The process prints the answer.
     Answers(Cluster),
-    /// The process is finished: it worked for process 0, or could not connect.
+    /// The process is finished: it worked for process 0.
     Ended(Exit),
 }
 
@@ -227,7 +229,13 @@ impl Searcher for Cluster {
 ///
 /// In all processes except process 0, this function returns only when process 0 is finished.
 #[cfg(feature = "timely")]
-pub fn join(shape: &Shape, loaded: &Loaded, question: &str, budget: &Budget, session: &mut Session) -> Role {
+pub fn join(
+    shape: &Shape,
+    model: &Model,
+    question: &str,
+    budget: &Budget,
+    session: &mut Session,
+) -> Result<Role, Error> {
     use cluster::Workers;
     use cluster::connect::{Greeting, Unconnected, connect};
     use cluster::{Layout, Left};
@@ -237,7 +245,7 @@ pub fn join(shape: &Shape, loaded: &Loaded, question: &str, budget: &Budget, ses
         process: number(shape.process),
         processes: number(shape.addresses.len()),
         workers: number(shape.workers),
-        question: fingerprint(loaded, question),
+        question: fingerprint(model, question),
     };
     let quiet = session.verbosity == super::console::Verbosity::Quiet;
     let mut told = std::collections::BTreeSet::new();
@@ -246,56 +254,46 @@ pub fn join(shape: &Shape, loaded: &Loaded, question: &str, budget: &Budget, ses
             super::console::write_stderr(&format!("watershed: {}\n", escape::line(line)));
         }
     };
-    let refuse = |session: &mut Session, message: String, help: &str| {
-        session.report_without_span(&[Diagnostic::new(codes::NOT_CONNECTED, message).help(help)]);
-        Role::Ended(Exit::Wrong)
-    };
+    let refuse = |message: String, help: &str| Diagnostic::new(codes::NOT_CONNECTED, message).help(help);
     // The search reports a lack of memory, once process 0 can hear of it.
     let waiting = Budget { max_memory: usize::MAX, ..budget.clone() };
     let connections = match connect(&shape.addresses, greeting, shape.secret.as_bytes(), &waiting, &mut tell) {
         Ok(connections) => connections,
-        Err(Unconnected::Bound(Bound::Interrupt)) => return Role::Ended(Exit::Interrupted),
-        Err(error) => return refuse(session, error.to_string(), error.help()),
+        Err(Unconnected::Bound(Bound::Interrupt)) => return Ok(Role::Ended(Exit::Interrupted)),
+        Err(error) => return Err(refuse(error.to_string(), error.help()).into()),
     };
     let layout = Layout { workers: shape.workers, process: shape.process, connections };
-    let workers = match Workers::start(budget, layout) {
-        Ok(workers) => workers,
-        Err(error) => return refuse(session, format!("cannot start the workers: {error}"), "use fewer `--workers`"),
-    };
+    let workers = Workers::start(budget, layout)
+        .map_err(|error| refuse(format!("cannot start the workers: {error}"), "use fewer `--workers`"))?;
     if shape.process == 0 {
-        return Role::Answers(Cluster::Workers(Box::new(workers), shape.addresses.clone()));
+        return Ok(Role::Answers(Cluster::Workers(Box::new(workers), shape.addresses.clone())));
     }
     // Process 0 may have started later, and must not lose this process before its own time is over.
     session.output().deadline = budget.deadline.and_then(|deadline| deadline.checked_add(session.started.elapsed()));
-    Role::Ended(match workers.cluster.work(budget) {
-        Ok(code) => Exit::from_code(code),
-        Err(Left::Interrupted) => Exit::Interrupted,
+    match workers.cluster.work(budget) {
+        Ok(code) => Ok(Role::Ended(Exit::from_code(code))),
+        Err(Left::Interrupted) => Ok(Role::Ended(Exit::Interrupted)),
         Err(Left::Lost) => {
             let message = "the connection to process 0 or to another process was lost";
-            session.report_without_span(&[
-                Diagnostic::new(codes::PROCESS_ZERO_LOST, message).help("start all processes again")
-            ]);
-            Exit::Wrong
+            Err(Diagnostic::new(codes::PROCESS_ZERO_LOST, message).help("start all processes again").into())
         }
-    })
+    }
 }
 
-/// Reports that this build of watershed cannot distribute a search.
+/// Returns the error that this build of watershed cannot distribute a search.
 #[cfg(not(feature = "timely"))]
-pub fn join(_: &Shape, _: &Loaded, _: &str, _: &Budget, session: &mut Session) -> Role {
+pub fn join(_: &Shape, _: &Model, _: &str, _: &Budget, _: &mut Session) -> Result<Role, Error> {
     let message = "this build of watershed cannot distribute a search, because it lacks the feature `timely`";
     let finding = Diagnostic::new(codes::MALFORMED_CLUSTER, message);
-    session
-        .report_without_span(&[finding.help("build with default features, or remove `--workers` and `--processes`")]);
-    Role::Ended(Exit::Wrong)
+    Err(finding.help("build with default features, or remove `--workers` and `--processes`").into())
 }
 
 /// Returns a hash of the program, the network, the outputs, the question and the version of watershed.
 ///
 /// Processes compare it to detect that they were started with different arguments.
 #[cfg(feature = "timely")]
-fn fingerprint(loaded: &Loaded, question: &str) -> u64 {
-    let Loaded { sources, program, .. } = loaded;
+fn fingerprint(model: &Model, question: &str) -> u64 {
+    let Model { sources, program, .. } = model;
     let shown = format!("{} {question} {:?} {:?}", env!("CARGO_PKG_VERSION"), program.nodes, program.outputs);
     let texts = sources.files().map(|(_, file)| file.text.as_str());
     let mut fingerprint = 0xcbf2_9ce4_8422_2325_u64;

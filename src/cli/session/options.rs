@@ -1,7 +1,10 @@
 //! Options that several commands share (docs/interface.md, *Commands*).
 
+use crate::Error;
+use crate::library::limits::{Limits, MAX_FAULTS, faulty_without_faults};
+use crate::library::machine;
 use crate::session::Session;
-use crate::session::{list, machine, quantity};
+use crate::session::{list, quantity};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -10,12 +13,10 @@ use dedalus::program::{Order, resolve};
 use dedalus::syntax::load::Input;
 use engine::reduce::Reductions;
 use semantics::budget::Budget;
-use semantics::threads::Threads;
 use std::ffi::OsString;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
-use verify::instance;
 
 /// Options that name a program and change how it is read.
 #[derive(Debug, Clone, Args)]
@@ -143,10 +144,7 @@ impl FaultOptions {
             duplications: limit("--duplications", &self.duplications),
             nodes: faulty_nodes(&self.faulty),
         };
-        if self.faulty.is_some() && faults.omissions + faults.crashes + faults.restarts + faults.duplications == 0 {
-            let message = "`--faulty` says which nodes can fail, but no option allows faults";
-            wrong.push(Diagnostic::new(codes::FAULT_PARAMETERS, message).help("add for example `--crashes 1`"));
-        }
+        wrong.extend(faulty_without_faults(&faults));
         if wrong.is_empty() { Ok(faults) } else { Err(wrong) }
     }
 }
@@ -155,9 +153,6 @@ impl FaultOptions {
 pub fn faulty_nodes(text: &Option<String>) -> Option<Vec<String>> {
     text.as_ref().map(|text| list::items(text).into_iter().map(str::to_string).collect())
 }
-
-/// The maximum number of faults of one kind. No search gets that far.
-const MAX_FAULTS: u32 = 1 << 16;
 
 fn order() -> impl TypedValueParser<Value = Order> {
     PossibleValuesParser::new(Order::ALL.map(Order::name)).map(|name| Order::named(&name).unwrap_or_default())
@@ -247,12 +242,9 @@ pub struct ResourceOptions {
 }
 
 impl ResourceOptions {
-    /// Returns a budget with these limits. If a limit is invalid, reports that and returns `None`.
-    pub fn budget(&self, session: &mut Session) -> Option<Budget> {
-        let mut wrong = Vec::new();
-        let limits = self.limits(&mut wrong);
-        session.report_without_span(&wrong);
-        wrong.is_empty().then(|| limits.budget(session))
+    /// Returns a budget with these limits, or an error if one is invalid.
+    pub fn budget(&self, session: &Session) -> Result<Budget, Error> {
+        Ok(parsed(|wrong| self.limits(wrong))?.budget(session))
     }
 
     fn limits(&self, wrong: &mut Vec<Diagnostic>) -> Limits {
@@ -282,12 +274,11 @@ impl StepLimitOptions {
     /// # Errors
     /// Returns one diagnostic for each invalid option.
     pub fn limits(&self) -> Result<Limits, Vec<Diagnostic>> {
-        let mut wrong = Vec::new();
-        let limits = self.parse(&mut wrong);
-        if wrong.is_empty() { Ok(limits) } else { Err(wrong) }
+        parsed(|wrong| self.parse(wrong))
     }
 
-    fn parse(&self, wrong: &mut Vec<Diagnostic>) -> Limits {
+    /// Parses the options, and adds a diagnostic to `wrong` for each invalid one.
+    pub fn parse(&self, wrong: &mut Vec<Diagnostic>) -> Limits {
         Limits { max_facts: count("--max-facts", &self.max_facts, wrong), ..self.resources.limits(wrong) }
     }
 }
@@ -313,12 +304,11 @@ impl RunLimitOptions {
     /// # Errors
     /// Returns one diagnostic for each invalid option.
     pub fn limits(&self) -> Result<Limits, Vec<Diagnostic>> {
-        let mut wrong = Vec::new();
-        let limits = self.parse(&mut wrong);
-        if wrong.is_empty() { Ok(limits) } else { Err(wrong) }
+        parsed(|wrong| self.parse(wrong))
     }
 
-    fn parse(&self, wrong: &mut Vec<Diagnostic>) -> Limits {
+    /// Parses the options, and adds a diagnostic to `wrong` for each invalid one.
+    pub fn parse(&self, wrong: &mut Vec<Diagnostic>) -> Limits {
         Limits {
             max_states: count("--max-states", &self.max_states, wrong),
             max_transitions: count("--max-transitions", &self.max_transitions, wrong),
@@ -386,33 +376,23 @@ impl RoundLimitOptions {
     }
 }
 
-/// The parsed values of [`LimitOptions`].
-#[derive(Debug, Clone, Default)]
-pub struct Limits {
-    max_states: Option<usize>,
-    max_transitions: Option<usize>,
-    max_facts: Option<usize>,
-    max_memory: Option<usize>,
-    timeout: Option<Duration>,
-    max_models: Option<usize>,
-    reductions: Reductions,
-    threads: Option<NonZeroUsize>,
-}
-
 impl LimitOptions {
     /// Parses the options.
     ///
     /// # Errors
     /// Returns one diagnostic for each invalid option.
     pub fn limits(&self) -> Result<Limits, Vec<Diagnostic>> {
-        let mut wrong = Vec::new();
-        let limits = Limits {
-            max_models: count("--max-models", &self.max_models, &mut wrong),
-            reductions: self.reductions(&mut wrong),
-            threads: threads(&self.threads, &mut wrong),
-            ..self.runs.parse(&mut wrong)
-        };
-        if wrong.is_empty() { Ok(limits) } else { Err(wrong) }
+        parsed(|wrong| self.parse(wrong))
+    }
+
+    /// Parses the options, and adds a diagnostic to `wrong` for each invalid one.
+    pub fn parse(&self, wrong: &mut Vec<Diagnostic>) -> Limits {
+        Limits {
+            max_models: count("--max-models", &self.max_models, wrong),
+            reductions: self.reductions(wrong),
+            threads: threads(&self.threads, wrong),
+            ..self.runs.parse(wrong)
+        }
     }
 
     fn reductions(&self, wrong: &mut Vec<Diagnostic>) -> Reductions {
@@ -430,6 +410,13 @@ impl LimitOptions {
     }
 }
 
+/// Returns the value of `parse`, or its diagnostics if there are any.
+fn parsed<T>(parse: impl FnOnce(&mut Vec<Diagnostic>) -> T) -> Result<T, Vec<Diagnostic>> {
+    let mut wrong = Vec::new();
+    let value = parse(&mut wrong);
+    if wrong.is_empty() { Ok(value) } else { Err(wrong) }
+}
+
 const NUMBER: &str = "a whole number";
 const SIZE: &str = "a size, such as `3GiB`, `500M` or a number of bytes";
 const TIME: &str = "a number of seconds, such as `90` or `0.5`";
@@ -445,15 +432,12 @@ pub fn seconds(option: &str, text: &Option<String>, wrong: &mut Vec<Diagnostic>)
     read(option, text, TIME, quantity::seconds, wrong)
 }
 
-/// The maximum number of threads. More threads would only wait for each other.
-const MAX_THREADS: usize = 1 << 10;
-
 fn threads(text: &Option<String>, wrong: &mut Vec<Diagnostic>) -> Option<NonZeroUsize> {
     let count = count("--threads", text, wrong)?;
     if count == 0 {
         wrong.push(malformed("--threads", "0", "at least 1"));
     }
-    NonZeroUsize::new(count.min(MAX_THREADS))
+    NonZeroUsize::new(count)
 }
 
 fn read<T>(
@@ -488,33 +472,17 @@ impl Limits {
 
     /// Returns a budget whose time starts at `start`. The watchdog enforces it.
     pub fn budget_from(&self, start: Instant, session: &Session) -> Budget {
-        let unlimited = Budget::default();
-        // A time that the clock cannot represent is no limit.
-        let deadline = self.timeout.and_then(|timeout| start.checked_add(timeout));
+        let budget = self.starting_at(start);
         let max_memory = self.max_memory.or_else(|| machine::memory().map(|all| all / 4 * 3)).unwrap_or(usize::MAX);
         let mut output = session.output();
-        (output.deadline, output.max_memory) = (deadline, Some(max_memory));
+        output.deadline = budget.deadline;
+        output.max_memory = Some(max_memory);
         Budget {
-            max_states: self.max_states.unwrap_or(unlimited.max_states),
-            max_transitions: self.max_transitions.unwrap_or(unlimited.max_transitions),
-            max_facts: self.max_facts.unwrap_or(unlimited.max_facts),
             // `memory` does not count the executable, Z3 and the gaps between allocations. The rest is for these.
             max_memory: max_memory / 8 * 7,
-            deadline,
             interrupted: session.interrupted.clone(),
             memory: session.meter.allocated,
-            threads: Threads::new(self.threads.unwrap_or_else(Threads::available)),
-        }
-    }
-
-    /// Returns the options for the search of an instance.
-    pub fn instance(&self) -> instance::Options {
-        let unlimited = instance::Options::default();
-        instance::Options {
-            head_start: 0,
-            max_models: self.max_models.unwrap_or(unlimited.max_models),
-            reductions: self.reductions,
-            ..unlimited
+            ..budget
         }
     }
 }

@@ -1,11 +1,13 @@
 //! Checks the output files of a command before it starts, so that no command replaces a file that it reads.
 
+use crate::Error;
 use crate::session::Session;
 use crate::session::format::Request;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Command};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::files;
+use dedalus::source::SourceMap;
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 
@@ -116,12 +118,10 @@ impl Output {
 }
 
 impl Session {
-    /// Returns whether no output file is one of these files, which the program includes. If one is, reports an error.
-    pub fn spares<'a>(&mut self, read: impl IntoIterator<Item = &'a str>) -> bool {
-        let read: Vec<&str> = read.into_iter().collect();
-        let met = |output: &Output| read.iter().find_map(|file| output.meets(Path::new(file), "the program"));
-        let wrong: Vec<Diagnostic> = self.outputs.iter().filter_map(met).collect();
-        self.report_without_span(&wrong);
-        wrong.is_empty()
+    /// Returns an error for each output file that is one of the files of a program.
+    pub fn check_outputs_are_not_inputs(&self, sources: &SourceMap) -> Result<(), Error> {
+        let met =
+            |output: &Output| sources.files().find_map(|(_, file)| output.meets(Path::new(&file.name), "the program"));
+        Error::if_any(self.outputs.iter().filter_map(met).collect())
     }
 }

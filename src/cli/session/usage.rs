@@ -41,7 +41,7 @@ pub fn explain(error: &clap::Error, arguments: &[OsString], meter: Meter) -> Exi
     session.diagnostics.push(DiagnosticObject::new(&SourceMap::new(), &diagnostic));
     let command = arguments.get(1).map(|word| word.to_string_lossy().into_owned()).unwrap_or_default();
     session.request = Request { command, format, ..Request::default() };
-    session.refuse()
+    session.refuse(None)
 }
 
 /// Returns the last `--format json` or `--format sarif` of an invalid command line, if its command has this format.

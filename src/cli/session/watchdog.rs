@@ -9,12 +9,13 @@
 #![expect(clippy::disallowed_methods, reason = "the watchdog prints when a command does not")]
 
 use crate::commands::{Exit, Meter};
+use crate::library::machine;
 use crate::session::console::Verbosity;
 use crate::session::format::{Format, Request};
 use crate::session::json_text;
-use crate::session::{console, machine, progress};
+use crate::session::{console, progress};
 use dedalus::diagnostic::codes;
-use questions::answer::{DiagnosticObject, Refusal, Statistics};
+use questions::answer::{DiagnosticObject, Refusal};
 use questions::sarif;
 use questions::view;
 use questions::view::advice;
@@ -181,14 +182,8 @@ impl Watchdog {
             return Some(*exit);
         }
         let [states, transitions] = progress::latest();
-        let statistics = Statistics {
-            states,
-            transitions,
-            wall_seconds: self.started.elapsed().as_secs_f64(),
-            peak_bytes: machine::peak_resident().unwrap_or_else(self.meter.peak),
-            ..Statistics::default()
-        };
-        let figures = SearchStatistics { searches: (states > 0).into(), ..SearchStatistics::default() };
+        let figures = SearchStatistics { states, transitions, searches: (states > 0).into(), ..Default::default() };
+        let statistics = machine::statistics(&figures, self.started, self.meter.peak);
         let why = advice::meaning(bound);
         let known = headline.as_ref().filter(|_| format == Format::Text);
         let text = match format {

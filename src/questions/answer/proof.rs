@@ -133,7 +133,7 @@ impl ProofObject {
             class: analysis.classification.class.name(),
             verdict: proof.verdict().name(),
             scope: case.answer.scope.name(),
-            basis: proof.basis(),
+            basis: proof.basis().to_string(),
             nodes: nodes(case.program),
             outputs: outputs(program),
             contested: case.answer.witness.as_ref().map(|_| shown(case.program, &case.answer.known.contested)),

@@ -6,7 +6,7 @@
 //! with the model, replayed with the reference evaluator. The exploration of the other program, or a theorem, shows
 //! that the other program has no run with this model.
 
-use analysis::{Analysis, analyse};
+use analysis::analyse;
 use dedalus::program::{Constant, LocatedFact, Program};
 use dedalus::schedule::Schedule;
 use search::explore::Progress;
@@ -17,16 +17,8 @@ use verify::instance;
 use verify::instance::figures::SearchStatistics;
 use verify::instance::run_with_model;
 use verify::plan::Until;
+use verify::read::Model;
 use verify::{Basis, Knowledge, Plan, Problem, RuntimeFailure, decide};
-
-/// One of the two programs, with its analysis.
-#[derive(Debug, Clone)]
-pub struct Side {
-    /// The program. Its outputs are the relations that are compared.
-    pub program: Program,
-    /// The static analysis of the program.
-    pub analysis: Analysis,
-}
 
 /// A fact as names: its relation, its node and its columns.
 type NamedFact = (String, Constant, Vec<Constant>);
@@ -136,9 +128,9 @@ fn shared_outputs(programs: [&Program; 2]) -> Result<Vec<String>, NotComparable>
 ///
 /// # Errors
 /// If there is nothing to compare.
-pub fn align(sides: &mut [Side; 2]) -> Result<(), NotComparable> {
+pub fn align(sides: &mut [Model; 2]) -> Result<(), NotComparable> {
     let outputs = shared_outputs([&sides[0].program, &sides[1].program])?;
-    for Side { program, analysis } in sides {
+    for Model { program, analysis, .. } in sides {
         program.outputs = outputs.iter().filter_map(|name| program.relation_named(name)).collect();
         *analysis = analyse(program);
     }
@@ -162,7 +154,7 @@ pub enum Demand {
 /// # Panics
 /// Panics like [`compare_by`].
 pub fn compare(
-    sides: &[Side; 2],
+    sides: &[Model; 2],
     budget: &Budget,
     options: instance::Options,
     watch: &mut dyn FnMut(Progress),
@@ -178,7 +170,7 @@ pub fn compare(
 /// # Panics
 /// If a run does not replay with the reference evaluator. An internal error is better than a wrong verdict.
 pub fn compare_by(
-    sides: &[Side; 2],
+    sides: &[Model; 2],
     demand: Demand,
     budget: &Budget,
     options: instance::Options,

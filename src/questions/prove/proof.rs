@@ -13,7 +13,7 @@ use semantics::budget::{Bound, Budget};
 use verify::family::{self, readable};
 use verify::instance::figures::SearchStatistics;
 use verify::knowledge::Reason;
-use verify::{Goal, Ruling, Verdict};
+use verify::{Basis, Goal, Ruling, Verdict};
 
 /// A program with the result of `prove`.
 #[derive(Debug, Clone, Copy)]
@@ -93,11 +93,11 @@ impl<'a> Proof<'a> {
     }
 
     /// Returns what the verdict is based on.
-    pub fn basis(&self) -> String {
+    pub fn basis(&self) -> Basis {
         match self.verdict() {
-            Verdict::Confluent | Verdict::Holds => self.found.own.basis.to_string(),
-            Verdict::Diffluent | Verdict::Violated => "explored".to_string(),
-            Verdict::Inconclusive => format!("bound:{}", self.found.cut.unwrap_or(Bound::Proof)),
+            Verdict::Confluent | Verdict::Holds => self.found.own.basis,
+            Verdict::Diffluent | Verdict::Violated => Basis::Explored,
+            Verdict::Inconclusive => Basis::Bound(self.found.cut.unwrap_or(Bound::Proof)),
         }
     }
 

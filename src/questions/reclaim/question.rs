@@ -1,6 +1,6 @@
 //! Rewrites a program so that its logs lose entries, and checks the result.
 
-use crate::equiv::question::{Comparison, Demand, Difference, Side, compare_by};
+use crate::equiv::question::{Comparison, Demand, Difference, compare_by};
 use crate::reclaim::ranges;
 use crate::reclaim::relations::Relations;
 use crate::reclaim::replaced::Versions;
@@ -20,6 +20,7 @@ use semantics::budget::{Bound, Budget};
 use verify::answer::ReplayedViolation;
 use verify::instance::{self};
 use verify::plan::Until;
+use verify::read::Model;
 use verify::read::{Read, read_trees};
 use verify::{Basis, Problem, RuntimeFailure, decide};
 
@@ -206,13 +207,13 @@ impl<'p> Version<'p> {
         Version { text: laid_out(items), program }
     }
 
-    fn read(&self, faults: [u32; 2]) -> (Side, Relations) {
+    fn read(&self, faults: [u32; 2]) -> (Model, Relations) {
         let (read, trees) = parsed(&self.text, self.program, faults);
         let Some((program, analysis)) = read.program else {
             unreachable!("internal error: a program without its promises has errors");
         };
         let relations = Relations::read(&program, &trees);
-        (Side { program, analysis }, relations)
+        (Model { sources: read.sources, program, analysis }, relations)
     }
 }
 

@@ -1,7 +1,9 @@
 //! Prints the answer of `check` and `explore`, with the explanations that the options request.
 
 use super::Asking;
+use crate::Error;
 use crate::commands::Exit;
+use crate::library::decide::Decided;
 use crate::session::answer::Answer;
 use crate::session::console::Verbosity;
 use crate::session::format::Format;
@@ -12,9 +14,9 @@ use questions::answer::{DiagnosticObject, Statistics};
 use report::document::{Document, Headline};
 use serde::Serialize;
 use verify::instance::figures::SearchStatistics;
+use verify::read::Model;
 
-use crate::session::progress::Watch;
-use crate::session::{Loaded, Session};
+use crate::session::Session;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::program::gap;
@@ -29,89 +31,29 @@ use questions::sarif;
 use questions::view::runs;
 use report::formats::Drawable;
 use report::terminal;
-use search::explore::Progress;
-use semantics::budget::Bound;
-use verify::family::{Watcher, readable};
 use verify::probe::SMALL;
-use verify::read::Read;
-use verify::{Basis, Verdict, instances, valuations};
+use verify::{Basis, Verdict, valuations};
 use witness::file::WitnessFile;
 
-/// An answer, and the instance that it is about.
-pub struct Decided {
-    /// The program. If the runs of the answer belong to a small instance or a valuation, it has these.
-    pub loaded: Loaded,
-    pub answer: verify::Answer,
-    /// The small instances that were searched, and the text of the one that was found.
-    pub instances: Option<(instances::Searched, Option<String>)>,
-    /// The cases of the unknown inputs.
-    pub valuations: Option<valuations::Searched>,
-}
-
-impl Decided {
-    /// Returns the options that name the instance of the answer.
-    fn options(&self, program: &ProgramOptions) -> ProgramOptions {
-        let mut options = program.clone();
-        if let Some((_, instance)) = &self.instances {
-            options.reading.instance.clone_from(instance);
-        }
-        if let Some(searched) = &self.valuations {
-            options.reading.valuation = searched.valuation().map(str::to_string);
-        }
-        options
+/// Returns the options that name the instance of the answer.
+fn instance_options(decided: &Decided<'_>, program: &ProgramOptions) -> ProgramOptions {
+    let mut options = program.clone();
+    if let Some((_, instance)) = &decided.instances {
+        options.reading.instance.clone_from(instance);
     }
-
-    fn case<'a>(&'a self, command: &'a str, names: &'a [Vec<String>; 2]) -> Case<'a> {
-        let Loaded { sources, program, analysis } = &self.loaded;
-        Case {
-            instances: self.instances.as_ref().map(|(searched, _)| *searched),
-            instance: self.instances.as_ref().and_then(|(_, instance)| instance.as_deref()),
-            valuations: self.valuations.as_ref(),
-            ..Case::new(command, [&names[0], &names[1]], sources, (program, analysis), &self.answer)
-        }
+    if let Some(searched) = &decided.valuations {
+        options.reading.valuation = searched.valuation().map(str::to_string);
     }
-}
-
-/// Shows the progress for a family of instances, and hands their violations to the watchdog.
-pub struct FamilyWatcher<'a> {
-    asking: &'a Asking<'a>,
-    session: &'a Session,
-    watch: Watch,
-    /// Finds the option that takes the text of a case.
-    option: fn(&mut ProgramOptions) -> &mut Option<String>,
-}
-
-impl<'a> FamilyWatcher<'a> {
-    pub fn new(
-        asking: &'a Asking<'a>,
-        session: &'a Session,
-        option: fn(&mut ProgramOptions) -> &mut Option<String>,
-    ) -> Self {
-        FamilyWatcher { asking, session, watch: session.progress(), option }
-    }
-}
-
-impl Watcher for FamilyWatcher<'_> {
-    fn progress(&mut self, progress: Progress) {
-        self.watch.update(progress);
-    }
-
-    fn violation(&mut self, answer: &verify::Answer, text: &str, read: &Read) {
-        let (mut options, (program, analysis)) = (self.asking.program.clone(), readable(read, text));
-        *(self.option)(&mut options) = Some(text.to_string());
-        let (files, words) = (options.names(), options.shell_words());
-        let case = Case::new(self.asking.command, [&files, &words], &read.sources, (program, analysis), answer);
-        secure(self.asking, &case, self.session);
-    }
+    options
 }
 
 /// Adds the explanations to an answer, and prints it. They use the rest of the time limit, not a new one.
-pub fn show(asking: &Asking<'_>, mut decided: Decided, session: &mut Session) -> Option<Exit> {
-    let Asking { command, question, plan, ref budget, .. } = *asking;
-    let names = [asking.program.names(), decided.options(&asking.program).shell_words()];
+pub fn show(asking: &Asking<'_>, mut decided: Decided<'_>, session: &mut Session) -> Result<Exit, Error> {
+    let Asking { command, question, ref budget, .. } = *asking;
+    let names = [asking.program.names(), instance_options(&decided, &asking.program).shell_words()];
     let is_refuted = matches!(decided.answer.verdict, Verdict::Diffluent | Verdict::Violated);
     let is_single = decided.instances.is_none() && decided.valuations.is_none();
-    let Loaded { program, analysis, .. } = &decided.loaded;
+    let Model { program, analysis, .. } = &*decided.model;
     let is_verbose = session.verbosity == Verbosity::Verbose;
     let examines = is_single && (is_verbose || !doubtful(program, &decided.answer).is_empty())
         || !unreached(program, &decided.answer).is_empty();
@@ -134,7 +76,8 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided, session: &mut Session) ->
         .then(|| first_race(program, analysis, answer, budget))
         .flatten();
     let explained = question.explains().then(|| explained(program, answer, is_verbose, budget));
-    let vacuity = examines.then(|| examine(&decided.case(command, &names), plan.search.reductions, is_verbose, budget));
+    let reductions = asking.checker.limits.reductions;
+    let vacuity = examines.then(|| examine(&decided.case(command, &names), reductions, is_verbose, budget));
     let case = Case {
         explained: explained.as_deref(),
         points: points.as_ref(),
@@ -160,11 +103,7 @@ pub fn secure(asking: &Asking<'_>, case: &Case<'_>, session: &Session) {
 }
 
 /// Prints the answer and writes the witness.
-fn conclude(asking: &Asking<'_>, case: &Case<'_>, session: &mut Session) -> Option<Exit> {
-    if case.answer.basis == Basis::Bound(Bound::Law) {
-        session.report(case.sources, case.program.broken_law().as_slice());
-        return None;
-    }
+fn conclude(asking: &Asking<'_>, case: &Case<'_>, session: &mut Session) -> Result<Exit, Error> {
     // One warning must not hide another that is denied.
     let reported = session.diagnostics.iter().filter(|_| session.request.denied.is_empty());
     let reported: Vec<_> = reported.map(|finding| codes::Code(finding.code)).collect();
@@ -175,11 +114,12 @@ fn conclude(asking: &Asking<'_>, case: &Case<'_>, session: &mut Session) -> Opti
     let exit = if is_written { case.exit() } else { Exit::Wrong };
     session.output().headline = Some((terminal::headline(&case.headline(), session.style()), exit));
     if asking.question.is_served {
-        let (statistics, page) = (session.statistics(&case.figures()), session.render(case).ok()?);
+        let statistics = session.statistics(&case.figures());
+        let page = session.render(case)?;
         let text = crate::commands::serve::answer::verdict(case, &statistics, &page, session);
-        return Some(session.print_exactly(&text, exit));
+        return Ok(session.print_exactly(&text, exit));
     }
-    Some(session.answer(case))
+    Ok(session.answer(case))
 }
 
 impl Answer for Case<'_> {

@@ -2,11 +2,12 @@
 //!
 //! The model is not a run: it has no steps, and the outcome of a fair run may differ from it.
 
+use crate::Error;
 use crate::commands::Exit;
-use crate::commands::check::runtime_error_code;
 use crate::commands::run::Arguments;
+use crate::library::error::runtime_error_code;
+use crate::session::Session;
 use crate::session::answer::Answer;
-use crate::session::{Loaded, Session};
 use analysis::{Class, Reason, ReasonKind};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, RuleId};
@@ -24,35 +25,34 @@ use semantics::budget::{Bound, Budget};
 use semantics::eval::{EvalError, RuntimeError};
 use serde::Serialize;
 use verify::datalog_model::stratified_model;
+use verify::read::Model;
 
 /// Runs `watershed run --semantics stratified`.
-pub fn run(arguments: &Arguments, loaded: &Loaded, budget: &Budget, session: &mut Session) -> Option<Exit> {
-    let model = match stratified_model(&loaded.program, budget) {
+pub fn run(arguments: &Arguments, model: &Model, budget: &Budget, session: &mut Session) -> Result<Exit, Error> {
+    let outcome = match stratified_model(&model.program, budget) {
         None => {
-            let against = loaded.analysis.classification.against(Class::DedalusS);
+            let against = model.analysis.classification.against(Class::DedalusS);
             // A column that merges is no obstacle.
             let findings: Vec<Diagnostic> =
                 against.filter(|reason| reason.kind != ReasonKind::Merges).map(outside).collect();
-            session.report(&loaded.sources, &findings);
-            return None;
+            return Err(Error::new(&model.sources, findings));
         }
         Some(Err(error)) => match (error.bound(), error) {
             (None, EvalError::RuntimeError { rule, error }) => {
-                let finding = failing(&loaded.program, rule, error);
-                session.report(&loaded.sources, &[finding]);
-                return None;
+                let finding = failing(&model.program, rule, error);
+                return Err(Error::new(&model.sources, [finding]));
             }
             (bound, _) => Err(bound.unwrap_or(Bound::Facts)),
         },
-        Some(Ok(model)) => Ok(shown(&loaded.program, &model)),
+        Some(Ok(facts)) => Ok(shown(&model.program, &facts)),
     };
-    if let Some(property) = loaded.program.properties.first() {
+    if let Some(property) = model.program.properties.first() {
         let message = "the stratified model is not a run, so the properties of the program are not checked";
         let finding = Diagnostic::at(codes::PROPERTIES_UNCHECKED, property.span, message, "not checked");
-        session.report(&loaded.sources, &[finding.help("`watershed check` checks them")]);
+        session.report(&model.sources, &[finding.help("`watershed check` checks them")]);
     }
     session.request.title = "run --semantics stratified".to_string();
-    Some(session.answer(&Evaluated { arguments, loaded, model }))
+    Ok(session.answer(&Evaluated { arguments, model, outcome }))
 }
 
 fn outside(reason: &Reason) -> Diagnostic {
@@ -68,19 +68,19 @@ fn failing(program: &Program, rule: RuleId, error: RuntimeError) -> Diagnostic {
 
 struct Evaluated<'a> {
     arguments: &'a Arguments,
-    loaded: &'a Loaded,
+    model: &'a Model,
     /// The facts of the stratified model.
-    model: Result<Vec<String>, Bound>,
+    outcome: Result<Vec<String>, Bound>,
 }
 
 impl Answer for Evaluated<'_> {
     fn exit(&self) -> Exit {
-        self.model.as_ref().map_or_else(|&bound| Exit::at(bound), |_| Exit::Yes)
+        self.outcome.as_ref().map_or_else(|&bound| Exit::at(bound), |_| Exit::Yes)
     }
 
     fn document(&self, _: &Statistics, is_page: bool) -> Document<'_> {
-        let Loaded { sources, program, analysis } = self.loaded;
-        let headline = match self.model {
+        let Model { sources, program, analysis } = self.model;
+        let headline = match self.outcome {
             Ok(_) => {
                 Headline::new("ended", Tone::Good, "the stratified model; the outcome of a fair run may differ from it")
             }
@@ -91,7 +91,7 @@ impl Answer for Evaluated<'_> {
             ),
         };
         let outcome =
-            self.model.iter().map(|facts| Row::new("outcome", view::facts(facts.clone(), "in the stratified model")));
+            self.outcome.iter().map(|facts| Row::new("outcome", view::facts(facts.clone(), "in the stratified model")));
         let rows = outcome.chain(view::network(program)).collect();
         document(
             &Requested { headline, runs: Vec::new(), rows, commands: Vec::new(), program, sources, analysis },
@@ -100,15 +100,15 @@ impl Answer for Evaluated<'_> {
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        let verdict = match self.model {
+        let verdict = match self.outcome {
             Ok(_) => ("ended", "evaluated".to_string()),
             Err(bound) => ("inconclusive", format!("bound:{bound}")),
         };
-        let ultimate_model = self.model.clone().ok();
-        RunObject { ultimate_model, ..super::object(self.arguments, self.loaded, verdict, diagnostics, statistics) }
+        let ultimate_model = self.outcome.clone().ok();
+        RunObject { ultimate_model, ..super::object(self.arguments, self.model, verdict, diagnostics, statistics) }
     }
 
     fn sources(&self) -> Option<&SourceMap> {
-        Some(&self.loaded.sources)
+        Some(&self.model.sources)
     }
 }

@@ -1,5 +1,6 @@
 //! Answers one request of the page. A verdict takes the same path as in `watershed check`.
 
+use crate::Error;
 use crate::commands::{Exit, check};
 use crate::session::{Session, format, json_text};
 use clap::Parser;
@@ -38,31 +39,26 @@ struct Check {
 
 /// Reads a request from standard input, and prints the answer. `limits` are the options that `budget` was made from.
 pub fn run(limits: &[String], budget: &Budget, session: &mut Session) -> Exit {
-    let mut view = None;
-    match read(limits) {
-        Err(reason) => {
-            session.report_without_span(&[Diagnostic::new(codes::BAD_REQUEST, format!("invalid request: {reason}"))]);
-        }
-        Ok((arguments, None)) => {
-            session.request = format::Request {
-                title: "check".to_string(),
-                files: arguments.program.names(),
-                format: format::Format::Html,
-                ..session.request.clone()
-            };
-            if let Some(exit) = check::run(&arguments, session).filter(|&exit| exit != Exit::Wrong) {
-                return exit;
-            }
-        }
-        Ok((arguments, Some(request))) => {
-            let options = arguments.question.faults.apply(&arguments.program);
-            let options = options.map_err(|wrong| session.report_without_span(&wrong)).ok();
-            let loaded = options.and_then(|options| session.load_instance(&options));
-            view = loaded.map(|loaded| walk(&loaded.program, &loaded.sources, &request, budget));
-        }
+    match respond(limits, budget, session) {
+        Ok(Exit::Wrong) => {}
+        Ok(exit) => return exit,
+        Err(error) => session.report_error(&error),
     }
-    let exit = if view.is_some() { Exit::Yes } else { Exit::Wrong };
-    session.print_json(&json!({ "diagnostics": session.diagnostics, "view": view }), exit)
+    session.print_json(&json!({ "diagnostics": session.diagnostics, "view": null }), Exit::Wrong)
+}
+
+fn respond(limits: &[String], budget: &Budget, session: &mut Session) -> Result<Exit, Error> {
+    let invalid = |reason| Diagnostic::new(codes::BAD_REQUEST, format!("invalid request: {reason}"));
+    let (arguments, request) = read(limits).map_err(invalid)?;
+    let Some(request) = request else {
+        session.request.title = "check".to_string();
+        session.request.files = arguments.program.names();
+        session.request.format = format::Format::Html;
+        return check::run(&arguments, session);
+    };
+    let model = session.load_instance(&arguments.question.faults.apply(&arguments.program)?)?;
+    let view = walk(&model.program, &model.sources, &request, budget);
+    Ok(session.print_json(&json!({ "diagnostics": session.diagnostics, "view": view }), Exit::Yes))
 }
 
 /// Reads a request, and returns its program and options as arguments of `check`.

@@ -1,16 +1,17 @@
 //! Checks one program against its expected answers.
 
-use crate::commands::check::runtime_error_diagnostic;
 use crate::commands::test::expectation::{self, Expectation};
-use crate::commands::valuations::contradictory;
-use crate::session::no_nodes;
+use crate::library::decide::{Decided, Silent};
+use crate::library::error::no_nodes;
+use crate::library::limits::Limits;
+use crate::library::load::Subject;
+use crate::{Checker, Error};
 use analysis::Class;
-use dedalus::diagnostic::{Diagnostic, Severity, codes};
+use dedalus::diagnostic::{Diagnostic, Severity};
 use dedalus::program::{Program, resolve};
 use dedalus::schedule::parse::parse_fact;
 use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::load::Input;
-use engine::reduce::Reductions;
 use questions::check::Case;
 use questions::check::vacuous::{self, with_answer};
 use questions::check::warnings::warnings;
@@ -20,10 +21,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use verify::instance::figures::SearchStatistics;
 use verify::plan::Until;
-use verify::problem::Goals;
-use verify::read::{Read, read};
-use verify::valuations::{NoAnswer, search};
-use verify::{Answer, Basis, Goal, Plan, Problem, Ruling, Verdict, decide, instance};
+use verify::{Answer, Basis, Goal, Plan, Ruling, Verdict, instance};
 
 /// The result of a test: a program, its answer, and the expectations that failed.
 #[derive(Debug, Clone)]
@@ -80,22 +78,24 @@ pub fn examine(
     theorems: bool,
 ) -> Examined {
     let inputs = [&[Input::from_argument(path)], includes].concat();
-    let plan = Plan { generalizes: false, ..Plan::CHECK.searching(options) };
-    let plan = if theorems { plan } else { plan.without_theorems() };
-    let own = read(&inputs, &resolve::Options::default());
+    let limits = Limits { max_models: Some(options.max_models), reductions: options.reductions, ..Limits::default() };
+    let load = |constants: &[Input], options| {
+        let checker = Checker::new([&inputs, constants].concat(), options).theorems(theorems);
+        Checked::load(Checker { limits: limits.clone(), ..checker }, budget)
+    };
+    let own = load(&[], resolve::Options::default());
     let first = own.sources.files().next().map(|(id, _)| id);
     let (expectations, broken) = first.map(|id| expectation::read(&own.sources, id)).unwrap_or_default();
     let all = || expectations.iter().map(|(expectation, _)| expectation);
     let has_rounds = all().any(|expectation| matches!(expectation, Expectation::Faults(_)));
-    let rounds =
-        has_rounds.then(|| read(&inputs, &resolve::Options { synchronous: true, ..resolve::Options::default() }));
-    let synchronous = rounds.as_ref().and_then(|rounds| rounds.program.as_ref()).map(|(program, _)| program.clone());
+    let rounds = has_rounds.then(|| load(&[], resolve::Options { synchronous: true, ..resolve::Options::default() }));
+    let closed = rounds.as_ref().and_then(|rounds| rounds.subject.as_ref()).filter(|subject| subject.open.is_none());
+    let synchronous = closed.map(|subject| subject.model.program.clone());
     // If all expectations are about rounds, the program is checked only for rounds.
     let rounds =
         rounds.filter(|_| all().all(|one| matches!(one, Expectation::Faults(_) | Expectation::Diagnostic { .. })));
     let rounds_only = rounds.is_some() && synchronous.is_some();
-    let mut own =
-        rounds.map_or_else(|| Checked::new(own, plan, budget), |rounds| Checked::unanswered(rounds, plan, budget));
+    let mut own = rounds.unwrap_or_else(|| own.answered());
     let mut others: BTreeMap<&str, Checked<'_>> = BTreeMap::new();
     let mut failures = Vec::new();
     for (expectation, span) in &expectations {
@@ -104,15 +104,14 @@ pub fn examine(
             Expectation::With(text, expected) => {
                 let (options, constants) =
                     expectation::options(text).expect("internal error: options that were valid are invalid");
-                let inputs = [&inputs[..], &constants].concat();
-                let checked = others.entry(text).or_insert_with(|| Checked::new(read(&inputs, &options), plan, budget));
+                let checked = others.entry(text).or_insert_with(|| load(&constants, options).answered());
                 checked.failure(expected).map(|message| format!("with `{text}`: {message}"))
             }
             _ => own.failure(expectation),
         };
         failures.extend(message.map(|message| Failure { message, span: Some(*span) }));
     }
-    failures.extend(unexpected(&own.read.sources, &own.read.diagnostics, &expectations));
+    failures.extend(unexpected(&own.sources, &own.diagnostics, &expectations));
     let warnings = unexpected_warnings(&own, &others, &expectations);
     let searched = own.answer.as_ref().map(|answer| answer.known.figures).filter(|figures| figures.searches > 0);
     Examined {
@@ -126,14 +125,20 @@ pub fn examine(
         failures,
         broken,
         warnings,
-        sources: own.read.sources,
+        sources: own.sources,
     }
 }
 
+/// The plan of `check`, without the search for a more general proof, which no expectation needs.
+const PLAN: Plan = Plan { generalizes: false, ..Plan::CHECK };
+
 /// A program with the answer of `check`. An expectation that needs more asks further questions.
 struct Checked<'b> {
-    read: Read,
-    plan: Plan,
+    checker: Checker,
+    /// `None` if the program cannot be read.
+    subject: Option<Subject>,
+    sources: SourceMap,
+    diagnostics: Vec<Diagnostic>,
     budget: &'b Budget,
     /// `None` if the program is invalid.
     answer: Option<Answer>,
@@ -144,71 +149,61 @@ struct Checked<'b> {
 }
 
 impl<'b> Checked<'b> {
-    fn unanswered(mut read: Read, plan: Plan, budget: &'b Budget) -> Self {
-        read.diagnostics.retain(|finding| read.open.is_none() || finding.code != codes::VALUES_NEEDED);
-        Checked { read, plan, budget, answer: None, valued: None, counted: None }
+    fn load(checker: Checker, budget: &'b Budget) -> Self {
+        let subject = checker.load();
+        let (sources, diagnostics) = match &subject {
+            Ok(subject) => (subject.model.sources.clone(), subject.warnings.clone()),
+            Err(error) => error.reports[0].clone(),
+        };
+        let subject = subject.ok();
+        Checked { checker, subject, sources, diagnostics, budget, answer: None, valued: None, counted: None }
     }
 
-    fn new(read: Read, plan: Plan, budget: &'b Budget) -> Self {
-        let mut checked = Checked::unanswered(read, plan, budget);
-        match checked.ask(None, plan) {
-            Ok((answer, valued)) => (checked.answer, checked.valued) = (Some(answer), valued),
-            Err(error) => checked.read.diagnostics.extend(error.map(|error| *error)),
+    fn answered(mut self) -> Self {
+        let Some(subject) = &self.subject else { return self };
+        let decided = if subject.model.program.nodes.is_empty() {
+            Err(Error::from(no_nodes()))
+        } else {
+            self.checker.decide(subject, PLAN, self.budget, &mut Silent::default())
+        };
+        match decided {
+            Ok(decided) if subject.open.is_some() => {
+                self.valued = Some(decided.model.into_owned().program);
+                self.answer = Some(decided.answer);
+            }
+            Ok(decided) => {
+                let names = Default::default();
+                let case = decided.case("test", &names);
+                let vacuity = vacuous::examine(&case, self.checker.limits.reductions, false, self.budget);
+                self.diagnostics.extend(warnings(&Case { vacuity: Some(&vacuity), ..case }, &[]));
+                self.answer = Some(decided.answer);
+            }
+            Err(error) => self.diagnostics.extend(error.diagnostics().cloned()),
         }
-        if let Some(((program, analysis), answer)) = checked.read.program.as_ref().zip(checked.answer.as_ref()) {
-            let case = Case::new("test", [&[], &[]], &checked.read.sources, (program, analysis), answer);
-            let vacuity = vacuous::examine(&case, plan.search.reductions, false, budget);
-            checked.read.diagnostics.extend(warnings(&Case { vacuity: Some(&vacuity), ..case }, &[]));
-        }
-        checked
+        self
     }
 
-    fn program(&self) -> Option<(&Program, &analysis::Analysis)> {
-        let open = self.read.open.as_ref().map(|open| (&open.program, &open.analysis));
-        self.read.program.as_ref().map(|(program, analysis)| (program, analysis)).or(open)
+    fn program(&self) -> Option<&Program> {
+        Some(&self.subject.as_ref()?.model.program)
     }
 
     fn class(&self) -> Option<Class> {
-        self.program()
-            .filter(|(program, _)| program.synchronous.is_empty())
-            .map(|(_, found)| found.classification.class)
+        let model = &self.subject.as_ref()?.model;
+        model.program.synchronous.is_empty().then_some(model.analysis.classification.class)
     }
 
     fn bound(&self) -> Option<Bound> {
         if let Basis::Bound(bound) = self.answer.as_ref()?.basis { Some(bound) } else { None }
     }
 
-    /// Decides some goals, or those of the program. The error is `None` if the program could not even be read.
-    fn ask(&self, goals: Option<Goals>, plan: Plan) -> Result<(Answer, Option<Program>), Option<Box<Diagnostic>>> {
-        let (program, analysis) = self.program().ok_or(None)?;
-        if program.nodes.is_empty() {
-            return Err(Some(no_nodes().into()));
-        }
-        let problem = Problem::new(program, analysis);
-        let problem = Problem { goals: goals.unwrap_or(problem.goals), ..problem };
-        let Some(open) = &self.read.open else {
-            let answer = decide(&problem, plan, self.budget, &mut |_| ());
-            return answer
-                .map(|answer| (answer, None))
-                .map_err(|error| Some(runtime_error_diagnostic(program, &error).into()));
-        };
-        if let Some(finding) = dedalus::program::gap::UNKNOWN_INPUTS.refusal(program) {
-            return Err(Some(finding.into()));
-        }
-        match search(open, problem.goals, plan, self.budget, &mut |_| ()) {
-            Ok(outcome) => {
-                Ok((outcome.answer, outcome.found.and_then(|read| read.program).map(|(program, _)| program)))
-            }
-            Err(NoAnswer::Contradictory) => Err(Some(contradictory().into())),
-            Err(NoAnswer::RuntimeError(error, read, _)) => {
-                Err(read.program.map(|(program, _)| runtime_error_diagnostic(&program, &error).into()))
-            }
-        }
+    /// Asks a further question. Returns `None` if it ends with an error.
+    fn ask(&self, checker: &Checker, plan: Plan) -> Option<Decided<'_>> {
+        checker.decide(self.subject.as_ref()?, plan, self.budget, &mut Silent::default()).ok()
     }
 
     /// Returns why an expectation fails, or `None` if it is met.
     fn failure(&mut self, expected: &Expectation) -> Option<String> {
-        let diagnostics = &self.read.diagnostics;
+        let diagnostics = &self.diagnostics;
         let codes: Vec<String> = diagnostics.iter().map(|diagnostic| diagnostic.code.0.to_string()).collect();
         match expected {
             Expectation::Class(name) => {
@@ -219,7 +214,7 @@ impl<'b> Checked<'b> {
             Expectation::Diffluent(facts) => self.other_verdict(Verdict::Diffluent).or_else(|| self.uncontested(facts)),
             Expectation::Violated(names) => self.other_verdict(Verdict::Violated).or_else(|| {
                 let missing = unmet(names, |name| self.rulings(name).contains(&Some(false)))?;
-                let program = self.program()?.0;
+                let program = self.program()?;
                 let violated = with_answer(program, self.answer.as_ref()?, false).into_iter();
                 let violated: Vec<String> = violated.map(|one| program.show_property(one)).collect();
                 Some(format!("expected {missing} to be violated, found {}", listed(&violated, 12)))
@@ -252,7 +247,7 @@ impl<'b> Checked<'b> {
                 other_count("transitions", *wanted, self.count().map(|all| all.transitions))
             }
             Expectation::Diagnostic { code, text, line } => {
-                let met = diagnostics.iter().any(|diagnostic| at(&self.read.sources, diagnostic, code, text, *line));
+                let met = diagnostics.iter().any(|diagnostic| at(&self.sources, diagnostic, code, text, *line));
                 (!met).then(|| format!("expected {code} at line {line} with `{text}`, found {}", listed(&codes, 12)))
             }
             Expectation::With(..) | Expectation::Faults(_) => unreachable!("internal error: nested expectations"),
@@ -268,11 +263,11 @@ impl<'b> Checked<'b> {
 
     /// Returns whether each property with this name holds. One that a refutation has left open is checked by itself.
     fn rulings(&self, name: &str) -> Vec<Option<bool>> {
-        let Some(((program, _), answer)) = self.program().zip(self.answer.as_ref()) else { return Vec::new() };
+        let Some((program, answer)) = self.program().zip(self.answer.as_ref()) else { return Vec::new() };
         let holds = |index| match answer.ruling(Goal::Property(index)) {
             Ruling::Open if matches!(answer.verdict, Verdict::Violated | Verdict::Diffluent) => {
-                let (alone, _) = self.ask(Some(Goals { outcome: false, properties: vec![index] }), self.plan).ok()?;
-                alone.ruling(Goal::Property(index)).holds()
+                let alone = self.checker.clone().property(program.show_property(&program.properties[index]));
+                self.ask(&alone.keep_going(true), PLAN)?.answer.ruling(Goal::Property(index)).holds()
             }
             ruling => ruling.holds(),
         };
@@ -284,7 +279,7 @@ impl<'b> Checked<'b> {
 
     /// Says which of these facts are not contested. If the first search has not listed all, a complete one follows.
     fn uncontested(&self, facts: &[String]) -> Option<String> {
-        let (own, _) = self.program()?;
+        let own = self.program()?;
         let missing = |answer: &Answer, valued: Option<&Program>| {
             let (program, contested) = (valued.unwrap_or(own), &answer.known.contested);
             let is_contested =
@@ -294,8 +289,8 @@ impl<'b> Checked<'b> {
         };
         let answer = self.answer.as_ref()?;
         let first = missing(answer, self.valued.as_ref())?;
-        match answer.known.certain.is_none().then(|| self.ask(None, self.plan.until(Until::AllContested))) {
-            Some(Ok((answer, valued))) => missing(&answer, valued.as_ref()),
+        match answer.known.certain.is_none().then(|| self.ask(&self.checker, PLAN.until(Until::AllContested))) {
+            Some(Some(complete)) => missing(&complete.answer, Some(&complete.model.program)),
             _ => Some(first),
         }
     }
@@ -303,9 +298,9 @@ impl<'b> Checked<'b> {
     /// Returns the statistics of a search without theorems and reductions.
     fn count(&mut self) -> Option<SearchStatistics> {
         if self.counted.is_none() {
-            let search = instance::Options { reductions: Reductions::NONE, ..self.plan.search };
-            let plan = Plan { methods: &[], until: Until::AllContested, search, ..self.plan };
-            self.counted = self.ask(None, plan).ok().map(|(answer, _)| answer.known.figures);
+            let plan = Plan { methods: &[], until: Until::AllContested, ..PLAN };
+            let checker = self.checker.clone().theorems(true).reductions(false);
+            self.counted = self.ask(&checker, plan).map(|decided| decided.answer.known.figures);
         }
         self.counted
     }
@@ -345,8 +340,8 @@ fn unexpected_warnings(
     let mut seen = Vec::new();
     let mut warnings = Vec::new();
     for (options, checked) in [(&"", own)].into_iter().chain(others) {
-        for finding in checked.read.diagnostics.iter().filter(|finding| finding.severity() == Severity::Warning) {
-            if seen.contains(&finding) || is_expected(&own.read.sources, finding, expectations) {
+        for finding in checked.diagnostics.iter().filter(|finding| finding.severity() == Severity::Warning) {
+            if seen.contains(&finding) || is_expected(&own.sources, finding, expectations) {
                 continue;
             }
             seen.push(finding);

@@ -1,8 +1,11 @@
-//! How much memory the machine or container has, according to Linux.
+//! How much memory the machine or container has, and how much this process uses, according to Linux.
 #![expect(clippy::disallowed_methods, reason = "the files of the system are not those of a user, and may be missing")]
 
+use questions::answer::Statistics;
 use std::fs;
 use std::path::Path;
+use std::time::Instant;
+use verify::instance::figures::SearchStatistics;
 
 /// Returns how many bytes of memory this process may use: the memory of the machine, or the limit of a control group if
 /// that is smaller. Returns `None` if the system does not report it.
@@ -17,9 +20,18 @@ pub fn resident() -> Option<usize> {
     own_size("VmRSS:")
 }
 
-/// Returns the greatest value that [`resident`] has had so far, or `None` if the system does not report it.
-pub fn peak_resident() -> Option<usize> {
-    own_size("VmHWM:")
+/// Returns the costs of an answer since `start`. `peak` measures the memory where the system does not report it.
+pub fn statistics(searched: &SearchStatistics, start: Instant, peak: fn() -> usize) -> Statistics {
+    Statistics {
+        states: searched.states,
+        transitions: searched.transitions,
+        local_steps: searched.local_steps,
+        schedules: searched.components,
+        duplicates: searched.duplicates,
+        solver_calls: searched.solver_calls,
+        wall_seconds: start.elapsed().as_secs_f64(),
+        peak_bytes: own_size("VmHWM:").unwrap_or_else(peak),
+    }
 }
 
 /// Returns a size from the status of this process, in bytes.

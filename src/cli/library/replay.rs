@@ -1,0 +1,87 @@
+//! Replays a schedule with the reference evaluator.
+
+use crate::Error;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::{LocatedFact, Program, Property, PropertyKind};
+use dedalus::schedule::{Schedule, parse};
+use semantics::StepRecord;
+use semantics::budget::{Bound, Budget};
+use semantics::replay::{ImpossibleStep, LassoError, LassoRun, check_lasso, replay};
+use semantics::violation::{check_violation, violating_part};
+
+/// A schedule and the result of its replay.
+pub struct Replayed {
+    /// What the schedule is supposed to prove, in words.
+    pub claim: String,
+    pub schedule: Schedule,
+    pub records: Vec<StepRecord>,
+    pub stem: usize,
+    pub fact: Option<LocatedFact>,
+    /// The run, if it is fair.
+    pub lasso: Option<LassoRun>,
+    /// The facts that violate a property, or the property if it is violated because there is no fact.
+    pub violations: Vec<String>,
+    /// The facts that show `reachable` properties.
+    pub reached: Vec<String>,
+    /// Why the schedule does not prove the claim.
+    pub failure: Option<Diagnostic>,
+}
+
+/// Why a replay has no result.
+pub enum Stop {
+    Wrong(Box<Diagnostic>),
+    Bound(Bound),
+}
+
+/// Replays a schedule without a claim. It must be possible and, if it has a loop, a fair run.
+pub fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<Replayed, Stop> {
+    let records = replay(program, schedule, budget).map_err(|step| stop(program, &step))?;
+    let (mut violations, mut reached) = (Vec::new(), Vec::new());
+    for declared in &program.properties {
+        let property = &declared.as_searched();
+        let Ok(Some(part)) = violating_part(program, schedule, property, budget) else { continue };
+        match check_violation(program, &part, property, budget) {
+            Ok(example) if declared.kind == PropertyKind::Reachable => reached.extend(example.facts),
+            Ok(violation) if violation.facts.is_empty() => violations.push(program.show_property(property)),
+            Ok(violation) => violations.extend(violation.facts),
+            Err(_) => {}
+        }
+    }
+    let replayed = |claim: &str| Replayed {
+        claim: claim.to_string(),
+        schedule: schedule.clone(),
+        stem: schedule.stem.len(),
+        records: records.clone(),
+        fact: None,
+        lasso: None,
+        violations: violations.clone(),
+        reached: reached.clone(),
+        failure: None,
+    };
+    if schedule.cycle.is_empty() {
+        return Ok(replayed("a possible run"));
+    }
+    match check_lasso(program, schedule, budget) {
+        Ok(lasso) => Ok(Replayed { lasso: Some(lasso), ..replayed("a fair run") }),
+        Err(LassoError::Impossible(step)) => Err(stop(program, &step)),
+        Err(error) => Ok(Replayed { failure: Some(error.diagnostic(program)), ..replayed("a fair run") }),
+    }
+}
+
+/// Returns why a step is impossible: a limit was reached, or the schedule or the program has a mistake.
+pub fn stop(program: &Program, step: &ImpossibleStep) -> Stop {
+    step.why.bound().map_or_else(|| Stop::Wrong(Box::new(step.diagnostic(program))), Stop::Bound)
+}
+
+/// Parses a schedule. It may be empty only if the initial state violates a property.
+pub fn read_schedule(program: &Program, name: &str, text: &str) -> Result<Schedule, Error> {
+    let fails_at_start = |property: &Property| {
+        check_violation(program, &Schedule::default(), &property.as_searched(), &Budget::default()).is_ok()
+    };
+    let schedule = parse::parse(program, name, text)?;
+    if schedule.steps().next().is_none() && !program.properties.iter().any(fails_at_start) {
+        let error = Diagnostic::new(codes::EMPTY_SCHEDULE, format!("expected a schedule in `{name}`, found no step"));
+        return Err(error.help("a step names a node and the messages that it receives: `n1 ; s{m(#s, a)}`").into());
+    }
+    Ok(schedule)
+}
