@@ -118,6 +118,7 @@ fn blocks_are_of_kinds_that_are_tested() {
             let page = chapter.display();
             match block.language() {
                 "console" | "dedalus" | "toml" => {}
+                "rust" => assert!(include_str!("library/election.rs").contains(&block.text), "{page}: untested code"),
                 // These blocks set up editors, which tests do not have.
                 "lisp" | "lua" | "sh" => {
                     assert!(!block.text.contains("watershed "), "{page}: a command that nothing runs:\n{}", block.text)
