@@ -65,8 +65,12 @@ fn the_expected_logs_lose_entries() {
         let expected = line(&text, "reclaim").unwrap_or_else(|| panic!("{name} has no line `// reclaim:`"));
         let mut parts = expected.split("; ");
         let verdict = parts.next().expect("a verdict");
-        let is_open = answer.verdict() == "inconclusive";
-        assert!(answer.verdict() == verdict || is_open, "{name}: {}, expected {verdict}", answer.verdict());
+        let is_open = answer.verdict().name() == "inconclusive";
+        assert!(
+            answer.verdict().name() == verdict || is_open,
+            "{name}: {}, expected {verdict}",
+            answer.verdict().name()
+        );
         for part in parts {
             if let Some(logs) = part.strip_prefix("frees ") {
                 for log in logs.split(", ") {
@@ -75,7 +79,7 @@ fn the_expected_logs_lose_entries() {
             }
             for kept in part.strip_prefix("keeps ").into_iter().flat_map(|kept| kept.split(", ")) {
                 let (relation, reason) = kept.split_once(": ").expect("a reason");
-                let found = answer.written.plan.kept.get(relation).map(|reason| reason.name());
+                let found = answer.written.plan.kept.get(relation).map(|reason| reason.keyword().name());
                 assert_eq!(found, Some(reason), "{name}: {relation}");
             }
         }

@@ -50,6 +50,7 @@ pub use valuations::{CaseObject, ValuationsObject};
 pub use why::{ClaimObject, WhyObject};
 
 use crate::check::Case;
+use crate::keywords::{ClassName, Network};
 use crate::view::advice;
 use dedalus::program::{Program, Property};
 use report::words::{shown, shown_models};
@@ -58,12 +59,32 @@ use semantics::budget::Bound;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use verify::instance::figures::SearchStatistics;
-use verify::{Basis, Goal, Ruling};
+use verify::{Basis, Goal, Ruling, Scope, Verdict};
 use witness::file::restrictions::FaultLimitsObject;
 use witness::file::{InvariantObject, WitnessObject};
 
 /// The version of the format of all objects.
-pub const SCHEMA: u32 = 1;
+const SCHEMA: u32 = 1;
+
+/// The object of a command, after the fields with which all objects start.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "{T}")]
+pub struct Envelope<T> {
+    /// The version of the format, 1.
+    #[schemars(extend("const" = SCHEMA))]
+    schema: u32,
+    /// The name of the command.
+    command: String,
+    #[serde(flatten)]
+    answer: T,
+}
+
+impl<T> Envelope<T> {
+    /// Wraps the object of a command.
+    pub fn new(command: &str, answer: T) -> Self {
+        Envelope { schema: SCHEMA, command: command.to_string(), answer }
+    }
+}
 
 /// The costs of an answer.
 #[derive(Debug, Clone, Copy, Default, Serialize, JsonSchema)]
@@ -92,24 +113,15 @@ pub struct Statistics {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(transform = schema::require_what_the_interface_fixes)]
 pub struct CheckObject {
-    /// The version of the format, 1.
-    #[schemars(extend("const" = 1))]
-    pub schema: u32,
-    /// `check` or `explore`.
-    #[schemars(extend("enum" = ["check", "explore"]))]
-    pub command: String,
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
     /// `dedalus+`, `dedalus-s` or `dedalus`.
-    #[schemars(extend("enum" = ["dedalus+", "dedalus-s", "dedalus"]))]
-    pub class: &'static str,
+    pub class: ClassName,
     /// `confluent`, `diffluent`, `violated` or `inconclusive`. `holds` if all properties hold and the program does not
     /// ask about its outcome.
-    #[schemars(extend("enum" = ["confluent", "holds", "diffluent", "violated", "inconclusive"]))]
-    pub verdict: &'static str,
+    pub verdict: Verdict,
     /// `all-instances`, `this-instance` or `bounded`.
-    #[schemars(extend("enum" = ["all-instances", "this-instance", "bounded"]))]
-    pub scope: &'static str,
+    pub scope: Scope,
     /// `theorem:<name>`, `proof:<name>`, `explored`, `runs` (two runs or a violation, from a search that was not
     /// complete) or `bound:<which>`.
     #[schemars(regex(pattern = "^(theorem:.+|proof:.+|explored|runs|bound:.+)$"))]
@@ -144,8 +156,7 @@ pub struct CheckObject {
     /// The answer to the question of confluence alone. `null` if it is open, or if it was not asked.
     pub confluent: Option<bool>,
     /// The order in which the network delivers messages: `any` or `fifo`.
-    #[schemars(extend("enum" = ["any", "fifo"]))]
-    pub network: &'static str,
+    pub network: Network,
     /// The nodes that receive at most one message in each step. Only if there are any.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub serial: Vec<String>,
@@ -247,12 +258,10 @@ impl CheckObject {
         // If the search is incomplete, an empty list does not mean that there are no such facts.
         let known = |facts: &[_]| (complete || !facts.is_empty()).then(|| shown(program, facts));
         CheckObject {
-            schema: SCHEMA,
-            command: case.command.to_string(),
             program: case.files.to_vec(),
-            class: analysis.classification.class.name(),
-            verdict: answer.verdict.name(),
-            scope: answer.scope.name(),
+            class: analysis.classification.class.into(),
+            verdict: answer.verdict,
+            scope: answer.scope,
             basis: answer.basis.to_string(),
             nodes: nodes(program),
             outputs: outputs(program),
@@ -267,7 +276,7 @@ impl CheckObject {
             diagnostics,
             statistics,
             confluent: answer.ruling(Goal::Outcome).holds(),
-            network: program.order.name(),
+            network: program.order.into(),
             serial: program
                 .node_ids()
                 .filter(|&node| program.is_serial(node))
@@ -342,22 +351,15 @@ pub fn invariants(case: &Case<'_>) -> Vec<InvariantObject> {
 /// The object of a command without an answer. Its input is wrong, or a limit ended it.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Refusal {
-    /// The version of the format, 1.
-    #[schemars(extend("const" = 1))]
-    pub schema: u32,
-    /// The name of the command.
-    pub command: String,
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
     /// Always `null`.
     #[schemars(with = "()")]
     pub class: Option<&'static str>,
     /// `inconclusive` if a limit ended the command; `null` if the input is wrong.
-    #[schemars(extend("enum" = ["inconclusive", null]))]
-    pub verdict: Option<&'static str>,
+    pub verdict: Option<Verdict>,
     /// `bounded` if a limit ended the command; `null` if the input is wrong.
-    #[schemars(extend("enum" = ["bounded", null]))]
-    pub scope: Option<&'static str>,
+    pub scope: Option<Scope>,
     /// `bound:<which>` if a limit ended the command; `null` if the input is wrong.
     #[schemars(regex(pattern = "^bound:.+$"))]
     pub basis: Option<String>,
@@ -401,24 +403,21 @@ impl Refusal {
     /// Creates the object of a command that a limit ended before it had an answer.
     pub fn inconclusive(
         bound: Bound,
-        command: &str,
         files: Vec<String>,
         diagnostics: Vec<DiagnosticObject>,
         statistics: Statistics,
     ) -> Self {
         Refusal {
-            verdict: Some("inconclusive"),
-            scope: Some("bounded"),
+            verdict: Some(Verdict::Inconclusive),
+            scope: Some(Scope::Bounded),
             basis: Some(format!("bound:{bound}")),
-            ..Refusal::new(command, files, diagnostics, statistics)
+            ..Refusal::new(files, diagnostics, statistics)
         }
     }
 
     /// Creates an object that only contains diagnostics.
-    pub fn new(command: &str, files: Vec<String>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
+    pub fn new(files: Vec<String>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
         Refusal {
-            schema: SCHEMA,
-            command: command.to_string(),
             program: files,
             class: None,
             verdict: None,

@@ -10,6 +10,7 @@ pub mod coordinate;
 pub mod equiv;
 pub mod faults;
 pub mod flow;
+pub mod keywords;
 pub mod prove;
 pub mod reclaim;
 pub mod reproduce;

@@ -41,10 +41,6 @@ impl Verdict {
 
     /// Returns `agree`, `not-yet` or `disagree`.
     pub fn name(self) -> &'static str {
-        match self {
-            Verdict::Agree => "agree",
-            Verdict::NotYet => "not-yet",
-            Verdict::Disagree => "disagree",
-        }
+        crate::keywords::ReproduceVerdict::from(self).name()
     }
 }

@@ -64,7 +64,7 @@ fn of_diagnostic(diagnostic: &DiagnosticObject) -> Finding {
     Finding {
         rule: diagnostic.code,
         title: title.to_string(),
-        level: diagnostic.severity,
+        level: diagnostic.severity.name(),
         message: diagnostic.message.clone(),
         places: vec![diagnostic.place.clone()],
     }

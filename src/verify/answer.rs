@@ -18,7 +18,8 @@ use semantics::violation::{Violation, check_violation};
 use witness::shrink::{Claim, shrink_loop};
 
 /// The answer to the questions that a program asks (semantics §3).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, schemars::JsonSchema)]
+#[serde(rename_all = "kebab-case")]
 pub enum Verdict {
     /// All fair runs have the same ultimate model, and every property holds.
     Confluent,
@@ -46,7 +47,8 @@ impl Verdict {
 }
 
 /// The instances to which a verdict applies.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, schemars::JsonSchema)]
+#[serde(rename_all = "kebab-case")]
 pub enum Scope {
     /// Every network and every content of the EDB relations (the program's inputs) that the assumptions allow.
     AllInstances,

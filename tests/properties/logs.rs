@@ -173,7 +173,7 @@ fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
         tally.count("not valid");
         return Ok(());
     };
-    tally.count(answer.verdict());
+    tally.count(answer.verdict().name());
     let freed = answer.written.plan.freed.values();
     tally.count_by(freed.len() as u64, "logs freed");
     tally.count_by(freed.filter(|uses| uses.iter().any(|one: &Use| one.is_sealed)).count() as u64, "freed with a seal");

@@ -22,6 +22,7 @@ use questions::coordinate::answer::CoordinateCase;
 use questions::coordinate::rewrite::{Plan, rewrite};
 use questions::coordinate::view;
 use questions::coordinate::{PlanResult, Prices, Small};
+use questions::keywords::CoordinateVerdict;
 use report::document::Document;
 use report::document::Headline;
 use semantics::budget::Bound;
@@ -171,7 +172,7 @@ impl Answer for Coordinated<'_> {
             || case.full.and_then(|full| full.trial.failure.as_ref()?.bound()) == interrupt
             || case.answered.before.basis == Basis::Bound(Bound::Interrupt);
         match case.verdict() {
-            "found" | "unneeded" => Exit::Yes,
+            CoordinateVerdict::Found | CoordinateVerdict::Unneeded => Exit::Yes,
             _ if is_interrupted => Exit::Interrupted,
             _ => Exit::Inconclusive,
         }

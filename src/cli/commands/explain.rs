@@ -7,7 +7,7 @@ use crate::session::format::Format;
 use clap::Args;
 use dedalus::diagnostic::Diagnostic;
 use dedalus::diagnostic::codes::{Code, TABLE, UNKNOWN_CODE, lookup};
-use questions::answer::{CodeObject, ExplanationObject, SCHEMA};
+use questions::answer::{CodeObject, ExplanationObject};
 
 /// The arguments of `watershed explain`.
 #[derive(Debug, Clone, Args)]
@@ -28,8 +28,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     };
     if arguments.format == Format::Json {
         let codes = codes.into_iter().map(object).collect();
-        let object = ExplanationObject { schema: SCHEMA, command: "explain", codes };
-        return Ok(session.print_json(&object, Exit::Yes));
+        let object = ExplanationObject { codes };
+        return Ok(session.print_exactly(&session.request.json(object), Exit::Yes));
     }
     let text: String = match codes.as_slice() {
         [code] => {
@@ -50,7 +50,7 @@ fn all() -> Vec<Code> {
 
 fn object(code: Code) -> CodeObject {
     let (title, explanation) = code.explanation().unwrap_or_default();
-    CodeObject { code: code.0, severity: code.severity().name(), title, explanation }
+    CodeObject { code: code.0, severity: code.severity().into(), title, explanation }
 }
 
 fn unknown(text: &str) -> Diagnostic {

@@ -24,6 +24,7 @@ use questions::faults::{
     Answer, CrashMode, Failure, FaultSet, PATIENCE, Question, Specification, Sweep, Verdict, VerdictRule, investigate,
     sweep,
 };
+use questions::keywords::RoundsRun;
 use report::document::Document;
 use report::formats::Drawable;
 use semantics::budget::Budget;
@@ -265,7 +266,7 @@ struct Found {
 struct Explained {
     fact: String,
     /// The name of the run in the report: `failure-free` or `counterexample`.
-    run: &'static str,
+    run: RoundsRun,
     why: Why,
 }
 
@@ -292,7 +293,8 @@ fn explained(
         session.report_without_span(&[Diagnostic::new(codes::WHY_NOT, message)
             .help("the answer explains why no rule derives it without faults; it may need more rounds (`--eot`)")]);
     }
-    let (run, of) = losing.map_or(("failure-free", free), |found| ("counterexample", (&found.run, &found.faults)));
+    let (run, of) =
+        losing.map_or((RoundsRun::FailureFree, free), |found| (RoundsRun::Counterexample, (&found.run, &found.faults)));
     let why = why(program, &question.specification, of, &fact, budget).ok()?;
     Some(Explained { fact: program.show_global_fact(&fact), run, why })
 }
@@ -315,7 +317,7 @@ impl answer::Answer for Found {
 
     fn document(&self, _: &Statistics, _: bool) -> Document<'_> {
         let Found { sources, program, question, answer, sweep, why, .. } = self;
-        let why = why.as_ref().map(|why| (why.fact.as_str(), why.run == "counterexample", &why.why));
+        let why = why.as_ref().map(|why| (why.fact.as_str(), why.run == RoundsRun::Counterexample, &why.why));
         view::document(&FaultsCase { sources, program, question, answer, sweep: sweep.as_ref(), why })
     }
 
@@ -323,7 +325,7 @@ impl answer::Answer for Found {
         let Found { files, sources, program, question, answer, sweep, why } = self;
         let object = FaultsObject::new(program, files.clone(), question, answer, diagnostics, statistics);
         let why =
-            why.as_ref().map(|Explained { fact, run, why }| WhyObject::new(program, sources, fact.clone(), run, why));
+            why.as_ref().map(|Explained { fact, run, why }| WhyObject::new(program, sources, fact.clone(), *run, why));
         FaultsObject { why, ..object.with_sweep(sweep.as_ref()) }
     }
 

@@ -11,6 +11,7 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::gap;
 use questions::answer::ReclaimObject;
 use questions::answer::{DiagnosticObject, Statistics};
+use questions::keywords::ReclaimVerdict;
 use questions::reclaim::question::{Options, reclaim};
 use questions::reclaim::view::{self, ReclaimCase};
 use report::document::Document;
@@ -83,8 +84,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
 impl Answer for ReclaimCase<'_> {
     fn exit(&self) -> Exit {
         match self.answer.verdict() {
-            "derived" => Exit::Yes,
-            "inconclusive" => self.answer.bound.map_or(Exit::Inconclusive, Exit::at),
+            ReclaimVerdict::Derived => Exit::Yes,
+            ReclaimVerdict::Inconclusive => self.answer.bound.map_or(Exit::Inconclusive, Exit::at),
             _ => Exit::No,
         }
     }

@@ -16,7 +16,8 @@ use dedalus::schedule::Schedule;
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::{Input, read_text};
 use questions::answer::{DiagnosticObject, Statistics};
-use questions::answer::{ReplayObject, ReplayedRun, SCHEMA, nodes, outputs};
+use questions::answer::{ReplayObject, ReplayedRun, nodes, outputs};
+use questions::keywords::ReplayVerdict;
 use questions::view;
 use questions::view::advice;
 use questions::view::runs::{Requested, document};
@@ -204,11 +205,13 @@ struct Replay {
 }
 
 impl Replay {
-    fn verdict(&self) -> (&'static str, Tone, Exit) {
+    fn verdict(&self) -> (ReplayVerdict, Tone, Exit) {
         match self.bound {
-            Some(bound) => ("inconclusive", Tone::Open, Exit::at(bound)),
-            None if self.runs.iter().all(|run| run.failure.is_none()) => ("reproduced", Tone::Good, Exit::Yes),
-            None => ("not-reproduced", Tone::Bad, Exit::No),
+            Some(bound) => (ReplayVerdict::Inconclusive, Tone::Open, Exit::at(bound)),
+            None if self.runs.iter().all(|run| run.failure.is_none()) => {
+                (ReplayVerdict::Reproduced, Tone::Good, Exit::Yes)
+            }
+            None => (ReplayVerdict::NotReproduced, Tone::Bad, Exit::No),
         }
     }
 }
@@ -244,17 +247,15 @@ impl Answer for Replay {
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
         let program = &self.model.program;
         ReplayObject {
-            schema: SCHEMA,
-            command: "replay",
             program: self.files.clone(),
-            class: self.model.analysis.classification.class.name(),
+            class: self.model.analysis.classification.class.into(),
             verdict: self.verdict().0,
             basis: self.bound.map_or_else(|| "explored".to_string(), |bound| format!("bound:{bound}")),
             nodes: nodes(program),
             outputs: outputs(program),
             diagnostics,
             statistics,
-            network: program.order.name(),
+            network: program.order.into(),
             runs: self.runs.iter().map(|run| object(program, run)).collect(),
         }
     }

@@ -222,7 +222,7 @@ fn list(artifacts: &[Artifact], format: Format, session: &mut Session) -> Exit {
     if format == Format::Json {
         let statistics = session.statistics(&SearchStatistics::default());
         let object = ReproduceObject::listed(artifacts, session.diagnostics.clone(), statistics);
-        return session.print_json(&object, Exit::Yes);
+        return session.print_exactly(&session.request.json(object), Exit::Yes);
     }
     let width = artifacts.iter().map(|artifact| artifact.name.len()).max().unwrap_or(0);
     let line = |artifact: &Artifact| {

@@ -14,9 +14,10 @@ use dedalus::program::Program;
 use dedalus::program::gap;
 use dedalus::schedule::Schedule;
 use dedalus::source::SourceMap;
-use questions::answer::{CostObject, RunObject, SCHEMA, nodes, outputs};
+use questions::answer::{CostObject, RunObject, nodes, outputs};
 use questions::answer::{DiagnosticObject, Statistics};
 use questions::check::view::violated;
+use questions::keywords::{RunSemantics, RunVerdict};
 use questions::view;
 use questions::view::advice;
 use questions::view::runs::{Requested, document};
@@ -68,10 +69,10 @@ enum Semantics {
 
 impl Semantics {
     /// Returns the name in options and reports.
-    fn name(self) -> &'static str {
+    fn name(self) -> RunSemantics {
         match self {
-            Semantics::Asynchronous => "asynchronous",
-            Semantics::Stratified => "stratified",
+            Semantics::Asynchronous => RunSemantics::Asynchronous,
+            Semantics::Stratified => RunSemantics::Stratified,
         }
     }
 }
@@ -168,15 +169,13 @@ fn cost(model: &Model, run: &Run, stem: usize) -> CostObject {
 fn object(
     arguments: &Arguments,
     model: &Model,
-    (verdict, basis): (&'static str, String),
+    (verdict, basis): (RunVerdict, String),
     diagnostics: Vec<DiagnosticObject>,
     statistics: Statistics,
 ) -> RunObject {
     RunObject {
-        schema: SCHEMA,
-        command: "run",
         program: arguments.program.names(),
-        class: model.analysis.classification.class.name(),
+        class: model.analysis.classification.class.into(),
         semantics: arguments.semantics.name(),
         verdict,
         basis,
@@ -184,7 +183,7 @@ fn object(
         outputs: outputs(&model.program),
         diagnostics,
         statistics,
-        network: model.program.order.name(),
+        network: model.program.order.into(),
         schedule: None,
         stem: Vec::new(),
         cycle: Vec::new(),
@@ -219,7 +218,7 @@ impl Ran<'_> {
     }
 
     /// Returns the verdict, its tone, its meaning and the exit code.
-    fn verdict(&self) -> (&'static str, Tone, String, Exit) {
+    fn verdict(&self) -> (RunVerdict, Tone, String, Exit) {
         let (program, stem, steps) = (&self.model.program, self.stem(), |steps: usize| counted(steps as u64, "step"));
         match self.run.end {
             _ if !self.violations.is_empty() => {
@@ -228,16 +227,23 @@ impl Ran<'_> {
                     .iter()
                     .map(|found| format!("`{}`", program.show_property(&found.property)))
                     .collect();
-                ("violated", Tone::Bad, format!("this run violates {}", listed(&names, 12)), Exit::No)
+                (RunVerdict::Violated, Tone::Bad, format!("this run violates {}", listed(&names, 12)), Exit::No)
             }
             End::Closed(_) => {
                 let cycle = steps(self.run.records.len() - stem);
-                ("ended", Tone::Good, format!("a fair run: {}, then {cycle} repeated forever", steps(stem)), Exit::Yes)
+                (
+                    RunVerdict::Ended,
+                    Tone::Good,
+                    format!("a fair run: {}, then {cycle} repeated forever", steps(stem)),
+                    Exit::Yes,
+                )
             }
-            End::Left | End::RuntimeError(..) => ("left", Tone::Open, format!("left after {}", steps(stem)), Exit::Yes),
+            End::Left | End::RuntimeError(..) => {
+                (RunVerdict::Left, Tone::Open, format!("left after {}", steps(stem)), Exit::Yes)
+            }
             End::Stopped(bound) => {
                 let how = format!("the run did not end after {}, because {}", steps(stem), advice::meaning(bound));
-                ("inconclusive", Tone::Open, how, Exit::at(bound))
+                (RunVerdict::Inconclusive, Tone::Open, how, Exit::at(bound))
             }
         }
     }

@@ -20,7 +20,8 @@ use dedalus::files;
 use dedalus::syntax::load::Input;
 use examine::{Examined, examine};
 use questions::answer::{DiagnosticObject, Statistics};
-use questions::answer::{FailureObject, PlaceObject, SCHEMA, TestObject, TestedProgram};
+use questions::answer::{FailureObject, PlaceObject, TestObject, TestedProgram};
+use questions::keywords::{ProgramVerdict, TestResult, TestVerdict};
 use questions::sarif;
 use report::document::Document;
 use report::document::Headline;
@@ -131,12 +132,12 @@ fn object(examined: &Examined) -> TestedProgram {
     TestedProgram {
         file: examined.file.clone(),
         result: match (examined.expectations, examined.failures.is_empty() && examined.broken.is_empty()) {
-            (_, false) => "not-met",
-            (0, true) => "none",
-            (_, true) => "met",
+            (_, false) => TestResult::NotMet,
+            (0, true) => TestResult::None,
+            (_, true) => TestResult::Met,
         },
         class: examined.class.map(|class| class.name()),
-        verdict: (!examined.rounds_only).then(|| examined.verdict_name()),
+        verdict: (!examined.rounds_only).then(|| examined.verdict.map_or(ProgramVerdict::Error, Into::into)),
         states: examined.figures.map(|figures| figures.states),
         transitions: examined.figures.map(|figures| figures.transitions),
         expectations: examined.expectations,
@@ -158,22 +159,23 @@ struct Tested {
 }
 
 impl Tested {
-    fn count(&self, result: &str) -> usize {
+    fn count(&self, result: TestResult) -> usize {
         self.programs.iter().filter(|program| program.result == result).count()
     }
 
-    fn verdict(&self) -> &'static str {
-        if self.exit() == Exit::Yes { "met" } else { "not-met" }
+    fn verdict(&self) -> TestVerdict {
+        if self.exit() == Exit::Yes { TestVerdict::Met } else { TestVerdict::NotMet }
     }
 }
 
 impl Answer for Tested {
     fn exit(&self) -> Exit {
-        self.stopped.unwrap_or(if self.count("not-met") == 0 { Exit::Yes } else { Exit::No })
+        self.stopped.unwrap_or(if self.count(TestResult::NotMet) == 0 { Exit::Yes } else { Exit::No })
     }
 
     fn document(&self, _: &Statistics, _: bool) -> Document<'_> {
-        let [met, failed, none] = ["met", "not-met", "none"].map(|result| self.count(result));
+        let [met, failed, none] =
+            [TestResult::Met, TestResult::NotMet, TestResult::None].map(|result| self.count(result));
         let rest = if none == 0 { String::new() } else { format!(", {none} without expectations") };
         let tone = if failed == 0 { Tone::Good } else { Tone::Bad };
         let headline = Headline::new(self.verdict(), tone, format!("{met} met, {failed} not met{rest}"));
@@ -182,15 +184,7 @@ impl Answer for Tested {
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
         let (program, programs) = (self.names.clone(), self.programs.clone());
-        TestObject {
-            schema: SCHEMA,
-            command: "test",
-            program,
-            verdict: self.verdict(),
-            diagnostics,
-            statistics,
-            programs,
-        }
+        TestObject { program, verdict: self.verdict(), diagnostics, statistics, programs }
     }
 
     fn text(&self, session: &Session) -> Option<String> {
@@ -214,9 +208,10 @@ pub fn table(tested: &[TestedProgram], style: Style) -> String {
     let rows: Vec<[String; 6]> = std::iter::once(header)
         .chain(tested.iter().map(|program| {
             let class = program.class.unwrap_or("-");
-            let result = if program.result == "none" { "-" } else { program.result };
+            let result = if program.result == TestResult::None { "-" } else { program.result.name() };
             let cells =
-                [&escape::line(&program.file), result, class, program.verdict.unwrap_or("-")].map(str::to_string);
+                [&*escape::line(&program.file), result, class, program.verdict.map_or("-", ProgramVerdict::name)]
+                    .map(str::to_string);
             let [file, result, class, verdict] = cells;
             [file, result, class, verdict, count(program.states), count(program.transitions)]
         }))

@@ -17,8 +17,8 @@ use std::fmt;
 use std::time::Instant;
 use verify::Goal;
 
-/// The answer of a check, an exploration or a proof. `Display` writes it for people, with diagrams of its runs.
-#[derive(Debug, Clone)]
+/// The answer of a check, an exploration or a proof. `Display` and `Debug` write it for people, with diagrams of its runs.
+#[derive(Clone)]
 #[non_exhaustive]
 #[must_use = "an answer may be a violation; call `assert_holds`, or read the verdict"]
 pub struct Answer {
@@ -215,6 +215,12 @@ impl Answer {
 }
 
 impl fmt::Display for Answer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl fmt::Debug for Answer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text)
     }

@@ -102,7 +102,7 @@ impl Session {
                     self.verbosity == Verbosity::Verbose,
                 )
             }),
-            Format::Json => json_text(&answer.object(self.diagnostics.clone(), statistics)),
+            Format::Json => self.request.json(answer.object(self.diagnostics.clone(), statistics)),
             Format::Sarif => json_text(&sarif::log(&self.diagnostics, answer.findings())),
             Format::Html => {
                 let mut document = answer.document(&statistics, true);
@@ -125,10 +125,9 @@ impl Session {
     pub fn refuse(&mut self, schedule: Option<String>) -> Exit {
         match self.request.format {
             Format::Json => {
-                let (statistics, request) = (self.statistics(&SearchStatistics::default()), &self.request);
-                let refusal =
-                    Refusal::new(&request.command, request.files.clone(), self.diagnostics.clone(), statistics);
-                self.print_json(&Refusal { schedule, ..refusal }, Exit::Wrong)
+                let statistics = self.statistics(&SearchStatistics::default());
+                let refusal = Refusal::new(self.request.files.clone(), self.diagnostics.clone(), statistics);
+                self.print_exactly(&self.request.json(Refusal { schedule, ..refusal }), Exit::Wrong)
             }
             Format::Sarif => self.print_json(&sarif::log(&self.diagnostics, Vec::new()), Exit::Wrong),
             _ => Exit::Wrong,
@@ -156,7 +155,9 @@ fn warnings<'a>(sources: &SourceMap, diagnostics: &[DiagnosticObject]) -> Option
         let link = place.short().zip(file.zip(place.line));
         let link = link.map(|(name, (file, line))| Text(vec![Piece::Link(name, Target::Line(file, line))]).and(": "));
         let help: String = help.iter().map(|help| format!(" Help: {help}.")).collect();
-        Text::from(format!("{severity} {code}: ")).and(link.unwrap_or_default()).and(format!("{message}.{help}"))
+        Text::from(format!("{} {code}: ", severity.name()))
+            .and(link.unwrap_or_default())
+            .and(format!("{message}.{help}"))
     };
     let items: Vec<Text> = diagnostics.iter().map(item).collect();
     (!items.is_empty()).then(|| Part::new("warnings", vec![Block::List(items)]).shown(Shown::OnPage))

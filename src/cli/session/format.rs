@@ -3,6 +3,7 @@
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{ArgMatches, Args};
 use dedalus::diagnostic::{Code, Severity};
+use questions::answer::Envelope;
 use report::formats::{FORMATS, Write};
 use std::path::PathBuf;
 
@@ -130,6 +131,11 @@ impl Request {
             is_silent: values("rank").iter().any(|rank| rank != "0"),
             denied: values("deny"),
         }
+    }
+
+    /// Returns the JSON text for an object of this command.
+    pub fn json(&self, object: impl serde::Serialize) -> String {
+        super::json_text(&Envelope::new(&self.command, object))
     }
 
     /// Returns whether `--deny` turns a diagnostic with this code into a failure.

@@ -188,7 +188,7 @@ impl Watchdog {
         let known = headline.as_ref().filter(|_| format == Format::Text);
         let text = match format {
             Format::Json => {
-                json_text(&Refusal::inconclusive(bound, command, files.clone(), diagnostics.clone(), statistics))
+                self.request.json(Refusal::inconclusive(bound, files.clone(), diagnostics.clone(), statistics))
             }
             Format::Sarif => json_text(&sarif::log(diagnostics, vec![sarif::of_bound(bound)])),
             _ => {

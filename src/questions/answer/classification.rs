@@ -1,9 +1,10 @@
 //! The JSON object of `classify`, and the parts of it that other objects share.
 
 use crate::answer::polarity::{PolarityObject, polarity};
-use crate::answer::{DiagnosticObject, PlaceObject, SCHEMA, Statistics, TheoremObject, nodes, outputs};
+use crate::answer::{DiagnosticObject, PlaceObject, Statistics, TheoremObject, nodes, outputs};
+use crate::keywords::{ClassName, ClassReason, EdbKind, LiteralSign, MeetingCause};
 use analysis::channels::Channels;
-use analysis::{Analysis, MeetingKind, ReasonKind, Sign, strata};
+use analysis::{Analysis, strata};
 use dedalus::program::{Kind, Program, RelationId, RuleKind};
 use dedalus::source::SourceMap;
 use schemars::JsonSchema;
@@ -12,20 +13,12 @@ use serde::Serialize;
 /// The answer of `classify`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ClassificationObject {
-    /// The version of the format, 1.
-    #[schemars(extend("const" = 1))]
-    pub schema: u32,
-    /// `classify`.
-    #[schemars(extend("const" = "classify"))]
-    pub command: &'static str,
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
     /// `dedalus+`, `dedalus-s` or `dedalus`.
-    #[schemars(extend("enum" = ["dedalus+", "dedalus-s", "dedalus"]))]
-    pub class: &'static str,
+    pub class: ClassName,
     /// The class again, because it is the verdict of this command.
-    #[schemars(extend("enum" = ["dedalus+", "dedalus-s", "dedalus"]))]
-    pub verdict: &'static str,
+    pub verdict: ClassName,
     /// The nodes of the network.
     pub nodes: Vec<String>,
     /// The output relations.
@@ -90,30 +83,16 @@ pub struct EdbObject {
     /// The name of the relation.
     pub relation: String,
     /// `static` or `event`.
-    #[schemars(extend("enum" = ["static", "event"]))]
-    pub kind: &'static str,
+    pub kind: EdbKind,
 }
 
 /// A literal, rule or fact that keeps the program out of a class.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ReasonObject {
     /// The largest class that the program is not in because of this reason.
-    #[schemars(extend("enum" = ["dedalus+", "dedalus-s"]))]
-    pub keeps_out_of: &'static str,
+    pub keeps_out_of: ClassName,
     /// The kind of reason.
-    #[schemars(extend("enum" = [
-        "event-fact",
-        "event-relation",
-        "unguarded-async",
-        "negated-idb",
-        "aggregated-idb",
-        "negated-cycle",
-        "aggregated-cycle",
-        "exact-idb",
-        "exact-cycle",
-        "merges",
-    ]))]
-    pub kind: &'static str,
+    pub kind: ClassReason,
     /// The relation that the reason is about.
     pub relation: String,
     /// An explanation, which is one sentence.
@@ -141,8 +120,7 @@ pub struct PointObject {
     /// The relation that the literal reads.
     pub relation: String,
     /// `positive`, `negated`, `aggregated` or `exact`.
-    #[schemars(extend("enum" = ["positive", "negated", "aggregated", "exact"]))]
-    pub sign: &'static str,
+    pub sign: LiteralSign,
     /// An explanation, which is one sentence.
     pub message: String,
     /// The place of the literal.
@@ -157,8 +135,7 @@ pub struct PointObject {
 pub struct MeetingObject {
     /// `same-channel` for two messages of one relation, `scratches` for messages of two relations, or `growing` for a
     /// message and facts that are kept.
-    #[schemars(extend("enum" = ["same-channel", "scratches", "growing"]))]
-    pub kind: &'static str,
+    pub kind: MeetingCause,
     /// Whether the derived fact is kept after the step.
     pub remembered: bool,
     /// An explanation, which is one sentence.
@@ -181,12 +158,10 @@ impl ClassificationObject {
         diagnostics: Vec<DiagnosticObject>,
         statistics: Statistics,
     ) -> Self {
-        let class = analysis.classification.class.name();
+        let class = analysis.classification.class.into();
         let name = |relation: &RelationId| program.relation(*relation).name.clone();
         let names = |rows: Vec<Vec<RelationId>>| rows.iter().map(|row| row.iter().map(name).collect()).collect();
         ClassificationObject {
-            schema: SCHEMA,
-            command: "classify",
             program: files,
             class,
             verdict: class,
@@ -218,7 +193,7 @@ pub fn edb(program: &Program) -> Vec<EdbObject> {
         .filter(|relation| relation.is_edb() && !relation.builtin)
         .map(|relation| EdbObject {
             relation: relation.name.clone(),
-            kind: if relation.kind == Kind::Event { "event" } else { "static" },
+            kind: if relation.kind == Kind::Event { EdbKind::Event } else { EdbKind::Static },
         })
         .collect()
 }
@@ -239,19 +214,8 @@ fn rows(program: &Program, strata: &[usize]) -> Vec<Vec<RelationId>> {
 pub(super) fn reasons(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<ReasonObject> {
     (analysis.classification.reasons.iter())
         .map(|reason| ReasonObject {
-            keeps_out_of: reason.keeps_out_of.name(),
-            kind: match reason.kind {
-                ReasonKind::EventFact => "event-fact",
-                ReasonKind::EventRelation => "event-relation",
-                ReasonKind::UnguardedAsync => "unguarded-async",
-                ReasonKind::NegatedIdb => "negated-idb",
-                ReasonKind::AggregatedIdb => "aggregated-idb",
-                ReasonKind::NegatedCycle => "negated-cycle",
-                ReasonKind::AggregatedCycle => "aggregated-cycle",
-                ReasonKind::ExactIdb => "exact-idb",
-                ReasonKind::ExactCycle => "exact-cycle",
-                ReasonKind::Merges => "merges",
-            },
+            keeps_out_of: reason.keeps_out_of.into(),
+            kind: reason.kind.into(),
             relation: program.relation(reason.relation).name.clone(),
             message: reason.message.clone(),
             remedy: reason.remedy.clone(),
@@ -265,12 +229,7 @@ pub fn points(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Ve
     (analysis.points_of_order.iter())
         .map(|point| PointObject {
             relation: program.relation(point.relation).name.clone(),
-            sign: match point.sign {
-                Sign::Positive => "positive",
-                Sign::Negated => "negated",
-                Sign::Aggregated => "aggregated",
-                Sign::Exact => "exact",
-            },
+            sign: point.sign.into(),
             message: point.message.clone(),
             place: PlaceObject::new(sources, point.span),
             channels: channels(program, sources, &point.channels),
@@ -281,11 +240,7 @@ pub fn points(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Ve
 fn meetings(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<MeetingObject> {
     (analysis.meetings.iter())
         .map(|meeting| MeetingObject {
-            kind: match meeting.kind {
-                MeetingKind::SameChannel => "same-channel",
-                MeetingKind::Scratches => "scratches",
-                MeetingKind::Growing => "growing",
-            },
+            kind: meeting.kind.into(),
             remembered: meeting.remembered,
             message: meeting.message.clone(),
             guard: meeting.guard.clone(),

@@ -1,8 +1,9 @@
 //! The JSON object of `conform`.
 
-use crate::answer::{DiagnosticObject, SCHEMA, Statistics, nodes};
+use crate::answer::{DiagnosticObject, Statistics, nodes};
 use crate::conform::question::{Attempt, Conformance, Explanation};
 use crate::conform::view::ConformCase;
+use crate::keywords::ConformVerdict;
 use dedalus::program::Fact;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -12,20 +13,13 @@ use witness::file::StepObject;
 /// The answer of `conform`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ConformObject {
-    /// The version of the format, 1.
-    #[schemars(extend("const" = 1))]
-    pub schema: u32,
-    /// `conform`.
-    #[schemars(extend("const" = "conform"))]
-    pub command: &'static str,
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
     /// The name of the log.
     pub log: String,
     /// `accepted` if a run explains the log, `violated` if each such run violates a `never` property, `refused` if there is
     /// none, or `inconclusive` if a limit was reached.
-    #[schemars(extend("enum" = ["accepted", "violated", "refused", "inconclusive"]))]
-    pub verdict: &'static str,
+    pub verdict: ConformVerdict,
     /// `explored`, or the limit that left the question open.
     #[schemars(regex(pattern = "^(explored|bound:.+)$"))]
     pub basis: String,
@@ -114,11 +108,9 @@ impl ConformObject {
     pub fn new(case: &ConformCase<'_>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
         let result = &case.answer.result;
         ConformObject {
-            schema: SCHEMA,
-            command: "conform",
             program: case.files.to_vec(),
             log: case.log.to_string(),
-            verdict: case.verdict(),
+            verdict: result.into(),
             basis: match result {
                 Conformance::Open { bound, .. } => format!("bound:{bound}"),
                 _ => "explored".to_string(),

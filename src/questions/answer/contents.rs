@@ -2,6 +2,7 @@
 
 use crate::flow::contents::{Apart, Claim, Difference, Found};
 use crate::flow::question::{Described, Evidence, Examined};
+use crate::keywords::{ContentsClaim, ContentsVerdict};
 use dedalus::program::Program;
 use dedalus::schedule::critical;
 use schemars::JsonSchema;
@@ -13,8 +14,7 @@ use witness::file::StepObject;
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ContentsObject {
     /// `same`, `different`, or `open` if a limit was reached before two different runs were found.
-    #[schemars(extend("enum" = ["same", "different", "open"]))]
-    pub found: &'static str,
+    pub found: ContentsVerdict,
     /// `explored` (this instance, in every message order), `theorem:<name>` (all instances) or `bound:<which>`.
     pub basis: String,
     /// Two runs with different contents.
@@ -31,8 +31,7 @@ pub struct CarriedObject {
     pub fact: String,
     /// `carried`: the stream carries the fact in the first run, and never in the second. `ultimate`: the fact becomes
     /// permanently true in the first run, and not in the second.
-    #[schemars(extend("enum" = ["carried", "ultimate"]))]
-    pub claim: &'static str,
+    pub claim: ContentsClaim,
     /// The two runs. The claim is true in the first one.
     pub schedules: Vec<CarryingObject>,
     /// The number of steps after which the runs first differ. Steps are counted over the stem and then the loop.
@@ -77,9 +76,9 @@ pub fn contents(described: &Described, examined: &Examined) -> Option<BTreeMap<S
 
 fn object(program: &Program, evidence: &Evidence) -> ContentsObject {
     let (found, basis, witness) = match &evidence.contents.found {
-        Found::Same(basis) => ("same", basis.to_string(), None),
-        Found::Different(difference) => ("different", "explored".to_string(), Some(difference)),
-        Found::Open(bound) => ("open", format!("bound:{bound}"), None),
+        Found::Same(basis) => (ContentsVerdict::Same, basis.to_string(), None),
+        Found::Different(difference) => (ContentsVerdict::Different, "explored".to_string(), Some(difference)),
+        Found::Open(bound) => (ContentsVerdict::Open, format!("bound:{bound}"), None),
     };
     ContentsObject {
         found,
@@ -105,8 +104,8 @@ fn carried_object(program: &Program, difference: &Difference) -> CarriedObject {
     CarriedObject {
         fact: program.show_fact(difference.fact.node, &difference.fact.fact),
         claim: match difference.claim {
-            Claim::Carried => "carried",
-            Claim::Ultimate => "ultimate",
+            Claim::Carried => ContentsClaim::Carried,
+            Claim::Ultimate => ContentsClaim::Ultimate,
         },
         schedules: vec![run(0), run(1)],
         critical: critical(first, second),

@@ -1,25 +1,19 @@
 //! The JSON object of `coordinate`.
 
-use crate::answer::{DiagnosticObject, PlaceObject, SCHEMA, Statistics, nodes, outputs};
+use crate::answer::{DiagnosticObject, PlaceObject, Statistics, nodes, outputs};
 use crate::coordinate::answer::{CoordinateCase, named};
 use crate::coordinate::{Aim, Attempt, Coordinated, Measured, Price};
+use crate::keywords::CoordinateVerdict;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The answer of `coordinate`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct CoordinateObject {
-    /// The version of the format, 1.
-    #[schemars(extend("const" = 1))]
-    pub schema: u32,
-    /// `coordinate`.
-    #[schemars(extend("const" = "coordinate"))]
-    pub command: &'static str,
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
     /// `found` if there is a plan, `unneeded` if the program is already confluent, or `inconclusive`.
-    #[schemars(extend("enum" = ["found", "unneeded", "inconclusive"]))]
-    pub verdict: &'static str,
+    pub verdict: CoordinateVerdict,
     /// The nodes of the network.
     pub nodes: Vec<String>,
     /// The relations whose permanently true facts are compared.
@@ -127,8 +121,6 @@ impl CoordinateObject {
     pub fn new(case: &CoordinateCase<'_>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
         let plan = |coordinated: &Coordinated| plan_object(case, coordinated);
         CoordinateObject {
-            schema: SCHEMA,
-            command: "coordinate",
             program: case.files.to_vec(),
             verdict: case.verdict(),
             nodes: nodes(case.program),

@@ -1,5 +1,6 @@
 //! Diagnostics with their places in the source.
 
+use crate::keywords::Level;
 use dedalus::diagnostic::Diagnostic;
 use dedalus::escape;
 use dedalus::source::{SourceMap, Span};
@@ -50,8 +51,7 @@ pub struct DiagnosticObject {
     #[schemars(regex(pattern = "^[EWN][0-9]{4}$"))]
     pub code: &'static str,
     /// `error`, `warning` or `note`.
-    #[schemars(extend("enum" = ["error", "warning", "note"]))]
-    pub severity: &'static str,
+    pub severity: Level,
     /// The message, which is one sentence.
     pub message: String,
     /// The place in the source.
@@ -66,7 +66,7 @@ impl DiagnosticObject {
     pub fn new(sources: &SourceMap, diagnostic: &Diagnostic) -> Self {
         DiagnosticObject {
             code: diagnostic.code.0,
-            severity: diagnostic.severity().name(),
+            severity: diagnostic.severity().into(),
             message: diagnostic.message.clone(),
             place: diagnostic.primary.as_ref().map(|l| PlaceObject::new(sources, l.span)).unwrap_or_default(),
             help: diagnostic.help.clone(),

@@ -1,32 +1,26 @@
 //! The JSON object of `equiv`.
 
-use crate::answer::{DiagnosticObject, SCHEMA, Statistics, nodes, outputs};
+use crate::answer::{DiagnosticObject, Statistics, nodes, outputs};
 use crate::equiv::EquivCase;
 use crate::equiv::question::Comparison;
+use crate::keywords::{EquivSide, EquivVerdict};
 use report::words::shown;
 use schemars::JsonSchema;
 use serde::Serialize;
+use verify::Scope;
 use witness::file::StepObject;
 
 /// The answer of `equiv`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct EquivObject {
-    /// The version of the format, 1.
-    #[schemars(extend("const" = 1))]
-    pub schema: u32,
-    /// `equiv`.
-    #[schemars(extend("const" = "equiv"))]
-    pub command: &'static str,
     /// The source files of the first program, as the user wrote them.
     pub program: Vec<String>,
     /// The source files of the second program.
     pub other: Vec<String>,
     /// `same`, `different` or `inconclusive`.
-    #[schemars(extend("enum" = ["same", "different", "inconclusive"]))]
-    pub verdict: &'static str,
+    pub verdict: EquivVerdict,
     /// `this-instance`, or `bounded` if a limit was reached.
-    #[schemars(extend("enum" = ["this-instance", "bounded"]))]
-    pub scope: &'static str,
+    pub scope: Scope,
     /// `explored`, or the limit that left the question open.
     #[schemars(regex(pattern = "^(explored|bound:.+)$"))]
     pub basis: String,
@@ -49,8 +43,7 @@ pub struct EquivObject {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct DifferenceObject {
     /// The program of this run: `first` or `second`.
-    #[schemars(extend("enum" = ["first", "second"]))]
-    pub of: &'static str,
+    pub of: EquivSide,
     /// The ultimate model of the run, sorted.
     pub model: Vec<String>,
     /// The schedule of the run in the syntax of `replay`.
@@ -72,8 +65,8 @@ impl EquivObject {
             Comparison::Open(bound) => format!("bound:{bound}"),
         };
         let scope = match comparison {
-            Comparison::Same | Comparison::Different(_) => "this-instance",
-            Comparison::Open(_) => "bounded",
+            Comparison::Same | Comparison::Different(_) => Scope::ThisInstance,
+            Comparison::Open(_) => Scope::Bounded,
         };
         let difference = match comparison {
             Comparison::Different(difference) => {
@@ -81,7 +74,7 @@ impl EquivObject {
                 let (stem, cycle) = difference.run.records.split_at(difference.run.stem);
                 let steps = |records: &[_]| records.iter().map(|record| StepObject::new(of, record)).collect();
                 Some(DifferenceObject {
-                    of: ["first", "second"][difference.side],
+                    of: [EquivSide::First, EquivSide::Second][difference.side],
                     model: shown(of, &difference.model),
                     schedule: difference.schedule.show(of),
                     stem: steps(stem),
@@ -91,11 +84,9 @@ impl EquivObject {
             _ => None,
         };
         EquivObject {
-            schema: SCHEMA,
-            command: "equiv",
             program,
             other,
-            verdict: comparison.name(),
+            verdict: comparison.into(),
             scope,
             basis,
             nodes: nodes(&case.sides[0].program),

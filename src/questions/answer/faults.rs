@@ -2,6 +2,7 @@
 
 use crate::answer::{DiagnosticObject, Statistics, WhyObject};
 use crate::faults::{Answer, Counterexample, FaultSet, Question, Sweep};
+use crate::keywords::{BadRun, CrashKind, FaultsVerdict, StageVerdict};
 use dedalus::program::{Fact, Program};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -9,17 +10,10 @@ use serde::Serialize;
 /// The answer of `faults`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct FaultsObject {
-    /// The version of the format, 1.
-    #[schemars(extend("const" = 1))]
-    pub schema: u32,
-    /// `faults`.
-    #[schemars(extend("const" = "faults"))]
-    pub command: &'static str,
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
     /// `counterexample`, `certified`, `vacuous` or `inconclusive`.
-    #[schemars(extend("enum" = ["counterexample", "certified", "vacuous", "inconclusive"]))]
-    pub verdict: &'static str,
+    pub verdict: FaultsVerdict,
     /// `searched`, or the limit that was reached.
     #[schemars(regex(pattern = "^(searched|bound:.+)$"))]
     pub basis: String,
@@ -65,8 +59,7 @@ pub struct StageObject {
     /// The maximum number of crashed nodes.
     pub crashes: usize,
     /// The result. `early` means that the failure-free run was bad or vacuous, so more rounds were tried.
-    #[schemars(extend("enum" = ["early", "counterexample", "certified", "vacuous", "inconclusive"]))]
-    pub verdict: &'static str,
+    pub verdict: StageVerdict,
     /// The number of runs, including the failure-free one.
     pub runs: u64,
 }
@@ -81,11 +74,9 @@ pub struct SpecificationObject {
     /// The maximum number of crashed nodes.
     pub crashes: usize,
     /// The effect of a crash. `sends`: the messages of the node are lost. `stop`: the node takes no more steps.
-    #[schemars(extend("enum" = ["sends", "stop"]))]
-    pub crash: &'static str,
+    pub crash: CrashKind,
     /// The definition of a bad run: `invariant` or `baseline`.
-    #[schemars(extend("enum" = ["invariant", "baseline"]))]
-    pub verdict: &'static str,
+    pub verdict: BadRun,
 }
 
 /// A set of faults that leads to a bad run.
@@ -136,10 +127,8 @@ impl FaultsObject {
             relation.map_or_else(Vec::new, |relation| shown(program, relation, tuples))
         };
         FaultsObject {
-            schema: super::SCHEMA,
-            command: "faults",
             program: files,
-            verdict: answer.verdict.name(),
+            verdict: answer.verdict.into(),
             basis: match answer.verdict {
                 crate::faults::Verdict::Inconclusive(bound) => format!("bound:{bound}"),
                 _ => "searched".to_string(),
@@ -149,8 +138,8 @@ impl FaultsObject {
                 eot: specification.eot,
                 eff: specification.eff,
                 crashes: specification.crashes,
-                crash: specification.crash_mode.name(),
-                verdict: question.rule.name(),
+                crash: specification.crash_mode.into(),
+                verdict: question.rule.into(),
             },
             runs: answer.effort.runs,
             counterexample: counterexamples.first().cloned(),
@@ -176,7 +165,7 @@ impl FaultsObject {
             eot: stage.specification.eot,
             eff: stage.specification.eff,
             crashes: stage.specification.crashes,
-            verdict: stage.name(),
+            verdict: if stage.early { StageVerdict::Early } else { stage.verdict.into() },
             runs: stage.runs,
         });
         self.sweep = Some(stages.collect());

@@ -7,6 +7,7 @@ use crate::flow::infer::{Order, Step};
 use crate::flow::question::{Described, Examined};
 use crate::flow::strategy::{Measure, Strategy};
 use crate::flow::{Graph, Label};
+use crate::keywords::{FlowVerdict, MeasureKind};
 use dedalus::source::SourceMap;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -15,19 +16,12 @@ use std::collections::BTreeMap;
 /// The answer of `flow`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct FlowObject {
-    /// The version of the format, 1.
-    #[schemars(extend("const" = 1))]
-    pub schema: u32,
-    /// `flow`.
-    #[schemars(extend("const" = "flow"))]
-    pub command: &'static str,
     /// The source files, as the user wrote them.
     pub program: Vec<String>,
     /// `no-anomaly` if no stream has a label above `Async`, and otherwise `anomaly`. For the graph of a program, the
     /// verdict is also `anomaly` if two runs refute a label. It is `inconclusive` if a limit left a label without
     /// evidence.
-    #[schemars(extend("enum" = ["no-anomaly", "anomaly", "inconclusive"]))]
-    pub verdict: &'static str,
+    pub verdict: FlowVerdict,
     /// The label of each stream: `Seal`, `Async`, `Run`, `Inst` or `Diverge`.
     #[schemars(with = "BTreeMap<String, LabelName>")]
     pub labels: BTreeMap<String, &'static str>,
@@ -112,8 +106,7 @@ pub struct StrategyObject {
 pub struct MeasureObject {
     /// `seal`: seal the streams by a key. `sequence`: deliver messages in an order that is fixed in advance. `order`:
     /// deliver messages in an order on which all copies agree.
-    #[schemars(extend("enum" = ["seal", "sequence", "order"]))]
-    pub kind: &'static str,
+    pub kind: MeasureKind,
     /// The streams to seal, or the input streams of the component to order.
     pub streams: Vec<String>,
     /// The key of the seal. Empty for other measures.
@@ -142,10 +135,8 @@ impl FlowObject {
         });
         let name = |&stream: &usize| graph.streams[stream].name.clone();
         FlowObject {
-            schema: super::SCHEMA,
-            command: "flow",
             program: files,
-            verdict: examined.verdict().name(),
+            verdict: examined.verdict().into(),
             labels: named(&labelling.labels),
             strategies: (answer.plan.strategies.iter())
                 .map(|strategy| StrategyObject::new(graph, sources, strategy))
@@ -208,13 +199,13 @@ impl StrategyObject {
     fn new(graph: &Graph, sources: &SourceMap, strategy: &Strategy) -> Self {
         let measures = strategy.measures.iter().map(|(measure, leaves)| {
             let (kind, streams, key) = match measure {
-                Measure::Seal { streams, key } => ("seal", streams.clone(), columns(key)),
+                Measure::Seal { streams, key } => (MeasureKind::Seal, streams.clone(), columns(key)),
                 Measure::Order(order) => {
                     let into = |stream: &usize| {
                         let ports = &graph.streams[*stream].to;
                         ports.iter().any(|port| port.component == strategy.component)
                     };
-                    let kind = if *order == Order::Fixed { "sequence" } else { "order" };
+                    let kind = if *order == Order::Fixed { MeasureKind::Sequence } else { MeasureKind::Order };
                     (kind, (0..graph.streams.len()).filter(into).collect(), Vec::new())
                 }
             };

@@ -5,6 +5,7 @@ use crate::answer::classification::{ChannelObject, channels};
 use crate::check::Case;
 use crate::check::points::{Message, Place, Point, Points, Race};
 use crate::check::view::points;
+use crate::keywords::PointKind;
 use analysis::{MeetingKind, Sign};
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
@@ -29,8 +30,7 @@ pub struct PointsObject {
 pub struct RankedPointObject {
     /// `negated`, `aggregated` or `exact` for a literal, and `same-channel`, `scratches` or `growing` for facts that
     /// must hold together.
-    #[schemars(extend("enum" = ["negated", "aggregated", "exact", "same-channel", "scratches", "growing"]))]
-    pub kind: &'static str,
+    pub kind: PointKind,
     /// Why the message order may matter here.
     pub message: String,
     /// The places of the literals.
@@ -82,13 +82,13 @@ impl PointsObject {
 fn ranked(case: &Case<'_>, all: &Points, point: &Point) -> RankedPointObject {
     let (program, sources): (&Program, &SourceMap) = (case.program, case.sources);
     let (kind, from) = match &point.place {
-        Place::Literal(literal) if literal.sign == Sign::Negated => ("negated", &literal.channels),
-        Place::Literal(literal) if literal.sign == Sign::Exact => ("exact", &literal.channels),
-        Place::Literal(literal) => ("aggregated", &literal.channels),
+        Place::Literal(literal) if literal.sign == Sign::Negated => (PointKind::Negated, &literal.channels),
+        Place::Literal(literal) if literal.sign == Sign::Exact => (PointKind::Exact, &literal.channels),
+        Place::Literal(literal) => (PointKind::Aggregated, &literal.channels),
         Place::Meeting(meeting) => match meeting.kind {
-            MeetingKind::SameChannel => ("same-channel", &meeting.channels),
-            MeetingKind::Scratches => ("scratches", &meeting.channels),
-            MeetingKind::Growing => ("growing", &meeting.channels),
+            MeetingKind::SameChannel => (PointKind::SameChannel, &meeting.channels),
+            MeetingKind::Scratches => (PointKind::Scratches, &meeting.channels),
+            MeetingKind::Growing => (PointKind::Growing, &meeting.channels),
         },
     };
     RankedPointObject {

@@ -1,6 +1,7 @@
 //! How the facts of each relation change over time, for `classify` and `prove`.
 
 use crate::answer::PlaceObject;
+use crate::keywords::{OutputStanding, SpoilerCause};
 use analysis::Analysis;
 use analysis::polarity::Standing;
 use dedalus::program::{Program, RelationId};
@@ -20,8 +21,7 @@ pub struct PolarityObject {
     /// Whether the permanently true facts are the same in all fair runs, and why. `flagged`: the relation has a flag.
     /// `ends`: its facts hold at finitely many steps only. `settles`: from some step on, its facts are a function of
     /// the step number. `open`: this is not known.
-    #[schemars(extend("enum" = ["flagged", "ends", "settles", "open"]))]
-    pub standing: &'static str,
+    pub standing: OutputStanding,
     /// The rule that may prevent this. `null` unless `standing` is `open`.
     pub spoiler: Option<SpoilerObject>,
 }
@@ -30,8 +30,7 @@ pub struct PolarityObject {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct SpoilerObject {
     /// The kind of problem: `latch`, `unkept`, `cycle` or `counter`.
-    #[schemars(extend("enum" = ["latch", "unkept", "cycle", "counter"]))]
-    pub cause: &'static str,
+    pub cause: SpoilerCause,
     /// The relation that the rule derives.
     pub relation: String,
     /// An explanation, which is one sentence.
@@ -55,10 +54,10 @@ impl PolarityObject {
         let standing = analysis.polarity.standing(id);
         let (name, spoiler) = match standing {
             Standing::Observed => return None,
-            Standing::Flagged => ("flagged", None),
-            Standing::Ends => ("ends", None),
-            Standing::Settles => ("settles", None),
-            Standing::Open(spoiler) => ("open", Some(spoiler)),
+            Standing::Flagged => (OutputStanding::Flagged, None),
+            Standing::Ends => (OutputStanding::Ends, None),
+            Standing::Settles => (OutputStanding::Settles, None),
+            Standing::Open(spoiler) => (OutputStanding::Open, Some(spoiler)),
         };
         if program.relation(id).builtin {
             return None;
@@ -68,7 +67,7 @@ impl PolarityObject {
             flags: analysis.polarity.flags(id).names(),
             standing: name,
             spoiler: spoiler.map(|spoiler| SpoilerObject {
-                cause: spoiler.cause.name(),
+                cause: spoiler.cause.into(),
                 relation: program.relation(spoiler.relation).name.clone(),
                 message: spoiler.message(program),
                 place: PlaceObject::new(sources, program.rules[spoiler.rule.0 as usize].head.span),

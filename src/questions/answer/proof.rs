@@ -2,9 +2,10 @@
 
 use crate::answer::semantic::SemanticObject;
 use crate::answer::{
-    DiagnosticObject, EdbObject, InstancesObject, PolarityObject, SCHEMA, Statistics, TheoremObject, classification,
+    DiagnosticObject, EdbObject, InstancesObject, PolarityObject, Statistics, TheoremObject, classification,
     invariants, nodes, outputs, polarity, witness,
 };
+use crate::keywords::ClassName;
 use crate::prove::grounds;
 use crate::prove::proof::Proof;
 use analysis::Theorem;
@@ -13,29 +14,21 @@ use report::words::shown;
 use schemars::JsonSchema;
 use serde::Serialize;
 use verify::Goal;
+use verify::{Scope, Verdict};
 use witness::file::{InvariantObject, WitnessObject};
 
 /// The answer of `prove`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ProofObject {
-    /// The version of the format, 1.
-    #[schemars(extend("const" = 1))]
-    pub schema: u32,
-    /// `prove`.
-    #[schemars(extend("const" = "prove"))]
-    pub command: &'static str,
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
     /// `dedalus+`, `dedalus-s` or `dedalus`.
-    #[schemars(extend("enum" = ["dedalus+", "dedalus-s", "dedalus"]))]
-    pub class: &'static str,
+    pub class: ClassName,
     /// `confluent` or `holds` if all goals were proved for all instances. `diffluent` or `violated` if the program's own instance or
     /// a small one is a counterexample. Otherwise `inconclusive`.
-    #[schemars(extend("enum" = ["confluent", "holds", "diffluent", "violated", "inconclusive"]))]
-    pub verdict: &'static str,
+    pub verdict: Verdict,
     /// `all-instances` with a proof, `this-instance` with a counterexample, and otherwise `bounded`.
-    #[schemars(extend("enum" = ["all-instances", "this-instance", "bounded"]))]
-    pub scope: &'static str,
+    pub scope: Scope,
     /// `theorem:<name>`, `proof:<name>`, `explored`, `bound:proof` if no theorem or proof was found, or the limit that ended the work.
     #[schemars(regex(pattern = "^(theorem:.+|proof:.+|explored|bound:.+)$"))]
     pub basis: String,
@@ -127,12 +120,10 @@ impl ProofObject {
         let for_all =
             |(index, object)| InvariantObject { holds: proof.ruling(Goal::Property(index)).holds(), ..object };
         ProofObject {
-            schema: SCHEMA,
-            command: "prove",
             program: proof.files.to_vec(),
-            class: analysis.classification.class.name(),
-            verdict: proof.verdict().name(),
-            scope: case.answer.scope.name(),
+            class: analysis.classification.class.into(),
+            verdict: proof.verdict(),
+            scope: case.answer.scope,
             basis: proof.basis().to_string(),
             nodes: nodes(case.program),
             outputs: outputs(program),

@@ -1,6 +1,7 @@
 //! The JSON object of `prove --recheck`, and its document.
 
-use crate::answer::{DiagnosticObject, SCHEMA, Statistics};
+use crate::answer::{DiagnosticObject, Statistics};
+use crate::keywords::RecheckVerdict;
 use crate::prove::grounds;
 use crate::prove::recheck::{Accepted, Objection};
 use crate::view;
@@ -12,19 +13,12 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The answer of `prove --recheck`.
-#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct RecheckObject {
-    /// The version of the format, 1.
-    #[schemars(extend("const" = 1))]
-    pub schema: u32,
-    /// `prove`.
-    #[schemars(extend("const" = "prove"))]
-    pub command: &'static str,
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
     /// `accepted` if the certificate proves all goals of the program, `refused` if it does not, or `inconclusive`.
-    #[schemars(extend("enum" = ["accepted", "refused", "inconclusive"]))]
-    pub verdict: &'static str,
+    pub verdict: RecheckVerdict,
     /// What is wrong with the certificate, or the limit that was reached, such as `bound:solver`.
     pub reason: Option<String>,
     /// The line of the certificate that is wrong, counted from 1.
@@ -51,14 +45,25 @@ impl RecheckObject {
         sources: &SourceMap,
         result: Result<Accepted, Objection>,
     ) -> Self {
-        let object = RecheckObject { schema: SCHEMA, command: "prove", program: files, ..RecheckObject::default() };
+        let object = RecheckObject {
+            program: files,
+            verdict: RecheckVerdict::Inconclusive,
+            reason: None,
+            line: None,
+            queries: 0,
+            solvers: Vec::new(),
+            unchecked: Vec::new(),
+            assumptions: Vec::new(),
+            diagnostics: Vec::new(),
+            statistics: Statistics::default(),
+        };
         match result {
             Ok(Accepted { contents, solvers }) => {
                 let declared = contents.assumptions.iter().filter_map(|one| grounds::describe(program, sources, one));
                 let assumptions = declared.map(|(text, _)| text).chain(grounds::caveats(program)).collect();
                 let queries = contents.queries.len();
                 RecheckObject {
-                    verdict: "accepted",
+                    verdict: RecheckVerdict::Accepted,
                     queries,
                     solvers,
                     unchecked: contents.unchecked,
@@ -66,12 +71,13 @@ impl RecheckObject {
                     ..object
                 }
             }
-            Err(Objection::Refused(flaw)) => {
-                RecheckObject { verdict: "refused", reason: Some(flaw.message), line: flaw.line, ..object }
-            }
-            Err(Objection::Inconclusive(bound)) => {
-                RecheckObject { verdict: "inconclusive", reason: Some(format!("bound:{bound}")), ..object }
-            }
+            Err(Objection::Refused(flaw)) => RecheckObject {
+                verdict: RecheckVerdict::Refused,
+                reason: Some(flaw.message),
+                line: flaw.line,
+                ..object
+            },
+            Err(Objection::Inconclusive(bound)) => RecheckObject { reason: Some(format!("bound:{bound}")), ..object },
         }
     }
 
@@ -79,9 +85,15 @@ impl RecheckObject {
     pub fn document(&self, statistics: &Statistics) -> Document<'static> {
         let reason = self.reason.clone().unwrap_or_default();
         let (tone, meaning) = match (self.verdict, self.line) {
-            ("accepted", _) => (Tone::Good, "the certificate proves every goal of this program".to_string()),
-            ("refused", Some(line)) => (Tone::Bad, format!("in line {line} of the certificate, {reason}")),
-            ("refused", None) => (Tone::Bad, format!("the certificate does not prove this program: {reason}")),
+            (RecheckVerdict::Accepted, _) => {
+                (Tone::Good, "the certificate proves every goal of this program".to_string())
+            }
+            (RecheckVerdict::Refused, Some(line)) => {
+                (Tone::Bad, format!("in line {line} of the certificate, {reason}"))
+            }
+            (RecheckVerdict::Refused, None) => {
+                (Tone::Bad, format!("the certificate does not prove this program: {reason}"))
+            }
             _ => (Tone::Open, format!("the certificate was not checked completely ({reason})")),
         };
         let mut rows = Vec::new();
@@ -94,7 +106,7 @@ impl RecheckObject {
         let steps = [
             (self.solvers.len() == 1, "install cvc5 (`pip install cvc5`), so that a second solver checks the queries"),
             (
-                self.verdict == "refused",
+                self.verdict == RecheckVerdict::Refused,
                 "use the options of the proof, or write a new certificate with `--certificate`",
             ),
         ];

@@ -1,6 +1,8 @@
 //! The JSON object of `reclaim`.
 
-use crate::answer::{DiagnosticObject, PlaceObject, SCHEMA, Statistics, nodes, outputs};
+use crate::answer::{DiagnosticObject, PlaceObject, Statistics, nodes, outputs};
+use crate::keywords::KeptReason;
+use crate::keywords::ReclaimVerdict;
 use crate::reclaim::clause::When;
 use crate::reclaim::question::Compared;
 use crate::reclaim::storage::Stored;
@@ -13,18 +15,11 @@ use std::collections::BTreeMap;
 /// The answer of `reclaim`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ReclaimObject {
-    /// The version of the format, 1.
-    #[schemars(extend("const" = 1))]
-    pub schema: u32,
-    /// `reclaim`.
-    #[schemars(extend("const" = "reclaim"))]
-    pub command: &'static str,
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
     /// `derived` if some logs lose entries, `nothing` if none can, `violated` if the program does not keep a declared
     /// `key` or `seal`, or `inconclusive` if a limit stopped a check.
-    #[schemars(extend("enum" = ["derived", "nothing", "violated", "inconclusive"]))]
-    pub verdict: &'static str,
+    pub verdict: ReclaimVerdict,
     /// `bound:` and the limit that stopped a check. `null` if there is none.
     pub basis: Option<String>,
     /// The nodes of the network.
@@ -81,10 +76,7 @@ pub struct KeptObject {
     /// The relation.
     pub relation: String,
     /// Why it keeps them.
-    #[schemars(extend("enum" = [
-        "output", "static", "own-rule", "seal", "aggregated", "negated", "channel", "transient", "join", "returns"
-    ]))]
-    pub reason: &'static str,
+    pub reason: KeptReason,
     /// The rule that carries its facts on.
     #[serde(flatten)]
     pub place: PlaceObject,
@@ -159,7 +151,7 @@ impl ReclaimObject {
         let same = |compared: &Compared| compared.comparison.name();
         let kept = case.kept().into_iter().map(|kept| KeptObject {
             relation: kept.relation.to_string(),
-            reason: kept.reason.name(),
+            reason: kept.reason.keyword(),
             place: PlaceObject::new(case.sources, kept.span),
             help: [Some(kept.why), kept.help].into_iter().flatten().collect::<Vec<_>>().join("; "),
         });
@@ -174,14 +166,12 @@ impl ReclaimObject {
                 text: case.program.show_property(property),
                 holds: match broken {
                     Some(_) => Some(false),
-                    None => (answer.checks.is_some() || answer.verdict() == "nothing").then_some(true),
+                    None => (answer.checks.is_some() || answer.verdict() == ReclaimVerdict::Nothing).then_some(true),
                 },
                 schedule: broken.map(|found| found.schedule.show(case.program)),
             }
         };
         ReclaimObject {
-            schema: SCHEMA,
-            command: "reclaim",
             program: case.files.to_vec(),
             verdict: answer.verdict(),
             basis: answer.bound.map(|bound| format!("bound:{bound}")),

@@ -1,6 +1,7 @@
 //! The JSON object of `reproduce`.
 
-use crate::answer::{DiagnosticObject, SCHEMA, Statistics};
+use crate::answer::{DiagnosticObject, Statistics};
+use crate::keywords::{PaperSource, ReproduceVerdict, RowStatus};
 use crate::reproduce::reproduced::Reproduced;
 use crate::reproduce::view::verdict;
 use crate::reproduce::{Artifact, Judged, Kind, Row, Source};
@@ -10,16 +11,9 @@ use serde::Serialize;
 /// The answer of `reproduce`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ReproduceObject {
-    /// The version of the format, 1.
-    #[schemars(extend("const" = 1))]
-    pub schema: u32,
-    /// `reproduce`.
-    #[schemars(extend("const" = "reproduce"))]
-    pub command: &'static str,
     /// `inconclusive` if the command was interrupted. Otherwise `disagree` if a row disagrees, `not-yet` if a row has
     /// no answer yet, and `agree` if all rows agree. `null` with `--list`, which runs nothing.
-    #[schemars(extend("enum" = ["agree", "disagree", "not-yet", "inconclusive", null]))]
-    pub verdict: Option<&'static str>,
+    pub verdict: Option<ReproduceVerdict>,
     /// The artifacts of which rows were run, sorted by name. After an interrupt, only those that were finished.
     pub artifacts: Vec<ArtifactObject>,
     /// Warnings, and figures that could not be created.
@@ -36,11 +30,9 @@ pub struct ArtifactObject {
     /// The title of the paper.
     pub paper: String,
     /// `paper`, or `digest` if the published figures were read in a third-party digest.
-    #[schemars(extend("enum" = ["paper", "digest"]))]
-    pub read: &'static str,
+    pub read: PaperSource,
     /// The verdict on the rows of this artifact. `null` with `--list`.
-    #[schemars(extend("enum" = ["agree", "disagree", "not-yet", null]))]
-    pub verdict: Option<&'static str>,
+    pub verdict: Option<ReproduceVerdict>,
     /// The published results, in the order of the file. With `--own` and `--list`, rows without a published result
     /// follow.
     pub rows: Vec<RowObject>,
@@ -60,8 +52,7 @@ pub struct RowObject {
     /// The result of this tool. `null` if there is none.
     pub here: Option<String>,
     /// `agree`, `erratum`, `beside`, `own`, `not yet` or `disagree`; `null` with `--list`.
-    #[schemars(extend("enum" = ["agree", "erratum", "beside", "own", "not yet", "disagree", null]))]
-    pub status: Option<&'static str>,
+    pub status: Option<RowStatus>,
     /// Why the row is an erratum, why it disagrees, or what is missing. Otherwise empty.
     pub reason: String,
     /// A note from the artifact.
@@ -74,10 +65,10 @@ pub struct RowObject {
 impl ReproduceObject {
     /// Creates the object for these results. `stopped` says that the command was interrupted.
     pub fn new(all: &[Reproduced], stopped: bool, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
-        let verdict = Some(if stopped { "inconclusive" } else { verdict(all).name() });
+        let verdict = Some(if stopped { ReproduceVerdict::Inconclusive } else { verdict(all).into() });
         let object = |one: &Reproduced| {
             let rows = one.rows().map(|(row, judged)| RowObject::new(row, Some(judged))).collect();
-            ArtifactObject::new(&one.artifact, Some(one.verdict().name()), rows)
+            ArtifactObject::new(&one.artifact, Some(one.verdict().into()), rows)
         };
         Self::of(verdict, all.iter().map(object).collect(), diagnostics, statistics)
     }
@@ -91,23 +82,23 @@ impl ReproduceObject {
     }
 
     fn of(
-        verdict: Option<&'static str>,
+        verdict: Option<ReproduceVerdict>,
         artifacts: Vec<ArtifactObject>,
         diagnostics: Vec<DiagnosticObject>,
         statistics: Statistics,
     ) -> Self {
-        ReproduceObject { schema: SCHEMA, command: "reproduce", verdict, artifacts, diagnostics, statistics }
+        ReproduceObject { verdict, artifacts, diagnostics, statistics }
     }
 }
 
 impl ArtifactObject {
-    fn new(artifact: &Artifact, verdict: Option<&'static str>, rows: Vec<RowObject>) -> Self {
+    fn new(artifact: &Artifact, verdict: Option<ReproduceVerdict>, rows: Vec<RowObject>) -> Self {
         ArtifactObject {
             name: artifact.name.clone(),
             paper: artifact.paper.clone(),
             read: match artifact.read {
-                Source::Paper => "paper",
-                Source::Digest => "digest",
+                Source::Paper => PaperSource::Paper,
+                Source::Digest => PaperSource::Digest,
             },
             verdict,
             rows,
@@ -129,7 +120,7 @@ impl RowObject {
             claim: row.claim.clone(),
             published: row.published.clone(),
             here: judged.and_then(|judged| judged.here.clone()),
-            status: judged.map(|judged| judged.status.name()),
+            status: judged.map(|judged| judged.status.into()),
             reason,
             note: row.note.clone(),
             arguments: row.command.clone(),

@@ -2,6 +2,7 @@
 
 use crate::answer::PlaceObject;
 use crate::check::explained::Explained;
+use crate::keywords::{ExplainedRun, RunCause, RunClaim};
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use report::reasons::{Picture, sentence};
@@ -16,8 +17,7 @@ pub struct RunWhyObject {
     pub fact: String,
     /// The run that is explained. `holds`: the fact becomes permanently true in it. `lacks`: the other run of the
     /// witness. `violation`: the run that violates a property, or shows a `reachable` one.
-    #[schemars(extend("enum" = ["holds", "lacks", "violation"]))]
-    pub run: &'static str,
+    pub run: ExplainedRun,
     /// Whether the fact holds in the step that is explained.
     pub holds: bool,
     /// The claims of the explanation. The first one is the answer. Each refers to the claims that it follows from.
@@ -32,12 +32,10 @@ pub struct RunClaimObject {
     /// fact. `crashes`: a node that could send the fact crashes. `instead`: a rule derives this fact instead of the
     /// other one. `condition`: a condition does not hold. In a loop that makes no progress, a fact `stays` true, a rule
     /// `needs` a fact to be true or false, a fact `ends` this, or a fact is `gone`.
-    #[schemars(extend("enum" = ["holds", "absent", "fails", "supplies", "later", "lost", "crashes", "instead", "condition", "stays", "needs", "ends", "gone"]))]
-    pub claim: &'static str,
+    pub claim: RunClaim,
     /// The reason: `given`, `rule`, `sent`, `kept`, `input`, `recorded`, `nothing` (no rule derives it), `no-rule`, `literal`, or `cut` if
     /// the explanation ends here.
-    #[schemars(extend("enum" = ["given", "rule", "sent", "kept", "input", "recorded", "nothing", "no-rule", "literal", "cut"]))]
-    pub how: &'static str,
+    pub how: RunCause,
     /// The claim in words.
     pub text: String,
     /// The index of the step that the claim is about. Steps are counted from 0 over the stem, the loop, and possibly a
@@ -58,31 +56,31 @@ impl RunWhyObject {
         };
         let reasons = explained.why.reasons.iter().map(|reason| {
             let (claim, step, of) = match &reason.claim {
-                Claim::Holds(_, when) => ("holds", step_of(*when), None),
-                Claim::Absent(_, when) => ("absent", step_of(*when), None),
-                Claim::Fails(_, _, when) => ("fails", step_of(*when), None),
-                Claim::Supplies { missed, .. } => ("supplies", step_of(Moments::Step(*missed)), None),
-                Claim::Later(_, step, span) => ("later", step_of(Moments::Step(*step)), Some(*span)),
-                Claim::Lost(_, step) => ("lost", Some(*step), None),
-                Claim::Crashes(step) => ("crashes", Some(*step), None),
-                Claim::Instead(_, when) => ("instead", step_of(*when), None),
-                Claim::Condition(span) => ("condition", None, Some(*span)),
-                Claim::Stays(_) => ("stays", None, None),
-                Claim::Needs(span, _) | Claim::Forbids(span, _) => ("needs", None, Some(*span)),
-                Claim::Ends(span, _) => ("ends", None, Some(*span)),
-                Claim::Gone(_, step) => ("gone", Some(*step), None),
+                Claim::Holds(_, when) => (RunClaim::Holds, step_of(*when), None),
+                Claim::Absent(_, when) => (RunClaim::Absent, step_of(*when), None),
+                Claim::Fails(_, _, when) => (RunClaim::Fails, step_of(*when), None),
+                Claim::Supplies { missed, .. } => (RunClaim::Supplies, step_of(Moments::Step(*missed)), None),
+                Claim::Later(_, step, span) => (RunClaim::Later, step_of(Moments::Step(*step)), Some(*span)),
+                Claim::Lost(_, step) => (RunClaim::Lost, Some(*step), None),
+                Claim::Crashes(step) => (RunClaim::Crashes, Some(*step), None),
+                Claim::Instead(_, when) => (RunClaim::Instead, step_of(*when), None),
+                Claim::Condition(span) => (RunClaim::Condition, None, Some(*span)),
+                Claim::Stays(_) => (RunClaim::Stays, None, None),
+                Claim::Needs(span, _) | Claim::Forbids(span, _) => (RunClaim::Needs, None, Some(*span)),
+                Claim::Ends(span, _) => (RunClaim::Ends, None, Some(*span)),
+                Claim::Gone(_, step) => (RunClaim::Gone, Some(*step), None),
             };
             let (how, rule) = match reason.how {
-                How::Given => ("given", None),
-                How::Rule(span) => ("rule", Some(span)),
-                How::Sent(_, span) => ("sent", Some(span)),
-                How::Kept(_, span) => ("kept", Some(span)),
-                How::Input(span) => ("input", Some(span)),
-                How::Recorded(_, span) => ("recorded", Some(span)),
-                How::Nothing => ("nothing", None),
-                How::NoRule => ("no-rule", None),
-                How::Literal => ("literal", None),
-                How::Cut => ("cut", None),
+                How::Given => (RunCause::Given, None),
+                How::Rule(span) => (RunCause::Rule, Some(span)),
+                How::Sent(_, span) => (RunCause::Sent, Some(span)),
+                How::Kept(_, span) => (RunCause::Kept, Some(span)),
+                How::Input(span) => (RunCause::Input, Some(span)),
+                How::Recorded(_, span) => (RunCause::Recorded, Some(span)),
+                How::Nothing => (RunCause::Nothing, None),
+                How::NoRule => (RunCause::NoRule, None),
+                How::Literal => (RunCause::Literal, None),
+                How::Cut => (RunCause::Cut, None),
             };
             RunClaimObject {
                 claim,

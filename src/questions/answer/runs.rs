@@ -1,6 +1,7 @@
 //! The JSON objects of `run` and `replay`.
 
 use crate::answer::{DiagnosticObject, Statistics};
+use crate::keywords::{ClassName, Network, ReplayVerdict, RunSemantics, RunVerdict};
 use schemars::JsonSchema;
 use serde::Serialize;
 use witness::file::{InvariantObject, StepObject};
@@ -8,24 +9,15 @@ use witness::file::{InvariantObject, StepObject};
 /// The answer of `run`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct RunObject {
-    /// The version of the format, 1.
-    #[schemars(extend("const" = 1))]
-    pub schema: u32,
-    /// `run`.
-    #[schemars(extend("const" = "run"))]
-    pub command: &'static str,
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
     /// `dedalus+`, `dedalus-s` or `dedalus`.
-    #[schemars(extend("enum" = ["dedalus+", "dedalus-s", "dedalus"]))]
-    pub class: &'static str,
+    pub class: ClassName,
     /// `asynchronous` for a run. `stratified` if the model was computed stratum by stratum, without a run.
-    #[schemars(extend("enum" = ["asynchronous", "stratified"]))]
-    pub semantics: &'static str,
+    pub semantics: RunSemantics,
     /// `violated` if the run violates a property. Otherwise `ended` if the run repeats a loop or the model was computed,
     /// `left` if the rounds repeat in a loop that is not a fair run, or `inconclusive`.
-    #[schemars(extend("enum" = ["violated", "ended", "left", "inconclusive"]))]
-    pub verdict: &'static str,
+    pub verdict: RunVerdict,
     /// `explored` for a run, `evaluated` for a model without a run, or the limit that was reached.
     #[schemars(regex(pattern = "^(explored|evaluated|bound:.+)$"))]
     pub basis: String,
@@ -38,8 +30,7 @@ pub struct RunObject {
     /// The costs of the command.
     pub statistics: Statistics,
     /// The order in which the network delivers messages: `any` or `fifo`.
-    #[schemars(extend("enum" = ["any", "fifo"]))]
-    pub network: &'static str,
+    pub network: Network,
     /// The schedule of the run as text. `null` if there is no run.
     pub schedule: Option<String>,
     /// The steps before the loop.
@@ -70,20 +61,12 @@ pub struct CostObject {
 /// The answer of `replay`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ReplayObject {
-    /// The version of the format, 1.
-    #[schemars(extend("const" = 1))]
-    pub schema: u32,
-    /// `replay`.
-    #[schemars(extend("const" = "replay"))]
-    pub command: &'static str,
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
     /// `dedalus+`, `dedalus-s` or `dedalus`.
-    #[schemars(extend("enum" = ["dedalus+", "dedalus-s", "dedalus"]))]
-    pub class: &'static str,
+    pub class: ClassName,
     /// `reproduced`, `not-reproduced` or `inconclusive`.
-    #[schemars(extend("enum" = ["reproduced", "not-reproduced", "inconclusive"]))]
-    pub verdict: &'static str,
+    pub verdict: ReplayVerdict,
     /// `explored`, or the limit that was reached.
     #[schemars(regex(pattern = "^(explored|bound:.+)$"))]
     pub basis: String,
@@ -96,8 +79,7 @@ pub struct ReplayObject {
     /// The costs of the command.
     pub statistics: Statistics,
     /// The order in which the network delivers messages: `any` or `fifo`.
-    #[schemars(extend("enum" = ["any", "fifo"]))]
-    pub network: &'static str,
+    pub network: Network,
     /// The runs that were replayed. Empty if a limit was reached.
     pub runs: Vec<ReplayedRun>,
 }

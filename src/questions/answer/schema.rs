@@ -5,82 +5,45 @@
 //! ignore unknown fields.
 
 use crate::answer::{
-    CheckObject, ClassificationObject, ConformObject, CoordinateObject, EquivObject, ExplanationObject, FaultsObject,
-    FlowObject, ProofObject, RecheckObject, ReclaimObject, Refusal, ReplayObject, ReproduceObject, RunObject,
-    TestObject,
+    CheckObject, ClassificationObject, ConformObject, CoordinateObject, Envelope, EquivObject, ExplanationObject,
+    FaultsObject, FlowObject, ProofObject, RecheckObject, ReclaimObject, Refusal, ReplayObject, ReproduceObject,
+    RunObject, TestObject,
 };
 use schemars::generate::SchemaSettings;
-use schemars::{JsonSchema, Schema};
-use serde::Serialize;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use witness::file::WitnessFile;
 
-/// The object of a command, or the object that it prints if its input is wrong.
-#[derive(Serialize, JsonSchema)]
-#[serde(untagged)]
-#[expect(dead_code, reason = "only its schema is wanted")]
-enum Answer<T> {
-    /// The answer.
-    Given(T),
-    /// The input is wrong, or a limit was reached.
-    Refused(Box<Refusal>),
+/// Returns the schema of what these command lines print: a `T`, or a [`Refusal`].
+fn printed<T: JsonSchema>(generator: &mut SchemaGenerator, lines: &[&str]) -> Schema {
+    let mut answer = Envelope::<T>::json_schema(generator).to_value();
+    answer["properties"]["command"]["enum"] = lines.iter().filter_map(|line| line.split(' ').next()).collect();
+    let description = format!("The output of `{}` with `--format json`.", lines.join("` and `"));
+    schemars::json_schema!({ "description": description, "anyOf": [answer, generator.subschema_for::<Envelope<Refusal>>()] })
 }
 
 /// Returns the schema. `#/$defs/check` describes the object of `check`, and so on.
 pub fn schema() -> Schema {
     let mut generator = SchemaSettings::draft2020_12().for_serialize().into_generator();
     let all = [
-        (
-            "check",
-            <Answer<CheckObject>>::json_schema(&mut generator),
-            "What `check` and `explore` print with `--format json`.",
-        ),
-        (
-            "classify",
-            <Answer<ClassificationObject>>::json_schema(&mut generator),
-            "What `classify` prints with `--format json`.",
-        ),
-        ("prove", <Answer<ProofObject>>::json_schema(&mut generator), "What `prove` prints with `--format json`."),
-        (
-            "recheck",
-            <Answer<RecheckObject>>::json_schema(&mut generator),
-            "What `prove --recheck` prints with `--format json`.",
-        ),
-        ("run", <Answer<RunObject>>::json_schema(&mut generator), "What `run` prints with `--format json`."),
-        ("replay", <Answer<ReplayObject>>::json_schema(&mut generator), "What `replay` prints with `--format json`."),
-        ("faults", <Answer<FaultsObject>>::json_schema(&mut generator), "What `faults` prints with `--format json`."),
-        ("flow", <Answer<FlowObject>>::json_schema(&mut generator), "What `flow` prints with `--format json`."),
-        (
-            "coordinate",
-            <Answer<CoordinateObject>>::json_schema(&mut generator),
-            "What `coordinate` prints with `--format json`.",
-        ),
-        (
-            "reclaim",
-            <Answer<ReclaimObject>>::json_schema(&mut generator),
-            "What `reclaim` prints with `--format json`.",
-        ),
-        (
-            "conform",
-            <Answer<ConformObject>>::json_schema(&mut generator),
-            "What `conform` prints with `--format json`.",
-        ),
-        ("equiv", <Answer<EquivObject>>::json_schema(&mut generator), "What `equiv` prints with `--format json`."),
-        (
-            "reproduce",
-            <Answer<ReproduceObject>>::json_schema(&mut generator),
-            "What `reproduce` prints with `--format json`.",
-        ),
-        ("test", <Answer<TestObject>>::json_schema(&mut generator), "What `test` prints with `--format json`."),
-        (
-            "explain",
-            <Answer<ExplanationObject>>::json_schema(&mut generator),
-            "What `explain` prints with `--format json`.",
-        ),
-        ("witness", <WitnessFile>::json_schema(&mut generator), "What `check` and `explore` write with `--witness`."),
+        ("check", printed::<CheckObject>(&mut generator, &["check", "explore"])),
+        ("classify", printed::<ClassificationObject>(&mut generator, &["classify"])),
+        ("prove", printed::<ProofObject>(&mut generator, &["prove"])),
+        ("recheck", printed::<RecheckObject>(&mut generator, &["prove --recheck"])),
+        ("run", printed::<RunObject>(&mut generator, &["run"])),
+        ("replay", printed::<ReplayObject>(&mut generator, &["replay"])),
+        ("faults", printed::<FaultsObject>(&mut generator, &["faults"])),
+        ("flow", printed::<FlowObject>(&mut generator, &["flow"])),
+        ("coordinate", printed::<CoordinateObject>(&mut generator, &["coordinate"])),
+        ("reclaim", printed::<ReclaimObject>(&mut generator, &["reclaim"])),
+        ("conform", printed::<ConformObject>(&mut generator, &["conform"])),
+        ("equiv", printed::<EquivObject>(&mut generator, &["equiv"])),
+        ("reproduce", printed::<ReproduceObject>(&mut generator, &["reproduce"])),
+        ("test", printed::<TestObject>(&mut generator, &["test"])),
+        ("explain", printed::<ExplanationObject>(&mut generator, &["explain"])),
+        ("witness", WitnessFile::json_schema(&mut generator)),
     ];
     let (mut definitions, mut any) = (generator.take_definitions(true), Vec::new());
-    for (name, mut schema, description) in all {
-        schema.insert("description".to_string(), description.into());
+    for (name, schema) in all {
         definitions.insert(name.to_string(), schema.to_value());
         any.push(serde_json::json!({ "$ref": format!("#/$defs/{name}") }));
     }

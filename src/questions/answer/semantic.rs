@@ -1,6 +1,7 @@
 //! The attempts to prove a program from the meaning of its rules, for `prove`.
 
 use crate::answer::PlaceObject;
+use crate::keywords::SolverAnswer;
 use crate::prove::obligations;
 use dedalus::program::{Program, RelationId};
 use dedalus::source::SourceMap;
@@ -60,8 +61,7 @@ pub struct ObligationObject {
     /// The condition in words.
     pub claim: String,
     /// `holds`, `fails` or `unknown`.
-    #[schemars(extend("enum" = ["holds", "fails", "unknown"]))]
-    pub shown: &'static str,
+    pub shown: SolverAnswer,
 }
 
 /// How a condition fails. Rows are written without their location.

@@ -2,6 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::Serialize;
+use verify::Verdict;
 use verify::valuations::{Decided, Searched};
 
 /// The unknown inputs of a program, and the cases into which their values are divided.
@@ -31,8 +32,7 @@ pub struct CaseObject {
     /// The values that were explored.
     pub valuation: String,
     /// The verdict on the case.
-    #[schemars(extend("enum" = ["confluent", "holds", "diffluent", "violated", "inconclusive"]))]
-    pub verdict: &'static str,
+    pub verdict: Verdict,
 }
 
 impl ValuationsObject {
@@ -41,7 +41,7 @@ impl ValuationsObject {
         let case = |decided: &Decided| CaseObject {
             conditions: decided.conditions.clone(),
             valuation: decided.valuation.clone(),
-            verdict: decided.verdict.name(),
+            verdict: decided.verdict,
         };
         ValuationsObject {
             unknowns: searched.unknowns.clone(),

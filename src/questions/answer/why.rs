@@ -2,6 +2,7 @@
 
 use crate::answer::PlaceObject;
 use crate::faults::why::{Claim, How, When, Why};
+use crate::keywords::{RoundsCause, RoundsClaim, RoundsRun};
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use report::reasons::sentence_about_round;
@@ -14,8 +15,7 @@ pub struct WhyObject {
     /// The fact to explain.
     pub fact: String,
     /// The run that is explained: `failure-free` or `counterexample`.
-    #[schemars(extend("enum" = ["failure-free", "counterexample"]))]
-    pub run: &'static str,
+    pub run: RoundsRun,
     /// Whether the fact is in the outcome.
     pub holds: bool,
     /// The claims of the explanation. The first one is the answer. Each refers to the claims that it follows from.
@@ -27,12 +27,10 @@ pub struct WhyObject {
 pub struct ClaimObject {
     /// `holds` or `absent` for a fact, `fails` for a rule, `lost` for a message, or `condition` for a condition that
     /// does not hold.
-    #[schemars(extend("enum" = ["holds", "absent", "fails", "lost", "condition"]))]
-    pub claim: &'static str,
+    pub claim: RoundsClaim,
     /// The reason: `given`, `rule`, `sent`, `kept`, `fault`, `observed`, `nothing` (no rule derives it), `no-rule`,
     /// `literal`, or `cut` if the explanation ends here.
-    #[schemars(extend("enum" = ["given", "rule", "sent", "kept", "fault", "observed", "nothing", "no-rule", "literal", "cut"]))]
-    pub how: &'static str,
+    pub how: RoundsCause,
     /// The claim in words.
     pub text: String,
     /// The round that the claim is about. `null` if it is about the outcome.
@@ -45,26 +43,26 @@ pub struct ClaimObject {
 
 impl WhyObject {
     /// Converts an explanation.
-    pub fn new(program: &Program, sources: &SourceMap, fact: String, run: &'static str, why: &Why) -> Self {
+    pub fn new(program: &Program, sources: &SourceMap, fact: String, run: RoundsRun, why: &Why) -> Self {
         let reasons = why.reasons.iter().map(|reason| {
             let (claim, when, place) = match &reason.claim {
-                Claim::Holds(_, when) => ("holds", *when, None),
-                Claim::Absent(_, when) => ("absent", *when, None),
-                Claim::Fails(span, _, when) => ("fails", *when, Some(*span)),
-                Claim::Lost(_, round) => ("lost", When::Round(*round), None),
-                Claim::Condition(span) => ("condition", When::End, Some(*span)),
+                Claim::Holds(_, when) => (RoundsClaim::Holds, *when, None),
+                Claim::Absent(_, when) => (RoundsClaim::Absent, *when, None),
+                Claim::Fails(span, _, when) => (RoundsClaim::Fails, *when, Some(*span)),
+                Claim::Lost(_, round) => (RoundsClaim::Lost, When::Round(*round), None),
+                Claim::Condition(span) => (RoundsClaim::Condition, When::End, Some(*span)),
             };
             let (how, rule) = match reason.how {
-                How::Given => ("given", None),
-                How::Rule(span) => ("rule", Some(span)),
-                How::Sent(_, _, span) => ("sent", Some(span)),
-                How::Kept(_, span) => ("kept", Some(span)),
-                How::Fault => ("fault", None),
-                How::Observed => ("observed", None),
-                How::Nothing => ("nothing", None),
-                How::NoRule => ("no-rule", None),
-                How::Literal => ("literal", None),
-                How::Cut => ("cut", None),
+                How::Given => (RoundsCause::Given, None),
+                How::Rule(span) => (RoundsCause::Rule, Some(span)),
+                How::Sent(_, _, span) => (RoundsCause::Sent, Some(span)),
+                How::Kept(_, span) => (RoundsCause::Kept, Some(span)),
+                How::Fault => (RoundsCause::Fault, None),
+                How::Observed => (RoundsCause::Observed, None),
+                How::Nothing => (RoundsCause::Nothing, None),
+                How::NoRule => (RoundsCause::NoRule, None),
+                How::Literal => (RoundsCause::Literal, None),
+                How::Cut => (RoundsCause::Cut, None),
             };
             ClaimObject {
                 claim,

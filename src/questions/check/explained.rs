@@ -1,5 +1,6 @@
 //! Creates the explanations that `--why` adds to an answer: of the contested fact in both runs, and of each violation.
 
+use crate::keywords::ExplainedRun;
 use dedalus::program::Program;
 use semantics::budget::Budget;
 use semantics::violation::Violation;
@@ -13,7 +14,7 @@ use witness::why::{Why, why_last, why_none, why_ultimate, with_anticipated_steps
 #[derive(Debug, Clone)]
 pub struct Explained<'a> {
     /// The run: `holds`, `lacks` or `violation`.
-    pub run: &'static str,
+    pub run: ExplainedRun,
     /// The fact, or the relation if the explanation says why it has no fact.
     pub fact: String,
     /// The steps to which the explanation refers.
@@ -33,10 +34,10 @@ fn has_faults(records: &[StepRecord]) -> bool {
 pub fn explained<'a>(program: &Program, answer: &'a Answer, in_full: bool, budget: &Budget) -> Vec<Explained<'a>> {
     let mut all = Vec::new();
     if let Some(witness) = &answer.witness {
-        for (name, run) in ["holds", "lacks"].into_iter().zip(&witness.runs) {
+        for (name, run) in [ExplainedRun::Holds, ExplainedRun::Lacks].into_iter().zip(&witness.runs) {
             let steps = run.records.len();
             let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
-            if name == "lacks" && has_faults(&run.records) {
+            if name == ExplainedRun::Lacks && has_faults(&run.records) {
                 let run = LassoRun { records: with_second_round(&run.records, run.stem), stem: steps, ..run.clone() };
                 let why = why_ultimate(program, &run, &witness.fact, budget);
                 all.push(Explained { run: name, fact, records: run.records.into(), steps, why });
@@ -57,7 +58,7 @@ pub fn explained<'a>(program: &Program, answer: &'a Answer, in_full: bool, budge
             let is_brief = !in_full && violation.property.promise.is_none();
             if let Some(why) = is_brief.then(|| why_stuck(program, &longer, *stem, relation, budget)).flatten() {
                 let fact = violation.violation.facts.first().unwrap_or(&program.relation(relation).name).clone();
-                all.push(Explained { run: "violation", fact, records: longer.into(), steps, why });
+                all.push(Explained { run: ExplainedRun::Violation, fact, records: longer.into(), steps, why });
                 continue;
             } else if has_faults(&longer) {
                 records = longer.into();
@@ -69,7 +70,7 @@ pub fn explained<'a>(program: &Program, answer: &'a Answer, in_full: bool, budge
         let Some(fact) = violation.violation.facts.first() else {
             let why = why_none(program, &records, relation, budget);
             all.push(Explained {
-                run: "violation",
+                run: ExplainedRun::Violation,
                 fact: program.relation(relation).name.clone(),
                 records,
                 steps,
@@ -79,7 +80,7 @@ pub fn explained<'a>(program: &Program, answer: &'a Answer, in_full: bool, budge
         };
         if let Some(why) = why_last(program, &records, &violation.property, budget) {
             let fact = violation.property.promise.map_or(fact.clone(), |_| program.show_property(&violation.property));
-            all.push(Explained { run: "violation", fact, records, steps, why });
+            all.push(Explained { run: ExplainedRun::Violation, fact, records, steps, why });
         }
     }
     all.into_iter().map(|one| Explained { why: one.why.without_helpers(program), ..one }).collect()

@@ -8,6 +8,7 @@ mod valuations;
 use crate::answer::Statistics;
 use crate::check::Case;
 use crate::check::explained::Explained;
+use crate::keywords::ExplainedRun;
 use crate::view;
 use crate::view::{advice, classification, runs};
 use dedalus::program::{Program, Promise, Property, PropertyKind, gap};
@@ -476,8 +477,8 @@ fn explanations<'a>(case: &Case<'a>) -> Vec<Part<'a>> {
     let mut part = |explained: &Explained<'a>| {
         let fact = &explained.fact;
         let (run, heading) = match explained.run {
-            "holds" => (violating, format!("Why {fact} becomes permanently true in run 1")),
-            "lacks" => (violating + 1, format!("Why {fact} does not become permanently true in run 2")),
+            ExplainedRun::Holds => (violating, format!("Why {fact} becomes permanently true in run 1")),
+            ExplainedRun::Lacks => (violating + 1, format!("Why {fact} does not become permanently true in run 2")),
             _ => {
                 violations += 1;
                 let heading = match explained.why.holds() {
@@ -498,7 +499,7 @@ fn explanations<'a>(case: &Case<'a>) -> Vec<Part<'a>> {
         Part::new("why", vec![Block::Tree(reasons)]).heading(heading)
     };
     let explained = case.explained.unwrap_or_default().iter();
-    let (outcomes, violated): (Vec<_>, Vec<_>) = explained.partition(|one| ["holds", "lacks"].contains(&one.run));
+    let (outcomes, violated): (Vec<_>, Vec<_>) = explained.partition(|one| one.run != ExplainedRun::Violation);
     violated.into_iter().chain(outcomes).map(&mut part).collect()
 }
 

@@ -2,6 +2,7 @@
 
 use super::question::{Answer, Attempt, Conformance, Explanation, Violation};
 use crate::answer::Statistics;
+use crate::keywords::ConformVerdict;
 use crate::view;
 use crate::view::advice;
 use dedalus::program::{Fact, LocatedFact, Program, PropertyKind, Value};
@@ -42,16 +43,6 @@ pub struct ConformCase<'a> {
 }
 
 impl ConformCase<'_> {
-    /// Returns `accepted`, `violated`, `refused` or `inconclusive`.
-    pub fn verdict(&self) -> &'static str {
-        match self.answer.result {
-            Conformance::Accepted(_) => "accepted",
-            Conformance::Violated { .. } => "violated",
-            Conformance::Refused { .. } => "refused",
-            Conformance::Open { .. } => "inconclusive",
-        }
-    }
-
     /// Returns the lines of a logged step with their numbers, without surrounding space.
     pub fn lines(&self, logged: usize) -> impl Iterator<Item = (usize, &str)> {
         let lines = self.steps.get(logged).into_iter().flat_map(|step| &step.lines);
@@ -97,7 +88,7 @@ pub fn headline(case: &ConformCase<'_>) -> Headline {
     match &case.answer.result {
         Conformance::Accepted(_) => {
             let steps = counted(case.steps.len() as u64, "logged step");
-            Headline::new("accepted", Tone::Good, format!("a run of the program explains {steps}"))
+            Headline::new(ConformVerdict::Accepted, Tone::Good, format!("a run of the program explains {steps}"))
         }
         Conformance::Violated { logged, violation } => {
             let line = case.line(*logged);
@@ -107,7 +98,7 @@ pub fn headline(case: &ConformCase<'_>) -> Headline {
                 _ => "an invariant".to_string(),
             };
             Headline::new(
-                "violated",
+                ConformVerdict::Violated,
                 Tone::Bad,
                 format!("every run that explains {log} up to line {line} violates {what}"),
             )
@@ -115,10 +106,14 @@ pub fn headline(case: &ConformCase<'_>) -> Headline {
         Conformance::Refused { logged, limit, .. } => {
             let (line, log) = (case.steps[*logged].line(), case.log);
             let lines = if limit.is_some() { "lines 1 to" } else { "line" };
-            Headline::new("refused", Tone::Bad, format!("no run of the program explains {lines} {line} of {log}"))
+            Headline::new(
+                ConformVerdict::Refused,
+                Tone::Bad,
+                format!("no run of the program explains {lines} {line} of {log}"),
+            )
         }
         Conformance::Open { bound, .. } => {
-            Headline::new("inconclusive", Tone::Open, advice::no_answer(*bound, advice::meaning(*bound)))
+            Headline::new(ConformVerdict::Open, Tone::Open, advice::no_answer(*bound, advice::meaning(*bound)))
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::coordinate::rewrite::{Acknowledge, Channels, Copies, Plan, Queue};
 use crate::coordinate::{Aim, Answered, Attempt, Coordinated, Limits, PlanResult, Price, Prices, Shown, Trial};
+use crate::keywords::CoordinateVerdict;
 use analysis::Class;
 use dedalus::program::{LocatedFact, Program, RuleId, RuleKind};
 use dedalus::source::SourceMap;
@@ -61,16 +62,16 @@ impl CoordinateCase<'_> {
     pub fn text(&self) -> Option<&str> {
         match self.chosen() {
             Some(chosen) => Some(&chosen.trial.text),
-            None => (self.verdict() == "unneeded").then_some(self.unchanged),
+            None => (self.verdict() == CoordinateVerdict::Unneeded).then_some(self.unchanged),
         }
     }
 
     /// Returns the verdict: `found`, `unneeded` or `inconclusive`.
-    pub fn verdict(&self) -> &'static str {
+    pub fn verdict(&self) -> CoordinateVerdict {
         match (self.chosen(), &self.answered.outcome) {
-            (Some(_), _) => "found",
-            (None, PlanResult::Unneeded) if !self.wants_full => "unneeded",
-            _ => "inconclusive",
+            (Some(_), _) => CoordinateVerdict::Found,
+            (None, PlanResult::Unneeded) if !self.wants_full => CoordinateVerdict::Unneeded,
+            _ => CoordinateVerdict::Inconclusive,
         }
     }
 

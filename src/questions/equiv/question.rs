@@ -6,6 +6,7 @@
 //! with the model, replayed with the reference evaluator. The exploration of the other program, or a theorem, shows
 //! that the other program has no run with this model.
 
+use crate::keywords::EquivVerdict;
 use analysis::analyse;
 use dedalus::program::{Constant, LocatedFact, Program};
 use dedalus::schedule::Schedule;
@@ -64,11 +65,7 @@ pub enum Comparison {
 impl Comparison {
     /// Returns the name of the result in answers.
     pub fn name(&self) -> &'static str {
-        match self {
-            Comparison::Same => "same",
-            Comparison::Different(_) => "different",
-            Comparison::Open(_) => "inconclusive",
-        }
+        EquivVerdict::from(self).name()
     }
 }
 

@@ -2,6 +2,7 @@
 
 use crate::equiv::EquivCase;
 use crate::equiv::question::{Comparison, Difference};
+use crate::keywords::EquivVerdict;
 use crate::view;
 use crate::view::advice;
 use dedalus::escape;
@@ -18,14 +19,18 @@ pub fn headline(case: &EquivCase) -> Headline {
                 [1, _] => "both programs have the same outcome".to_string(),
                 [models, _] => format!("both programs have the same {models} outcomes"),
             };
-            Headline::new("same", Tone::Good, meaning)
+            Headline::new(EquivVerdict::Same, Tone::Good, meaning)
         }
         Comparison::Open(bound) => {
-            Headline::new("inconclusive", Tone::Open, advice::no_answer(*bound, advice::meaning(*bound)))
+            Headline::new(EquivVerdict::Open, Tone::Open, advice::no_answer(*bound, advice::meaning(*bound)))
         }
         Comparison::Different(difference) => {
             let (own, other) = (files(case, difference.side), files(case, 1 - difference.side));
-            Headline::new("different", Tone::Bad, format!("{own} has an outcome that {other} does not have"))
+            Headline::new(
+                EquivVerdict::Different,
+                Tone::Bad,
+                format!("{own} has an outcome that {other} does not have"),
+            )
         }
     }
 }

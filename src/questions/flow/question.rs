@@ -180,17 +180,6 @@ pub enum Verdict {
     Inconclusive(Bound),
 }
 
-impl Verdict {
-    /// Returns the name of the verdict in reports.
-    pub fn name(self) -> &'static str {
-        match self {
-            Verdict::NoAnomaly => "no-anomaly",
-            Verdict::Anomaly => "anomaly",
-            Verdict::Inconclusive(_) => "inconclusive",
-        }
-    }
-}
-
 impl Examined {
     /// Returns the streams with an anomaly. A label above `Async` is an anomaly, unless the stream is known to be the
     /// same in every run. A refuted label is also an anomaly.

@@ -8,6 +8,7 @@ use crate::flow::infer::{Labelling, Order, Step};
 use crate::flow::question::{Described, Examined, Verdict};
 use crate::flow::strategy::{Measure, Strategy};
 use crate::flow::{Graph, Label};
+use crate::keywords::FlowVerdict;
 use crate::view;
 use crate::view::advice;
 use dedalus::source::SourceMap;
@@ -50,7 +51,7 @@ pub fn headline(graph: &Graph, examined: &Examined) -> Headline {
             (Tone::Open, meaning)
         }
     };
-    Headline::new(verdict.name(), tone, meaning)
+    Headline::new(FlowVerdict::from(verdict), tone, meaning)
 }
 
 /// Returns the answer. `verbose` adds pictures of the runs.

@@ -1,5 +1,6 @@
 //! Describes the obligations of a proof in words, and how they fail.
 
+use crate::keywords::SolverAnswer;
 use dedalus::program::{Program, RelationId};
 use logic::joining::failing::Row;
 use logic::joining::{Attempt, Claim, Failing, Obligation, Shown};
@@ -32,11 +33,11 @@ pub fn claim(program: &Program, claim: Claim) -> String {
 }
 
 /// Returns the JSON value for the solver's answer to a claim.
-pub fn shown(shown: Shown) -> &'static str {
+pub fn shown(shown: Shown) -> SolverAnswer {
     match shown {
-        Shown::Holds => "holds",
-        Shown::Fails => "fails",
-        Shown::Unknown => "unknown",
+        Shown::Holds => SolverAnswer::Holds,
+        Shown::Fails => SolverAnswer::Fails,
+        Shown::Unknown => SolverAnswer::Unknown,
     }
 }
 

@@ -1,6 +1,7 @@
 //! Rewrites a program so that its logs lose entries, and checks the result.
 
 use crate::equiv::question::{Comparison, Demand, Difference, compare_by};
+use crate::keywords::ReclaimVerdict;
 use crate::reclaim::ranges;
 use crate::reclaim::relations::Relations;
 use crate::reclaim::replaced::Versions;
@@ -78,12 +79,12 @@ pub struct Answer {
 
 impl Answer {
     /// Returns the verdict: `derived`, `nothing`, `violated` or `inconclusive`.
-    pub fn verdict(&self) -> &'static str {
+    pub fn verdict(&self) -> ReclaimVerdict {
         match self {
-            answer if !answer.broken.is_empty() => "violated",
-            answer if answer.bound.is_some() => "inconclusive",
-            answer if answer.written.plan.freed.is_empty() => "nothing",
-            _ => "derived",
+            answer if !answer.broken.is_empty() => ReclaimVerdict::Violated,
+            answer if answer.bound.is_some() => ReclaimVerdict::Inconclusive,
+            answer if answer.written.plan.freed.is_empty() => ReclaimVerdict::Nothing,
+            _ => ReclaimVerdict::Derived,
         }
     }
 }
@@ -93,8 +94,10 @@ impl Answer {
     pub fn text(&self) -> Option<String> {
         let text = &self.written.text;
         match self.verdict() {
-            "derived" => Some(text.clone()),
-            "inconclusive" => Some(crate::rewrite::laid_out(format!("// not checked to the end\n{text}"))),
+            ReclaimVerdict::Derived => Some(text.clone()),
+            ReclaimVerdict::Inconclusive => {
+                Some(crate::rewrite::laid_out(format!("// not checked to the end\n{text}")))
+            }
             _ => None,
         }
     }

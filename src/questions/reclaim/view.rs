@@ -1,6 +1,8 @@
 //! The answer of `reclaim`: a document, and the new program with the document as comments above it.
 
 use crate::equiv::question::Comparison;
+use crate::keywords::KeptReason;
+use crate::keywords::ReclaimVerdict;
 use crate::reclaim::clause::{Atom, When};
 use crate::reclaim::question::{Answer, Compared};
 use crate::reclaim::relations::Relations;
@@ -64,18 +66,18 @@ impl ReclaimCase<'_> {
 
 impl Reason {
     /// Returns the name of the reason in JSON.
-    pub fn name(self) -> &'static str {
+    pub fn keyword(self) -> KeptReason {
         match self {
-            Reason::Output | Reason::Property => "output",
-            Reason::Static => "static",
-            Reason::OwnRule => "own-rule",
-            Reason::Seal => "seal",
-            Reason::Aggregated => "aggregated",
-            Reason::Negated => "negated",
-            Reason::Channel => "channel",
-            Reason::Transient => "transient",
-            Reason::Join => "join",
-            Reason::Returns => "returns",
+            Reason::Output | Reason::Property => KeptReason::Output,
+            Reason::Static => KeptReason::Static,
+            Reason::OwnRule => KeptReason::OwnRule,
+            Reason::Seal => KeptReason::Seal,
+            Reason::Aggregated => KeptReason::Aggregated,
+            Reason::Negated => KeptReason::Negated,
+            Reason::Channel => KeptReason::Channel,
+            Reason::Transient => KeptReason::Transient,
+            Reason::Join => KeptReason::Join,
+            Reason::Returns => KeptReason::Returns,
         }
     }
 }
@@ -159,24 +161,26 @@ pub fn headline(case: &ReclaimCase<'_>) -> Headline {
     let freed: Vec<String> = answer.written.plan.freed.keys().cloned().collect();
     let logs = freed.len() + case.kept().iter().filter(|kept| kept.reason > Reason::Property).count();
     match answer.verdict() {
-        "derived" => {
+        ReclaimVerdict::Derived => {
             let shrink = if freed.len() == 1 { "shrinks" } else { "shrink" };
             let all = format!("{} of {} {shrink}: {}", freed.len(), counted(logs as u64, "log"), listed(&freed, 8));
-            Headline::new("derived", Tone::Good, all)
+            Headline::new(ReclaimVerdict::Derived, Tone::Good, all)
         }
-        "nothing" => Headline::new("nothing", Tone::Open, "no stored relation can lose facts".to_string()),
-        "violated" => {
+        ReclaimVerdict::Nothing => {
+            Headline::new(ReclaimVerdict::Nothing, Tone::Open, "no stored relation can lose facts".to_string())
+        }
+        ReclaimVerdict::Violated => {
             let broken = answer.broken.iter().map(|found| case.program.show_property(&found.property));
             let broken: Vec<String> = broken.map(|name| format!("`{name}`")).collect();
             Headline::new(
-                "violated",
+                ReclaimVerdict::Violated,
                 Tone::Bad,
                 format!("the program does not keep its promise {}", listed(&broken, 4)),
             )
         }
         _ => {
             let why = answer.bound.map_or("", advice::meaning);
-            Headline::new("inconclusive", Tone::Open, format!("not checked to the end, because {why}"))
+            Headline::new(ReclaimVerdict::Inconclusive, Tone::Open, format!("not checked to the end, because {why}"))
         }
     }
 }

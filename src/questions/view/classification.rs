@@ -1,6 +1,7 @@
 //! The class of a program as text: the reasons, the points of order, and the temporal polarity of its relations.
 
 use crate::answer::polarity;
+use crate::keywords::OutputStanding;
 use analysis::{Analysis, Class, strata};
 use dedalus::program::{Kind, Program};
 use dedalus::source::SourceMap;
@@ -119,11 +120,11 @@ pub fn polarities<'a>(program: &Program, sources: &SourceMap, analysis: &Analysi
 }
 
 /// Returns in words how the facts of a relation change over time. `flags` and `standing` are those of its JSON object.
-pub fn changes(flags: &[&str], standing: &str) -> String {
+pub fn changes(flags: &[&str], standing: OutputStanding) -> String {
     let standing = match standing {
-        "flagged" => None,
-        "ends" => Some("ends"),
-        "settles" => Some("stabilizes"),
+        OutputStanding::Flagged => None,
+        OutputStanding::Ends => Some("ends"),
+        OutputStanding::Settles => Some("stabilizes"),
         _ => Some("unknown"),
     };
     flags.iter().map(|flag| words(flag)).chain(standing).collect::<Vec<_>>().join("; ")

@@ -14,6 +14,7 @@ use dedalus::program::{Program, RuleId};
 use dedalus::source::SourceMap;
 use questions::answer::RunObject;
 use questions::answer::{DiagnosticObject, Statistics};
+use questions::keywords::RunVerdict;
 use questions::view;
 use questions::view::advice;
 use questions::view::runs::{Requested, document};
@@ -81,11 +82,13 @@ impl Answer for Evaluated<'_> {
     fn document(&self, _: &Statistics, is_page: bool) -> Document<'_> {
         let Model { sources, program, analysis } = self.model;
         let headline = match self.outcome {
-            Ok(_) => {
-                Headline::new("ended", Tone::Good, "the stratified model; the outcome of a fair run may differ from it")
-            }
+            Ok(_) => Headline::new(
+                RunVerdict::Ended,
+                Tone::Good,
+                "the stratified model; the outcome of a fair run may differ from it",
+            ),
             Err(bound) => Headline::new(
-                "inconclusive",
+                RunVerdict::Inconclusive,
                 Tone::Open,
                 format!("no stratified model, because {}", advice::meaning(bound)),
             ),
@@ -101,8 +104,8 @@ impl Answer for Evaluated<'_> {
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
         let verdict = match self.outcome {
-            Ok(_) => ("ended", "evaluated".to_string()),
-            Err(bound) => ("inconclusive", format!("bound:{bound}")),
+            Ok(_) => (RunVerdict::Ended, "evaluated".to_string()),
+            Err(bound) => (RunVerdict::Inconclusive, format!("bound:{bound}")),
         };
         let ultimate_model = self.outcome.clone().ok();
         RunObject { ultimate_model, ..super::object(self.arguments, self.model, verdict, diagnostics, statistics) }

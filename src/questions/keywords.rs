@@ -1,0 +1,176 @@
+//! The closed sets of words in answers, such as the verdicts of each command.
+//!
+//! Each word is spelled once, so that the text, the JSON object and its schema cannot disagree. The fields in
+//! [`answer`](crate::answer) say what the words mean.
+
+/// Converts an enum into one that has variants with the same names, and drops their data.
+macro_rules! convert {
+    (=> $name:ident $variants:tt) => {};
+    ($source:ty => $name:ident { $($variant:ident),+ }) => {
+        impl<T: std::borrow::Borrow<$source>> From<T> for $name {
+            fn from(source: T) -> Self {
+                type Source = $source;
+                match source.borrow() { $(Source::$variant { .. } => Self::$variant),+ }
+            }
+        }
+    };
+}
+
+/// Defines enums that are written as the given words. `from` names an enum that converts into the new one.
+macro_rules! keywords {
+    ($(#[$doc:meta] $name:ident $(from $source:ty)? { $($variant:ident = $word:literal),+ $(,)? })+) => {$(
+        #[$doc]
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, schemars::JsonSchema)]
+        #[schemars(inline)]
+        #[expect(missing_docs, reason = "the fields of this type explain the words")]
+        pub enum $name { $(#[serde(rename = $word)] $variant),+ }
+
+        impl $name {
+            /// Returns the word.
+            pub fn name(self) -> &'static str {
+                match self { $(Self::$variant => $word),+ }
+            }
+        }
+
+        impl From<$name> for String {
+            fn from(word: $name) -> String {
+                word.name().to_string()
+            }
+        }
+
+        convert!($($source)? => $name { $($variant),+ });
+    )+};
+}
+
+keywords! {
+    /// The smallest sublanguage that contains a program.
+    ClassName from analysis::Class { DedalusPlus = "dedalus+", DedalusS = "dedalus-s", Dedalus = "dedalus" }
+    /// The order in which the network delivers messages.
+    Network from dedalus::program::Order { Any = "any", Fifo = "fifo" }
+    /// The severity of a diagnostic.
+    Level from dedalus::diagnostic::Severity { Error = "error", Warning = "warning", Note = "note" }
+    /// The verdict of `run`.
+    RunVerdict { Violated = "violated", Ended = "ended", Left = "left", Inconclusive = "inconclusive" }
+    /// How `run` evaluates a program.
+    RunSemantics { Asynchronous = "asynchronous", Stratified = "stratified" }
+    /// The verdict of `replay`.
+    ReplayVerdict { Reproduced = "reproduced", NotReproduced = "not-reproduced", Inconclusive = "inconclusive" }
+    /// The verdict of `test`.
+    TestVerdict { Met = "met", NotMet = "not-met" }
+    /// Whether one program meets its expectations.
+    TestResult { Met = "met", NotMet = "not-met", None = "none" }
+    /// The verdict on a program that `test` has checked.
+    ProgramVerdict {
+        Confluent = "confluent", Holds = "holds", Diffluent = "diffluent", Violated = "violated",
+        Inconclusive = "inconclusive", Error = "error",
+    }
+    /// The verdict of `prove --recheck`.
+    RecheckVerdict { Accepted = "accepted", Refused = "refused", Inconclusive = "inconclusive" }
+    /// The verdict of `equiv`.
+    EquivVerdict from crate::equiv::question::Comparison {
+        Same = "same", Different = "different", Open = "inconclusive",
+    }
+    /// One of two programs that are compared.
+    EquivSide { First = "first", Second = "second" }
+    /// The verdict of `conform`.
+    ConformVerdict from crate::conform::question::Conformance {
+        Accepted = "accepted", Violated = "violated", Refused = "refused", Open = "inconclusive",
+    }
+    /// The verdict of `coordinate`.
+    CoordinateVerdict { Found = "found", Unneeded = "unneeded", Inconclusive = "inconclusive" }
+    /// The verdict of `reclaim`.
+    ReclaimVerdict { Derived = "derived", Nothing = "nothing", Violated = "violated", Inconclusive = "inconclusive" }
+    /// Why `reclaim` cannot free a relation.
+    KeptReason {
+        Output = "output", Static = "static", OwnRule = "own-rule", Seal = "seal", Aggregated = "aggregated",
+        Negated = "negated", Channel = "channel", Transient = "transient", Join = "join", Returns = "returns",
+    }
+    /// The answer of the solver to a claim in a proof.
+    SolverAnswer { Holds = "holds", Fails = "fails", Unknown = "unknown" }
+    /// The verdict of `flow`.
+    FlowVerdict from crate::flow::question::Verdict {
+        NoAnomaly = "no-anomaly", Anomaly = "anomaly", Inconclusive = "inconclusive",
+    }
+    /// The coordination that `flow` proposes.
+    MeasureKind { Seal = "seal", Sequence = "sequence", Order = "order" }
+    /// Whether a stream has the same contents in all runs.
+    ContentsVerdict { Same = "same", Different = "different", Open = "open" }
+    /// Which contents of a stream are compared.
+    ContentsClaim { Carried = "carried", Ultimate = "ultimate" }
+    /// The verdict of `faults`.
+    FaultsVerdict from crate::faults::Verdict {
+        Counterexample = "counterexample", Certified = "certified", Vacuous = "vacuous", Inconclusive = "inconclusive",
+    }
+    /// The verdict on one stage of `faults --sweep`.
+    StageVerdict {
+        Early = "early", Counterexample = "counterexample", Certified = "certified", Vacuous = "vacuous",
+        Inconclusive = "inconclusive",
+    }
+    /// What a crash means in synchronous rounds.
+    CrashKind from crate::faults::CrashMode { LosesSends = "sends", Stops = "stop" }
+    /// The definition of a counterexample in synchronous rounds.
+    BadRun from crate::faults::VerdictRule { Invariant = "invariant", Baseline = "baseline" }
+    /// The verdict of `reproduce`.
+    ReproduceVerdict { Agree = "agree", Disagree = "disagree", NotYet = "not-yet", Inconclusive = "inconclusive" }
+    /// Where published results were read.
+    PaperSource { Paper = "paper", Digest = "digest" }
+    /// How a result compares with the published one.
+    RowStatus from crate::reproduce::Status {
+        Agree = "agree", Erratum = "erratum", Beside = "beside", Own = "own", NotYet = "not yet",
+        Disagree = "disagree",
+    }
+    /// Whether the facts of an input hold always or in one step.
+    EdbKind { Static = "static", Event = "event" }
+    /// Why a program is not in a smaller class.
+    ClassReason from analysis::classify::ReasonKind {
+        EventFact = "event-fact", EventRelation = "event-relation", UnguardedAsync = "unguarded-async",
+        NegatedIdb = "negated-idb", AggregatedIdb = "aggregated-idb", NegatedCycle = "negated-cycle",
+        AggregatedCycle = "aggregated-cycle", ExactIdb = "exact-idb", ExactCycle = "exact-cycle", Merges = "merges",
+    }
+    /// How a rule reads a relation.
+    LiteralSign from analysis::dependency::Sign {
+        Positive = "positive", Negated = "negated", Aggregated = "aggregated", Exact = "exact",
+    }
+    /// Why the order of messages that meet in a rule can matter.
+    MeetingCause from analysis::order::MeetingKind {
+        SameChannel = "same-channel", Scratches = "scratches", Growing = "growing",
+    }
+    /// The kind of a point of order.
+    PointKind {
+        Negated = "negated", Aggregated = "aggregated", Exact = "exact", SameChannel = "same-channel",
+        Scratches = "scratches", Growing = "growing",
+    }
+    /// What the rules say about the convergence of a relation.
+    OutputStanding { Flagged = "flagged", Ends = "ends", Settles = "settles", Open = "open" }
+    /// Why the rules do not show that a relation converges.
+    SpoilerCause from analysis::polarity::Cause {
+        Latch = "latch", Unkept = "unkept", Cycle = "cycle", Counter = "counter",
+    }
+    /// The synchronous run that an explanation is about.
+    RoundsRun { FailureFree = "failure-free", Counterexample = "counterexample" }
+    /// What an explanation claims about a synchronous run.
+    RoundsClaim { Holds = "holds", Absent = "absent", Fails = "fails", Lost = "lost", Condition = "condition" }
+    /// Why a claim about a synchronous run is true.
+    RoundsCause {
+        Given = "given", Rule = "rule", Sent = "sent", Kept = "kept", Fault = "fault", Observed = "observed",
+        Nothing = "nothing", NoRule = "no-rule", Literal = "literal", Cut = "cut",
+    }
+    /// The run that an explanation is about.
+    ExplainedRun { Holds = "holds", Lacks = "lacks", Violation = "violation" }
+    /// What an explanation claims about a run.
+    RunClaim {
+        Holds = "holds", Absent = "absent", Fails = "fails", Supplies = "supplies", Later = "later", Lost = "lost",
+        Crashes = "crashes", Instead = "instead", Condition = "condition", Stays = "stays", Needs = "needs",
+        Ends = "ends", Gone = "gone",
+    }
+    /// Why a claim about a run is true.
+    RunCause {
+        Given = "given", Rule = "rule", Sent = "sent", Kept = "kept", Input = "input", Recorded = "recorded",
+        Nothing = "nothing", NoRule = "no-rule", Literal = "literal", Cut = "cut",
+    }
+}
+
+// These have one word more than their source.
+convert!(verify::Verdict => ProgramVerdict { Confluent, Holds, Diffluent, Violated, Inconclusive });
+convert!(crate::faults::Verdict => StageVerdict { Counterexample, Certified, Vacuous, Inconclusive });
+convert!(crate::reproduce::Verdict => ReproduceVerdict { Agree, Disagree, NotYet });
