@@ -50,7 +50,7 @@ pub use valuations::{CaseObject, ValuationsObject};
 pub use why::{ClaimObject, WhyObject};
 
 use crate::check::Case;
-use crate::keywords::{ClassName, Network};
+use crate::keywords::{ClassName, Network, RefusalScope, RefusalVerdict};
 use crate::view::advice;
 use dedalus::program::{Program, Property};
 use report::words::{shown, shown_models};
@@ -357,9 +357,9 @@ pub struct Refusal {
     #[schemars(with = "()")]
     pub class: Option<&'static str>,
     /// `inconclusive` if a limit ended the command; `null` if the input is wrong.
-    pub verdict: Option<Verdict>,
+    pub verdict: Option<RefusalVerdict>,
     /// `bounded` if a limit ended the command; `null` if the input is wrong.
-    pub scope: Option<Scope>,
+    pub scope: Option<RefusalScope>,
     /// `bound:<which>` if a limit ended the command; `null` if the input is wrong.
     #[schemars(regex(pattern = "^bound:.+$"))]
     pub basis: Option<String>,
@@ -408,8 +408,8 @@ impl Refusal {
         statistics: Statistics,
     ) -> Self {
         Refusal {
-            verdict: Some(Verdict::Inconclusive),
-            scope: Some(Scope::Bounded),
+            verdict: Some(RefusalVerdict::Inconclusive),
+            scope: Some(RefusalScope::Bounded),
             basis: Some(format!("bound:{bound}")),
             ..Refusal::new(files, diagnostics, statistics)
         }

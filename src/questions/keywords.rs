@@ -49,6 +49,10 @@ keywords! {
     Network from dedalus::program::Order { Any = "any", Fifo = "fifo" }
     /// The severity of a diagnostic.
     Level from dedalus::diagnostic::Severity { Error = "error", Warning = "warning", Note = "note" }
+    /// The verdict of a command that a limit ended before it had an answer.
+    RefusalVerdict { Inconclusive = "inconclusive" }
+    /// The scope of that verdict.
+    RefusalScope { Bounded = "bounded" }
     /// The verdict of `run`.
     RunVerdict { Violated = "violated", Ended = "ended", Left = "left", Inconclusive = "inconclusive" }
     /// How `run` evaluates a program.
