@@ -141,7 +141,7 @@ fn failure_diagnostic(failure: &Failure, steps: &[LoggedStep], log_name: &str) -
     })
 }
 
-/// Reads the log. If it cannot be read, reports that and returns `None`.
+/// Reads the log, and reports its warnings.
 fn read_log(argument: &OsString, session: &mut Session) -> Result<(String, Log), Error> {
     let (name, text) = read_text(&Input::from_argument(argument))?;
     let log = Log::read(&name, &text)?;

@@ -139,7 +139,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     Ok(session.answer(&Coordinated(case, &analysis)))
 }
 
-/// Parses the options. Returns `None` after it has reported those that are invalid.
+/// Parses the options. The error names all that are invalid.
 fn parsed(arguments: &Arguments) -> Result<(Limits, Prices, Option<Bounds>, resolve::Faults), Error> {
     let mut wrong = Vec::new();
     let limits = arguments.limits.parse(&mut wrong);

@@ -206,7 +206,7 @@ fn no_artifacts(message: String) -> Diagnostic {
         .help("name a directory with artifacts, such as `--artifacts path/to/paper-artifacts`")
 }
 
-/// Reads the artifacts. If one of them has errors, reports all errors and returns `None`.
+/// Reads the artifacts. If one of them has errors, returns the errors of all.
 fn load(directory: &Path, names: &[String], arguments: &Arguments, commands: &[&str]) -> Result<Vec<Artifact>, Error> {
     let (mut sources, mut findings, mut artifacts) = (SourceMap::new(), Vec::new(), Vec::new());
     for name in names {

@@ -158,6 +158,7 @@ pub enum Role {
     /// The process prints the answer.
     Answers(Cluster),
     /// The process is finished: it worked for process 0.
+    #[cfg_attr(not(feature = "timely"), expect(dead_code, reason = "this build has no other processes"))]
     Ended(Exit),
 }
 
