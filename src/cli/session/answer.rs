@@ -102,7 +102,7 @@ impl Session {
                     self.verbosity == Verbosity::Verbose,
                 )
             }),
-            Format::Json => json_text(&answer.object(self.diagnostics.clone(), statistics)),
+            Format::Json => self.request.json(answer.object(self.diagnostics.clone(), statistics)),
             Format::Sarif => json_text(&sarif::log(&self.diagnostics, answer.findings())),
             Format::Html => {
                 let mut document = answer.document(&statistics, true);
@@ -121,14 +121,13 @@ impl Session {
     }
 
     /// Ends a command whose input is invalid. The diagnostics are already on standard error. For JSON and SARIF, they
-    /// are also printed on standard output.
-    pub fn refuse(&mut self) -> Exit {
+    /// are also printed on standard output. `schedule` is the run in which a rule fails, if that is the error.
+    pub fn refuse(&mut self, schedule: Option<String>) -> Exit {
         match self.request.format {
             Format::Json => {
-                let (statistics, request) = (self.statistics(&SearchStatistics::default()), &self.request);
-                let refusal =
-                    Refusal::new(&request.command, request.files.clone(), self.diagnostics.clone(), statistics);
-                self.print_json(&Refusal { schedule: self.failing_schedule.clone(), ..refusal }, Exit::Wrong)
+                let statistics = self.statistics(&SearchStatistics::default());
+                let refusal = Refusal::new(self.request.files.clone(), self.diagnostics.clone(), statistics);
+                self.print_exactly(&self.request.json(Refusal { schedule, ..refusal }), Exit::Wrong)
             }
             Format::Sarif => self.print_json(&sarif::log(&self.diagnostics, Vec::new()), Exit::Wrong),
             _ => Exit::Wrong,
@@ -156,7 +155,9 @@ fn warnings<'a>(sources: &SourceMap, diagnostics: &[DiagnosticObject]) -> Option
         let link = place.short().zip(file.zip(place.line));
         let link = link.map(|(name, (file, line))| Text(vec![Piece::Link(name, Target::Line(file, line))]).and(": "));
         let help: String = help.iter().map(|help| format!(" Help: {help}.")).collect();
-        Text::from(format!("{severity} {code}: ")).and(link.unwrap_or_default()).and(format!("{message}.{help}"))
+        Text::from(format!("{} {code}: ", severity.name()))
+            .and(link.unwrap_or_default())
+            .and(format!("{message}.{help}"))
     };
     let items: Vec<Text> = diagnostics.iter().map(item).collect();
     (!items.is_empty()).then(|| Part::new("warnings", vec![Block::List(items)]).shown(Shown::OnPage))

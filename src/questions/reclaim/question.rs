@@ -1,6 +1,7 @@
 //! Rewrites a program so that its logs lose entries, and checks the result.
 
-use crate::equiv::question::{Comparison, Demand, Difference, Side, compare_by};
+use crate::equiv::question::{Comparison, Demand, Difference, compare_by};
+use crate::keywords::ReclaimVerdict;
 use crate::reclaim::ranges;
 use crate::reclaim::relations::Relations;
 use crate::reclaim::replaced::Versions;
@@ -20,6 +21,7 @@ use semantics::budget::{Bound, Budget};
 use verify::answer::ReplayedViolation;
 use verify::instance::{self};
 use verify::plan::Until;
+use verify::read::Model;
 use verify::read::{Read, read_trees};
 use verify::{Basis, Problem, RuntimeFailure, decide};
 
@@ -77,12 +79,12 @@ pub struct Answer {
 
 impl Answer {
     /// Returns the verdict: `derived`, `nothing`, `violated` or `inconclusive`.
-    pub fn verdict(&self) -> &'static str {
+    pub fn verdict(&self) -> ReclaimVerdict {
         match self {
-            answer if !answer.broken.is_empty() => "violated",
-            answer if answer.bound.is_some() => "inconclusive",
-            answer if answer.written.plan.freed.is_empty() => "nothing",
-            _ => "derived",
+            answer if !answer.broken.is_empty() => ReclaimVerdict::Violated,
+            answer if answer.bound.is_some() => ReclaimVerdict::Inconclusive,
+            answer if answer.written.plan.freed.is_empty() => ReclaimVerdict::Nothing,
+            _ => ReclaimVerdict::Derived,
         }
     }
 }
@@ -92,8 +94,10 @@ impl Answer {
     pub fn text(&self) -> Option<String> {
         let text = &self.written.text;
         match self.verdict() {
-            "derived" => Some(text.clone()),
-            "inconclusive" => Some(crate::rewrite::laid_out(format!("// not checked to the end\n{text}"))),
+            ReclaimVerdict::Derived => Some(text.clone()),
+            ReclaimVerdict::Inconclusive => {
+                Some(crate::rewrite::laid_out(format!("// not checked to the end\n{text}")))
+            }
             _ => None,
         }
     }
@@ -206,13 +210,13 @@ impl<'p> Version<'p> {
         Version { text: laid_out(items), program }
     }
 
-    fn read(&self, faults: [u32; 2]) -> (Side, Relations) {
+    fn read(&self, faults: [u32; 2]) -> (Model, Relations) {
         let (read, trees) = parsed(&self.text, self.program, faults);
         let Some((program, analysis)) = read.program else {
             unreachable!("internal error: a program without its promises has errors");
         };
         let relations = Relations::read(&program, &trees);
-        (Side { program, analysis }, relations)
+        (Model { sources: read.sources, program, analysis }, relations)
     }
 }
 
