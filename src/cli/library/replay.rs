@@ -36,7 +36,8 @@ pub enum Stop {
 /// Replays a schedule without a claim. It must be possible and, if it has a loop, a fair run.
 pub fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<Replayed, Stop> {
     let records = replay(program, schedule, budget).map_err(|step| stop(program, &step))?;
-    let (mut violations, mut reached) = (Vec::new(), Vec::new());
+    let mut violations = Vec::new();
+    let mut reached = Vec::new();
     for declared in &program.properties {
         let property = &declared.as_searched();
         let Ok(Some(part)) = violating_part(program, schedule, property, budget) else { continue };
@@ -47,6 +48,8 @@ pub fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<
             Err(_) => {}
         }
     }
+    // A limit must not look like the absence of a violation.
+    budget.check().map_err(Stop::Bound)?;
     let replayed = |claim: &str| Replayed {
         claim: claim.to_string(),
         schedule: schedule.clone(),
