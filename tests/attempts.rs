@@ -48,7 +48,7 @@ fn none_or_some_copies_decide_heartbeats() {
         last(I)@next :- entry(I), last(L), I == L + 1;
         behind(#F) :- last(#F, I), last(#leader, L), I < L;";
     let found = answer(text, Options::DEFAULT).expect("an answer");
-    assert!(found.verdict == Verdict::Holds && found.known.figures.states < 2_000, "{:?}", found.known.figures);
+    assert!(found.verdict == Verdict::Holds && found.known.statistics.states < 2_000, "{:?}", found.known.statistics);
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn restrictions_do_not_hide_a_small_search() {
         got(V, Id) :- vote(V, Id); got(V, Id)@next :- got(V, Id), notin answer(Id);
         answer(Id) :- got(a, Id), got(b, Id), got(c, Id);";
     let found = answer(text, AT_ONCE).expect("an answer");
-    assert!(found.verdict == Verdict::Confluent && found.known.figures.states < 200, "{:?}", found.known.figures);
+    assert!(found.verdict == Verdict::Confluent && found.known.statistics.states < 200, "{:?}", found.known.statistics);
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn messages_that_no_output_depends_on_do_not_hide_a_small_search() {
         load(#a, 1); load(#a, 2); load(#a, 3); load(#a, 4); load(#a, 5); load(#a, 6); load(#a, 7); load(#a, 8);
         report(#b, X)@async :- load(X); latest(X)@next :- report(X), notin latest(X);";
     let found = answer(text, AT_ONCE).expect("an answer");
-    assert!(found.verdict == Verdict::Confluent && found.known.figures.states < 10, "{:?}", found.known.figures);
+    assert!(found.verdict == Verdict::Confluent && found.known.statistics.states < 10, "{:?}", found.known.statistics);
 }
 
 /// Returns a program in which two nodes have flags, and send messages once, in reply, or forever.
@@ -152,7 +152,7 @@ fn random_programs_have_the_answers_of_the_search_without_reductions() {
         let plain = Options { reductions: Reductions::NONE, ..Options::DEFAULT };
         let [Some(plain), Some(found)] = [plain, AT_ONCE].map(|options| answer(&text, options)) else { continue };
         for goal in plain.goals.iter() {
-            let [right, given] = [&plain, &found].map(|answer| answer.ruling(goal).holds());
+            let [right, given] = [&plain, &found].map(|answer| answer.goal_status(goal).holds());
             assert!(right.is_none() || given.is_none() || right == given, "seed {seed}: {goal:?}\n{text}");
             assert!(given.is_some() || right.is_none() || plain.known.cut.is_some(), "seed {seed}: open\n{text}");
             holding += u64::from(right == Some(true));

@@ -11,7 +11,7 @@ use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::path::Path;
 use verify::instance::Options;
-use verify::instance::figures::SearchStatistics;
+use verify::statistics::SearchStatistics;
 use watershed::commands::test::examine::{Examined, examine};
 use watershed::commands::test::walk;
 

@@ -112,7 +112,7 @@ fn reference(program: &Program) -> Option<Answer> {
 }
 
 fn is_open(answer: &Answer) -> bool {
-    answer.goals.iter().any(|goal| answer.ruling(goal).holds().is_none())
+    answer.goals.iter().any(|goal| answer.goal_status(goal).holds().is_none())
 }
 
 /// Returns how the search has decided a program, or how it contradicts the reference search.
@@ -124,7 +124,7 @@ fn check(program: &Program, right: Option<&Answer>, options: Options) -> Result<
         _ => return Err("only one search finds a runtime error".to_string()),
     };
     for goal in right.goals.iter() {
-        if let [Some(right), Some(given)] = [right, &found].map(|answer| answer.ruling(goal).holds())
+        if let [Some(right), Some(given)] = [right, &found].map(|answer| answer.goal_status(goal).holds())
             && right != given
         {
             return Err(format!("{goal:?}: {given} instead of {right}"));
@@ -133,7 +133,7 @@ fn check(program: &Program, right: Option<&Answer>, options: Options) -> Result<
     if let Verified::Different(what) = compare(program, &right.known, &found.known) {
         return Err(what);
     }
-    Ok(match found.known.figures.tables.map(|savings| savings.level) {
+    Ok(match found.known.statistics.tables.map(|savings| savings.level) {
         _ if is_open(right) => "open in the reference search",
         _ if is_open(&found) => "open on the tables only",
         Some(2) => "level 2",

@@ -36,7 +36,7 @@ fn figures(text: &str, reductions: Reductions) -> (&'static str, &'static str, u
     let options = Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested).searching(instance);
     let answer: Answer = decide(&Problem::new(&program, &analysis), options, &Budget::default(), &mut |_| {})
         .expect("no rule of these programs errs");
-    let found = answer.known.figures;
+    let found = answer.known.statistics;
     (analysis.classification.class.name(), answer.verdict.name(), found.states, found.transitions)
 }
 

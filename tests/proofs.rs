@@ -21,7 +21,7 @@ use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::collections::BTreeMap;
 use verify::problem::Goals;
-use verify::{Goal, Plan, Problem, Ruling, decide};
+use verify::{Goal, GoalStatus, Plan, Problem, decide};
 
 /// The number of instances on which a search checks each proof.
 const INSTANCES: usize = 8;
@@ -69,7 +69,7 @@ fn is_refuted(program: &Program, analysis: &Analysis, goal: Goal) -> bool {
         Problem { goals: Goals { outcome: goal == Goal::Outcome, properties }, ..Problem::new(program, analysis) };
     let budget = Budget { max_transitions: 3_000, max_facts: 500, ..Budget::default() };
     decide(&problem, Plan::CHECK.searches_only(), &budget, &mut |_| ())
-        .is_ok_and(|answer| answer.ruling(goal) == Ruling::Fails)
+        .is_ok_and(|answer| answer.goal_status(goal) == GoalStatus::Fails)
 }
 
 /// Tries to prove the goals of a program, and searches instances for each proof, some with the faults that it covers. Returns

@@ -125,7 +125,7 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
         tally.count("library: cut by a bound");
         return Ok(());
     }
-    let figures = &found.figures;
+    let figures = &found.statistics;
     tally.count(if figures.cap == 0 { "library: exact" } else { "library: copies saturated" });
     tally.count_if(figures.states > 100, "over 100 states");
     tally.count_if(!found.contested.is_empty(), "diffluent");
@@ -182,7 +182,7 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
 
 /// Compares what the library has found with a system that brute force has explored without exceeding a limit.
 fn compare_exactly(program: &Program, found: &Evidence, under: &Explored, tally: &mut Tally) -> Result<(), String> {
-    let figures = &found.figures;
+    let figures = &found.statistics;
     let certain = set(found.certain.as_deref().unwrap_or_default());
     let (contested, undecided) = (set(&found.contested), set(&found.undecided));
     let least = under.ultimate();

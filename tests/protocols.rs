@@ -82,7 +82,7 @@ fn searches(problem: &Problem<'_>, seed: u64, mutation: Option<Mutation>) -> Vec
 fn compare(program: &Program, whole: &Answer, reduced: &Answer) -> Result<bool, String> {
     let mut is_open = false;
     for goal in reduced.goals.iter() {
-        match (whole.ruling(goal).holds(), reduced.ruling(goal).holds()) {
+        match (whole.goal_status(goal).holds(), reduced.goal_status(goal).holds()) {
             (Some(right), Some(given)) if right != given => {
                 let name = match goal {
                     verify::Goal::Outcome => "confluence".to_string(),
@@ -132,7 +132,7 @@ fn cases(program: &Program, whole: &Answer) -> Vec<&'static str> {
                 _ => ["local never is violated", "local never holds"],
             },
         };
-        cases.extend(whole.ruling(goal).holds().map(|holds| names[usize::from(holds)]));
+        cases.extend(whole.goal_status(goal).holds().map(|holds| names[usize::from(holds)]));
     }
     cases
 }

@@ -77,8 +77,8 @@ fn forty_one_shot_messages_take_at_most_four_transitions_each() {
     for (nodes, rules, eager) in [(true, REMEMBERS, 40), (false, REMEMBERS, 40), (true, FIRST, 0)] {
         let found = reduced(&one_shots(40, nodes, rules));
         assert!(found.cut.is_none() && found.contested.is_empty() && found.undecided.is_empty());
-        assert_eq!(found.figures.tables.unwrap_or_default().early, eager);
-        assert!(found.figures.transitions <= 160, "{} transitions", found.figures.transitions);
+        assert_eq!(found.statistics.tables.unwrap_or_default().early, eager);
+        assert!(found.statistics.transitions <= 160, "{} transitions", found.statistics.transitions);
     }
 }
 
@@ -96,7 +96,7 @@ fn small_scatters_and_gathers_are_as_without_reductions() {
 #[test]
 fn what_a_latch_remembers_is_not_eager() {
     let latched = explored(&one_shots(2, false, FIRST));
-    assert_eq!((latched.figures.tables.unwrap_or_default().early, latched.contested.len()), (0, 2));
+    assert_eq!((latched.statistics.tables.unwrap_or_default().early, latched.contested.len()), (0, 2));
 }
 
 /// Two of three votes are enough. It does not matter which two these are, or how they are counted.
@@ -115,7 +115,7 @@ fn only_an_exact_count_depends_on_batches() {
     assert!(explored(&votes(">= 2")).outcome.holds());
     // The count can jump over exactly two.
     let exact = explored(&votes("== 2"));
-    assert_eq!((exact.figures.tables.unwrap_or_default().early, exact.contested.len()), (0, 1));
+    assert_eq!((exact.statistics.tables.unwrap_or_default().early, exact.contested.len()), (0, 1));
 }
 
 /// A message that changes the state for one step only must not be dropped. The run of a witness must show this change.
@@ -147,7 +147,7 @@ fn flooding_with_resends_is_small() {
     let found = reduced(&text);
     assert!(found.cut.is_none() && found.contested.is_empty() && found.undecided.is_empty());
     assert_eq!(found.certain.map(|certain| certain.len()), Some(30));
-    assert!(found.figures.transitions < 10_000, "{} transitions", found.figures.transitions);
+    assert!(found.statistics.transitions < 10_000, "{} transitions", found.statistics.transitions);
 }
 
 /// A message is silent only if it causes no other messages. Here, the reply to a reply must arrive one step after
@@ -176,7 +176,7 @@ fn causes_of_one_message_do_not_meet() {
         )
     };
     let found = explored(&text("q(#S)"));
-    assert_eq!((found.contested.len(), found.figures.tables.unwrap_or_default().early), (1, 0));
+    assert_eq!((found.contested.len(), found.statistics.tables.unwrap_or_default().early), (1, 0));
     // The same is true of a rule that sends the message in a fixed step.
     assert_eq!(explored(&format!("{} r(#s)@2;", text("r(#S)"))).contested.len(), 1);
 }
@@ -196,7 +196,7 @@ fn batches_of_kept_messages_are_not_tried() {
     let program = program(&cart(6));
     let steps = |reductions| {
         let options = Options { reductions, ..Options::default() };
-        explore_instance(&program, &Budget::default(), options, &mut |_| ()).figures.local_steps
+        explore_instance(&program, &Budget::default(), options, &mut |_| ()).statistics.local_steps
     };
     let whole = Reductions::ALL;
     let (with, without) = (steps(whole), steps(Reductions { batches: false, ..whole }));
@@ -227,7 +227,7 @@ fn states_that_recur_are_not_renamed() {
     let options = Options { is_large: true, ..Options::default() };
     let found = explored_with(text, options);
     assert!(
-        found.contested.is_empty() && found.figures.tables.is_some_and(|savings| savings.symmetric == 2),
+        found.contested.is_empty() && found.statistics.tables.is_some_and(|savings| savings.symmetric == 2),
         "{found:?}"
     );
 }

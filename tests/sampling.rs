@@ -63,7 +63,7 @@ fn a_search_ends_when_enough_is_known() {
     assert_eq!(all.known.cut, None, "no runs are taken of what is small");
     let enough = answer(&register(16), Order::Any, &Budget::default(), Until::Violated).expect("a program in order");
     assert_eq!(enough.verdict, Verdict::Diffluent);
-    assert!(enough.known.figures.transitions < 1 << 21, "{} transitions", enough.known.figures.transitions);
+    assert!(enough.known.statistics.transitions < 1 << 21, "{} transitions", enough.known.statistics.transitions);
     assert_eq!(enough.known.contested.len(), 16);
 }
 
@@ -102,7 +102,7 @@ fn a_distant_violation_ends_the_search_and_has_no_needless_step() {
     for text in [raft, &raft.replace("output agreed;", "")] {
         let answer = answer(text, Order::Any, &Budget::default(), Until::Violated).expect("a valid program");
         assert_eq!(answer.verdict, Verdict::Violated);
-        let transitions = answer.known.figures.transitions;
+        let transitions = answer.known.statistics.transitions;
         assert!(transitions < 1 << 20, "{transitions} transitions");
         let input = Input::Text { name: "raft.ded".to_string(), text: text.to_string() };
         let (program, _) = read(&[input], &resolve::Options::default()).program.expect("a valid program");

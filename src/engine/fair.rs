@@ -429,7 +429,7 @@ impl<'p> FairSearch<'p> {
         if !self.cover.is_complete() || tables.learned.cycles.analyzed < tables.steps.table.known.len() {
             return Ok(None);
         }
-        // Outputs that flicker can make the loops far larger than the stems, so other methods get a turn in between.
+        // Outputs that flicker can make the loops far larger than the stems, so other jobs can work in between.
         let pause = 2 * GROWTH * (tables.learned.work + self.cover.transitions + MIN_PAUSE);
         tables.max_work = tables.max_work.min(pause);
         match self.findings.judge(tables, Paths { cover: &self.cover, store }, &self.options, true) {

@@ -58,8 +58,8 @@ use schemars::JsonSchema;
 use semantics::budget::Bound;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use verify::instance::figures::SearchStatistics;
-use verify::{Basis, Goal, Ruling, Scope, Verdict};
+use verify::statistics::SearchStatistics;
+use verify::{Basis, Goal, GoalStatus, Scope, Verdict};
 use witness::file::restrictions::FaultLimitsObject;
 use witness::file::{InvariantObject, WitnessObject};
 
@@ -253,7 +253,7 @@ impl CheckObject {
     pub fn new(case: &Case<'_>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
         let Case { program, analysis, answer, sources, .. } = *case;
         let findings = &answer.known;
-        let figures = &findings.figures;
+        let figures = &findings.statistics;
         let complete = findings.has_all_facts(program) || matches!(answer.basis, Basis::Theorem(_));
         // If the search is incomplete, an empty list does not mean that there are no such facts.
         let known = |facts: &[_]| (complete || !facts.is_empty()).then(|| shown(program, facts));
@@ -275,7 +275,7 @@ impl CheckObject {
             invariants: invariants(case),
             diagnostics,
             statistics,
-            confluent: answer.ruling(Goal::Outcome).holds(),
+            confluent: answer.goal_status(Goal::Outcome).holds(),
             network: program.order.into(),
             serial: program
                 .node_ids()
@@ -335,15 +335,15 @@ pub fn witness(case: &Case<'_>) -> Option<WitnessObject> {
 pub fn invariants(case: &Case<'_>) -> Vec<InvariantObject> {
     let program = case.program;
     let runs = || case.answer.violations.iter().chain(&case.answer.examples);
-    let object = |(index, property): (usize, &Property)| match case.answer.ruling(Goal::Property(index)) {
-        ruling @ (Ruling::Fails | Ruling::Holds(_)) => match runs().find(|run| run.property == *property) {
+    let object = |(index, property): (usize, &Property)| match case.answer.goal_status(Goal::Property(index)) {
+        status @ (GoalStatus::Fails | GoalStatus::Holds(_)) => match runs().find(|run| run.property == *property) {
             Some(run) => InvariantObject::violated(program, property, &run.violation),
-            None => InvariantObject::new(program, property, ruling.holds()),
+            None => InvariantObject::new(program, property, status.holds()),
         },
-        Ruling::FailsFor(other) => {
+        GoalStatus::FailsFor(other) => {
             InvariantObject { case: Some(other.to_string()), ..InvariantObject::new(program, property, Some(false)) }
         }
-        ruling => InvariantObject::new(program, property, ruling.holds()),
+        status => InvariantObject::new(program, property, status.holds()),
     };
     program.properties.iter().enumerate().map(object).collect()
 }

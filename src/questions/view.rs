@@ -15,8 +15,8 @@ use report::document::{Block, Part, Row, Shown, Text};
 use report::terminal::NEXT;
 use report::words::{counted, listed, size};
 use verify::answer::JobSummary;
-use verify::instance::figures::SearchStatistics;
 use verify::instances::Searched;
+use verify::statistics::SearchStatistics;
 
 /// The maximum length of a schedule that is printed as part of a command. A longer schedule needs a file.
 pub const MAX_SCHEDULE: usize = 1500;

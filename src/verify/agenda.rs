@@ -95,7 +95,7 @@ impl<'d> Agenda<'d> {
         let mut open = known.open_among(goals);
         open.outcome |= lists && !known.outcome.holds();
         let has_only_examples = !known.examples.is_empty() && known.examples.len() == goals.count();
-        let is_unsearched = *inputs == Inputs::Any && clock.work == 0 && known.figures.searches == 0;
+        let is_unsearched = *inputs == Inputs::Any && clock.work == 0 && known.statistics.searches == 0;
         (open.count() > 0 || (has_only_examples || is_unsearched) && !is_faultless(program)).then_some(open)
     }
 
@@ -118,7 +118,7 @@ impl<'d> Agenda<'d> {
         if self.plan.until == Until::AllContested {
             options.detail = options.detail.max(Detail::Facts);
         }
-        let budget = self.budget.after(known.figures.states, known.figures.transitions);
+        let budget = self.budget.after(known.statistics.states, known.statistics.transitions);
         let mut task = Task { goals: Some(wanted.count()), ..Task::new(program, options, budget) };
         task.simplifications.extend((self.invariants != Invariants::NotSearched).then_some(invariants::NAME));
         task = simplified(task, self.programs);

@@ -165,7 +165,7 @@ pub struct JobSummary {
 
 /// The answer to one question.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Ruling<'a> {
+pub enum GoalStatus<'a> {
     /// The question was not asked.
     NotAsked,
     /// The question was not decided.
@@ -178,13 +178,13 @@ pub enum Ruling<'a> {
     FailsFor(&'a str),
 }
 
-impl Ruling<'_> {
+impl GoalStatus<'_> {
     /// Returns whether the goal holds, or `None` if that is not known.
     pub fn holds(self) -> Option<bool> {
         match self {
-            Ruling::NotAsked | Ruling::Open => None,
-            Ruling::Holds(_) => Some(true),
-            Ruling::Fails | Ruling::FailsFor(_) => Some(false),
+            GoalStatus::NotAsked | GoalStatus::Open => None,
+            GoalStatus::Holds(_) => Some(true),
+            GoalStatus::Fails | GoalStatus::FailsFor(_) => Some(false),
         }
     }
 }
@@ -212,7 +212,7 @@ impl Answer {
             // The program has no meaning.
             known = Evidence {
                 cut: Some(StopReason::Bound(Bound::Law)),
-                figures: known.figures,
+                statistics: known.statistics,
                 ..Evidence::open(program)
             };
             witness = None;
@@ -235,15 +235,15 @@ impl Answer {
     }
 
     /// Returns the answer to one question.
-    pub fn ruling(&self, goal: Goal) -> Ruling<'_> {
+    pub fn goal_status(&self, goal: Goal) -> GoalStatus<'_> {
         if !self.goals.iter().any(|asked| asked == goal) {
-            return Ruling::NotAsked;
+            return GoalStatus::NotAsked;
         }
         match (self.known.status(goal), self.elsewhere.iter().find(|(other, _)| *other == goal)) {
-            (Status::Fails(()), _) => Ruling::Fails,
-            (_, Some((_, case))) => Ruling::FailsFor(case),
-            (Status::Holds(reason), None) => Ruling::Holds(reason),
-            (Status::Open, None) => Ruling::Open,
+            (Status::Fails(()), _) => GoalStatus::Fails,
+            (_, Some((_, case))) => GoalStatus::FailsFor(case),
+            (Status::Holds(reason), None) => GoalStatus::Holds(reason),
+            (Status::Open, None) => GoalStatus::Open,
         }
     }
 
@@ -275,7 +275,7 @@ impl Answer {
     pub fn add_witness(&mut self, problem: &Problem<'_>, witness: &Witness, budget: &Budget) {
         let Witness { fact, schedules: [holds, lacks], runs } = witness.clone();
         let refutes = check_divergence(&problem.program, &fact, runs.each_ref()).is_ok();
-        if refutes && self.ruling(Goal::Outcome) == Ruling::Open {
+        if refutes && self.goal_status(Goal::Outcome) == GoalStatus::Open {
             let [one, other] = runs.each_ref().map(|run| run.ultimate_model(&problem.program));
             let contested = one.symmetric_difference(&other).cloned().collect();
             let outcome = Status::Fails(Divergence { fact, holds, lacks });
@@ -290,7 +290,7 @@ impl Answer {
 pub(crate) fn judge(problem: &Problem<'_>, known: &Evidence, budget: &Budget) -> (Verdict, Scope, Basis) {
     let goals = &problem.goals;
     let statuses = || goals.iter().map(|goal| known.status(goal));
-    let is_searched = known.cut.is_none() && known.figures.searches > 0;
+    let is_searched = known.cut.is_none() && known.statistics.searches > 0;
     if statuses().any(|status| status.fails()) {
         let is_complete = is_searched && (!goals.outcome || known.certain.is_some());
         let verdict = if known.has_violation() { Verdict::Violated } else { Verdict::Diffluent };

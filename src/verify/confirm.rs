@@ -65,6 +65,6 @@ pub(crate) fn cross_examined(found: Evidence, problem: &Problem<'_>, budget: &Bu
     let budget = budget.with_grace_period();
     match (cross_examine(task, polarity, uses_axioms, &budget), budget.check()) {
         (Ok(_), Ok(())) => found,
-        (examined, _) => Evidence { withdrawn: examined.err(), figures: found.figures, ..Evidence::default() },
+        (examined, _) => Evidence { withdrawn: examined.err(), statistics: found.statistics, ..Evidence::default() },
     }
 }

@@ -153,9 +153,9 @@ impl<'d> Exhaustive<'d> {
             found.stop_at(Bound::Copies);
             return Stage::Ended(Box::new(found));
         }
-        let SearchStatistics { searches, local_steps, .. } = found.figures;
-        let figures = SearchStatistics { searches, local_steps, ..SearchStatistics::default() };
-        self.earlier = Some(Evidence { cut: None, figures, ..found });
+        let SearchStatistics { searches, local_steps, .. } = found.statistics;
+        let statistics = SearchStatistics { searches, local_steps, ..SearchStatistics::default() };
+        self.earlier = Some(Evidence { cut: None, statistics, ..found });
         Stage::Start(Algorithm::Reference)
     }
 

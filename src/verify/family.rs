@@ -3,7 +3,7 @@
 //! A goal holds for the family only if it holds in every case, and it fails if it fails in one. An answer can show the
 //! runs of one case only. This is the first case with a violation, or else the first one with a divergence.
 
-use crate::answer::{Answer, Basis, Ruling, RuntimeFailure, Verdict};
+use crate::answer::{Answer, Basis, GoalStatus, RuntimeFailure, Verdict};
 pub use crate::elsewhere::Found;
 use crate::knowledge::{Evidence, Knowledge, Status, StopReason};
 use crate::plan::{Plan, Until};
@@ -50,7 +50,7 @@ pub(crate) struct Family<'f> {
     found: Option<(Answer, Found)>,
     /// The first limit that left a goal open in some case.
     bound: Option<Bound>,
-    figures: SearchStatistics,
+    statistics: SearchStatistics,
     cases: usize,
     open_cases: usize,
     /// Whether the remaining cases are left out, because the plan does not need them.
@@ -67,7 +67,7 @@ impl<'f> Family<'f> {
             failing: Vec::new(),
             found: None,
             bound: None,
-            figures: SearchStatistics::default(),
+            statistics: SearchStatistics::default(),
             cases: 0,
             open_cases: 0,
             is_over: false,
@@ -104,16 +104,16 @@ impl<'f> Family<'f> {
     /// Adds the answer for one case, and returns its verdict. With `unsettled`, the program stands only for a part of
     /// the case, because this limit was reached. Then only its counterexamples count.
     pub fn add(&mut self, text: &str, read: Read, answer: Answer, unsettled: Option<Bound>) -> Verdict {
-        self.figures.add(&answer.known.figures);
+        self.statistics.add(&answer.known.statistics);
         self.cases += 1;
         self.open_cases += usize::from(answer.verdict == Verdict::Inconclusive);
         let limit = if let Basis::Bound(bound) = answer.basis { Some(bound) } else { unsettled };
         self.bound = self.bound.or(limit);
         // If all goals hold and the answer is still inconclusive, a rule may fail in a run that was not searched.
-        let is_open = |goal| answer.ruling(goal) == Ruling::Open;
+        let is_open = |goal| answer.goal_status(goal) == GoalStatus::Open;
         let counts = unsettled.is_none() && (limit.is_none() || answer.goals.iter().any(is_open));
-        self.holding.retain(|&goal| counts && matches!(answer.ruling(goal), Ruling::Holds(_)));
-        for goal in answer.goals.iter().filter(|&goal| answer.ruling(goal) == Ruling::Fails) {
+        self.holding.retain(|&goal| counts && matches!(answer.goal_status(goal), GoalStatus::Holds(_)));
+        for goal in answer.goals.iter().filter(|&goal| answer.goal_status(goal) == GoalStatus::Fails) {
             if self.failing.iter().all(|(known, _)| *known != goal) {
                 self.failing.push((goal, text.to_string()));
             }
@@ -143,7 +143,7 @@ impl<'f> Family<'f> {
 
     /// Returns the work so far, in transitions. Reading a case, and the runs after a search that gave up, count too.
     pub fn work(&self) -> usize {
-        self.figures.transitions + self.cases * READING + self.open_cases * OPEN
+        self.statistics.transitions + self.cases * READING + self.open_cases * OPEN
     }
 
     /// Returns the first limit that left a goal open in some case.
@@ -156,7 +156,7 @@ impl<'f> Family<'f> {
         let holds = |goal| cut.is_none() && !self.is_over && self.holding.contains(&goal);
         let Some((answer, found)) = self.found else {
             let mut known = Evidence::open(&self.problem.program);
-            known.figures = self.figures;
+            known.statistics = self.statistics;
             known.cut = self.bound.or(cut).map(StopReason::Bound);
             for goal in self.problem.goals.iter().filter(|&goal| holds(goal)) {
                 match goal {
@@ -173,7 +173,7 @@ impl<'f> Family<'f> {
                 Goal::Property(index) => reopen(&mut known.properties[index]),
             }
         }
-        known.figures = self.figures;
+        known.statistics = self.statistics;
         (Answer { known: Knowledge::new(known), elsewhere: self.failing, ..answer }, Some(found))
     }
 }

@@ -1,11 +1,10 @@
 //! Searches the runs of one instance, for questions that need its ultimate models and not a verdict.
 
 pub use crate::exhaustive::MAX_COPIES;
-use crate::knowledge::{Ending, Evidence, Model};
+use crate::knowledge::{Ending, Evidence, UltimateModel};
 use crate::plan::Plan;
 use crate::problem::Problem;
 use crate::scheduler::{Context, gather};
-pub use crate::statistics as figures;
 use crate::task::Task;
 pub use crate::task::{Detail, Options};
 use dedalus::program::Program;
@@ -33,7 +32,7 @@ pub fn explore_instance_in(program: &Program, options: Options, context: Context
 /// been replayed yet.
 pub fn run_with_model(
     program: &Program,
-    model: &Model,
+    model: &UltimateModel,
     budget: &Budget,
     options: Options,
     watch: &mut dyn FnMut(Progress),

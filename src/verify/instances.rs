@@ -104,7 +104,7 @@ pub(crate) fn search_briefly(
     let bound = cut.or(family.bound());
     let (mut answer, found) = family.finish(cut);
     if answer.verdict == Verdict::Inconclusive
-        && let Some(answer) = by_rules(Clock { work: answer.known.figures.transitions, has_ended: true })
+        && let Some(answer) = by_rules(Clock { work: answer.known.statistics.transitions, has_ended: true })
     {
         return Ok(FamilyAnswer { answer, found: None, searched: None, bound: None });
     }

@@ -18,7 +18,7 @@ use semantics::violation::failing_step;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An ultimate model: the output facts that become permanently true in a run.
-pub type Model = BTreeSet<LocatedFact>;
+pub type UltimateModel = BTreeSet<LocatedFact>;
 
 /// Why a goal holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -199,7 +199,7 @@ impl Knowledge {
 
     /// Adds calls of a solver to the statistics.
     pub fn count_solver_calls(&mut self, calls: u64) {
-        self.0.figures.solver_calls += calls;
+        self.0.statistics.solver_calls += calls;
     }
 
     /// Returns the contents.
@@ -227,7 +227,7 @@ pub struct Evidence {
     /// are known to tell whether a choice or an input explains the difference.
     pub undecided: Vec<LocatedFact>,
     /// The first distinct ultimate models found, sorted.
-    pub models: Vec<Model>,
+    pub models: Vec<UltimateModel>,
     /// The number of distinct ultimate models found.
     pub models_found: usize,
     /// Whether `models` contains all ultimate models of the instance.
@@ -251,7 +251,7 @@ pub struct Evidence {
     /// What varies most in the states of the latest search that a limit on its size has cut.
     pub profile: Option<Box<StateProfile>>,
     /// The search statistics.
-    pub figures: SearchStatistics,
+    pub statistics: SearchStatistics,
 }
 
 impl Evidence {
@@ -340,8 +340,8 @@ impl Evidence {
     /// Forgets everything about outcomes.
     #[must_use]
     pub fn without_outcome(self) -> Self {
-        let Evidence { properties, examples, busy, cut, profile, figures, .. } = self;
-        Evidence { properties, examples, busy, cut, profile, figures, ..Evidence::default() }
+        let Evidence { properties, examples, busy, cut, profile, statistics, .. } = self;
+        Evidence { properties, examples, busy, cut, profile, statistics, ..Evidence::default() }
     }
 
     /// Adds another result about the same problem.
@@ -366,7 +366,7 @@ impl Evidence {
         for (mine, other) in self.properties.iter_mut().zip(other.properties.drain(..)) {
             mine.merge(other);
         }
-        self.figures = self.figures.followed_by(other.figures);
+        self.statistics = self.statistics.followed_by(other.statistics);
         self.add_runs(other);
         if self.outcome.holds() {
             self.undecided.clear();

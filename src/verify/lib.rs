@@ -37,7 +37,7 @@ pub mod statistics;
 mod task;
 pub mod valuations;
 
-pub use answer::{Answer, Basis, Ruling, RuntimeFailure, Scope, Verdict};
+pub use answer::{Answer, Basis, GoalStatus, RuntimeFailure, Scope, Verdict};
 pub use knowledge::{Evidence, Knowledge};
 pub use plan::Plan;
 pub use problem::{Goal, Problem};

@@ -190,7 +190,7 @@ impl Prober<'_> {
         let analysis = analysis::analyse(program);
         let problem = Problem::new(program, &analysis).without_outcome();
         let found = gather(&problem, plan, None, Context::new(budget, &mut |_| ()));
-        *budget = budget.after(found.figures.states, found.figures.transitions);
+        *budget = budget.after(found.statistics.states, found.statistics.transitions);
         found
     }
 }

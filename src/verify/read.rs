@@ -167,7 +167,8 @@ fn unknown_address(program: &Program, unknowns: &Unknowns, stand_ins: &Valuation
 fn several_networks(trees: &[Ast]) -> Option<Diagnostic> {
     let is_network = |item: &&Item| matches!(item.kind, ItemKind::Declaration(Declaration::Nodes(_)));
     let mut networks = trees.iter().filter_map(|tree| tree.items.iter().find(is_network));
-    let (first, second) = (networks.next()?, networks.next()?);
+    let first = networks.next()?;
+    let second = networks.next()?;
     let message = "several files declare a network, but all files are read as one program";
     Some(
         Diagnostic::at(codes::SEVERAL_NETWORKS, second.span, message, "declared here")

@@ -282,7 +282,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             let so_far = Evidence {
                 properties: self.known.properties.clone(),
                 cut: Some(StopReason::Dismissed),
-                figures: self.known.figures,
+                statistics: self.known.statistics,
                 ..Evidence::default()
             };
             on_violation(&Answer::new(self.problem, so_far, replays.violations.clone(), self.budget));

@@ -26,7 +26,7 @@ pub struct SearchStatistics {
     pub searches: usize,
     /// The node and the number of messages in flight to it, if their deliveries were too many to list and this ended
     /// the search.
-    pub crowd: Option<(NodeId, usize)>,
+    pub fullest_buffer: Option<(NodeId, usize)>,
     /// The cap on copies of pumped messages in the last search. It is 0 if that search was exact, or on tables.
     pub cap: u32,
     /// What the last search has left out, if it was a search on tables of local steps.

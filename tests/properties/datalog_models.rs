@@ -16,7 +16,7 @@ fn one_model_in_dedalus_plus(model: &Model, tally: &mut Tally) -> Result<(), Str
     let model = datalog::model(&program).ok_or("a rule errs")?;
     let evaluated = datalog_model::ultimate_model(&program, &library::budget());
     tally.count("explored and evaluated");
-    tally.count_if(found.figures.states > 100, "over 100 states");
+    tally.count_if(found.statistics.states > 100, "over 100 states");
     tally.count_if(model.len() > 3, "over three facts");
     tally.count_if(program.nodes.len() > 1, "over one node");
     if evaluated != Some(Ok(model.clone())) {

@@ -76,7 +76,7 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
 
 /// Compares what the library has found with a system that brute force has explored without exceeding a limit.
 fn compare_exactly(program: &Program, found: &Evidence, under: &Explored, tally: &mut Tally) -> Result<(), String> {
-    let figures = &found.figures;
+    let figures = &found.statistics;
     let contested = set(&found.contested);
     let certain = found.certain.as_deref().map(set);
     let least = under.ultimate();

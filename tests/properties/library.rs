@@ -128,9 +128,9 @@ pub fn answer(program: &Program, findings: &Evidence) -> Option<Answer> {
         undecided: named(&findings.undecided),
         models: findings.models_complete.then(|| models.collect()),
         invariants: invariants.collect(),
-        exact: findings.figures.cap == 0,
-        states: findings.figures.states,
-        transitions: findings.figures.transitions,
+        exact: findings.statistics.cap == 0,
+        states: findings.statistics.states,
+        transitions: findings.statistics.transitions,
     })
 }
 

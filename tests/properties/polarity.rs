@@ -38,7 +38,7 @@ pub fn compare(text: &str, tally: &mut Tally) -> Result<(), String> {
     tally.count("accepted");
     tally.count_if(!strict, "accepted, outside Dedalus+");
     tally.count_if(!strict && found.cut.is_none(), "accepted, outside Dedalus+, explored to the end");
-    tally.count_if(found.figures.cap == 0 && found.cut.is_none(), "accepted, explored on exact counts");
+    tally.count_if(found.statistics.cap == 0 && found.cut.is_none(), "accepted, explored on exact counts");
     let standing =
         |wanted: Standing| program.outputs.iter().any(|&output| *analysis.polarity.standing(output) == wanted);
     tally.count_if(standing(Standing::Settles), "accepted, an output settles without a flag");

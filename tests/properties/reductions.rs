@@ -68,7 +68,7 @@ pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Res
             _ => "all leave out transitions",
         };
         tally.count_if(reduced.transitions < whole.transitions, less);
-        if name == "symmetry" && found.figures.tables.is_some_and(|savings| savings.symmetric > 0) {
+        if name == "symmetry" && found.statistics.tables.is_some_and(|savings| savings.symmetric > 0) {
             tally.count("states renamed");
             tally.count_if(
                 program.rules.iter().any(|rule| rule.head.is_aggregated()),

@@ -56,12 +56,12 @@ fn compare(program: &Program, budget: &Budget, options: Options, seed: u64, tall
         same(&expected, &found, &format!("{workers} workers, grain {grain}, {setting}"))?;
     }
     tally.count("compared");
-    tally.count_by(findings.figures.states as u64, "states");
+    tally.count_by(findings.statistics.states as u64, "states");
     tally.count_if(findings.cut.is_some(), "cut");
     tally.count_if(!findings.contested.is_empty(), "diffluent");
     tally.count_if(findings.properties.iter().any(|found| matches!(found, Status::Fails(_))), "violated");
-    tally.count_if(findings.figures.cap > 0, "pumped");
-    tally.count_if(findings.figures.tables.is_some_and(|savings| savings.symmetric > 0), "symmetric");
+    tally.count_if(findings.statistics.cap > 0, "pumped");
+    tally.count_if(findings.statistics.tables.is_some_and(|savings| savings.symmetric > 0), "symmetric");
     tally.count_if(findings.models_found > findings.models.len(), "more models than are listed");
     Ok(())
 }

@@ -18,7 +18,7 @@ use report::document::Document;
 use semantics::log::{LoggedStep, Options};
 use serde::Serialize;
 use std::ffi::OsString;
-use verify::instance::figures::SearchStatistics;
+use verify::statistics::SearchStatistics;
 use witness::log::Log;
 
 /// The arguments of `watershed conform`.

@@ -29,10 +29,10 @@ use semantics::budget::Bound;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 use verify::Basis;
-use verify::instance::figures::SearchStatistics;
 use verify::instances::Bounds;
 use verify::read::Model;
 use verify::read::read_trees_bare;
+use verify::statistics::SearchStatistics;
 
 /// The arguments of `watershed coordinate`.
 #[derive(Debug, clap::Args)]
@@ -195,7 +195,7 @@ impl Answer for Coordinated<'_> {
     }
 
     fn figures(&self) -> SearchStatistics {
-        self.0.answered.before.known.figures
+        self.0.answered.before.known.statistics
     }
 
     fn sources(&self) -> Option<&SourceMap> {

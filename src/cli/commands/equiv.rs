@@ -17,8 +17,8 @@ use report::document::Document;
 use serde::Serialize;
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
-use verify::instance::figures::SearchStatistics;
 use verify::read::Model;
+use verify::statistics::SearchStatistics;
 
 /// The arguments of `watershed equiv`.
 #[derive(Debug, clap::Args)]

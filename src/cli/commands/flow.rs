@@ -19,7 +19,7 @@ use serde::Serialize;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use verify::Plan;
-use verify::instance::figures::SearchStatistics;
+use verify::statistics::SearchStatistics;
 
 /// The arguments of `watershed flow`.
 #[derive(Debug, clap::Args)]

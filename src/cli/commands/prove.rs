@@ -20,8 +20,8 @@ use report::formats::Drawable;
 use semantics::budget::Bound;
 use serde::Serialize;
 use std::path::PathBuf;
-use verify::instance::figures::SearchStatistics;
 use verify::read::Model;
+use verify::statistics::SearchStatistics;
 use verify::{Problem, Verdict};
 use witness::file::WitnessFile;
 

@@ -24,7 +24,7 @@ use serde::Serialize;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-use verify::instance::figures::SearchStatistics;
+use verify::statistics::SearchStatistics;
 
 /// The arguments of `watershed reproduce`.
 #[derive(Debug, Clone, Args)]

@@ -147,9 +147,9 @@ impl Answer {
     }
 
     pub(crate) fn of_case(case: &Case<'_>, warnings: &[Diagnostic], start: Instant) -> Self {
-        let statistics = machine::statistics(&case.answer.known.figures, start, || 0);
+        let statistics = machine::statistics(&case.answer.known.statistics, start, || 0);
         let document = view::document(case, &statistics, false);
-        Answer::new(case, |goal| case.answer.ruling(goal).holds(), warnings, statistics, document)
+        Answer::new(case, |goal| case.answer.goal_status(goal).holds(), warnings, statistics, document)
     }
 
     pub(crate) fn of_proof(
@@ -160,7 +160,7 @@ impl Answer {
     ) -> Self {
         let statistics = machine::statistics(&proof.figures(), start, || 0);
         let document = prove::view::document(proof, &statistics, false);
-        let answer = Answer::new(&proof.case(), |goal| proof.ruling(goal).holds(), warnings, statistics, document);
+        let answer = Answer::new(&proof.case(), |goal| proof.goal_status(goal).holds(), warnings, statistics, document);
         Answer { basis: proof.basis(), valuation, ..answer }
     }
 

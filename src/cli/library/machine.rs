@@ -5,7 +5,7 @@ use questions::answer::Statistics;
 use std::fs;
 use std::path::Path;
 use std::time::Instant;
-use verify::instance::figures::SearchStatistics;
+use verify::statistics::SearchStatistics;
 
 /// Returns how many bytes of memory this process may use: the memory of the machine, or the limit of a control group if
 /// that is smaller. Returns `None` if the system does not report it.

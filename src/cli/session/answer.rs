@@ -16,7 +16,7 @@ use report::document::{Block, Document, Headline, Part, Piece, Shown, Target, Te
 use report::formats::{Drawable, FORMATS, Write};
 use report::{page, terminal};
 use serde::Serialize;
-use verify::instance::figures::SearchStatistics;
+use verify::statistics::SearchStatistics;
 
 /// The answer of a command, in the forms that the formats are made from.
 pub trait Answer {

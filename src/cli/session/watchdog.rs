@@ -29,7 +29,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError};
 use std::thread;
 use std::time::{Duration, Instant};
-use verify::instance::figures::SearchStatistics;
+use verify::statistics::SearchStatistics;
 
 /// How long a command may take to stop by itself after the time limit or a signal.
 const GRACE: Duration = Duration::from_millis(700);

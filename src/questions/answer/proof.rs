@@ -118,7 +118,7 @@ impl ProofObject {
         let Proof { program, analysis, sources, found, .. } = *proof;
         let case = proof.case();
         let for_all =
-            |(index, object)| InvariantObject { holds: proof.ruling(Goal::Property(index)).holds(), ..object };
+            |(index, object)| InvariantObject { holds: proof.goal_status(Goal::Property(index)).holds(), ..object };
         ProofObject {
             program: proof.files.to_vec(),
             class: analysis.classification.class.into(),
@@ -130,7 +130,7 @@ impl ProofObject {
             contested: case.answer.witness.as_ref().map(|_| shown(case.program, &case.answer.known.contested)),
             witness: witness(&case),
             invariants: invariants(&case).into_iter().enumerate().map(for_all).collect(),
-            confluent: proof.ruling(Goal::Outcome).holds(),
+            confluent: proof.goal_status(Goal::Outcome).holds(),
             diagnostics,
             statistics,
             theorem: found.theorem().map(|Theorem { name, source, argument, .. }| TheoremObject {

@@ -9,7 +9,7 @@ use semantics::violation::check_violation;
 use std::collections::BTreeSet;
 use verify::answer::ReplayedViolation;
 use verify::probe::SMALL;
-use verify::{Goal, Plan, Problem, Ruling, Verdict, decide};
+use verify::{Goal, GoalStatus, Plan, Problem, Verdict, decide};
 use witness::run::{Rounds, interact};
 
 /// The maximum number of steps in which [`needs_timely`] ends a run.
@@ -17,7 +17,7 @@ const MAX_END: usize = 256;
 
 /// Returns the warnings about the environment that an answer makes relevant.
 pub fn warnings(case: &Case<'_>) -> Vec<Diagnostic> {
-    let is_confluent = matches!(case.answer.ruling(Goal::Outcome), Ruling::Holds(_));
+    let is_confluent = matches!(case.answer.goal_status(Goal::Outcome), GoalStatus::Holds(_));
     let inputs = case.program.may_rules().filter(|_| is_confluent);
     inputs.filter_map(|input| racing_input(case.program, input)).chain(busy_rules(case)).collect()
 }
@@ -66,7 +66,7 @@ pub fn needs_timely(case: &Case<'_>, budget: &Budget) -> bool {
     }
     let mut timely = case.program.clone();
     timely.environment.timely = true;
-    let transitions = (case.answer.known.figures.transitions / 4).max(SMALL);
+    let transitions = (case.answer.known.statistics.transitions / 4).max(SMALL);
     let budget = Budget { max_transitions: transitions.min(budget.max_transitions), ..budget.half() };
     // Often the damage is done before the loop, so that the same run with a timely end settles the question.
     let survives = |found: &ReplayedViolation| {

@@ -150,7 +150,7 @@ impl Points {
 /// # Panics
 /// Panics if a run contradicts the answer. That is an internal error, and better than a wrong verdict.
 pub fn points(program: &Program, analysis: &Analysis, answer: &mut Answer, budget: &Budget) -> Points {
-    if answer.ruling(Goal::Outcome).holds() == Some(true) || program.faults.crashes > 0 {
+    if answer.goal_status(Goal::Outcome).holds() == Some(true) || program.faults.crashes > 0 {
         return unsearched(program, analysis);
     }
     let places = places(program, analysis);

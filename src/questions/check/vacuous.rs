@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use verify::answer::ReplayedViolation;
 use verify::probe::{Probed, Prober, SMALL, Truth, Values, last_step_with};
 use verify::simplify::relevant::needed_for;
-use verify::{Answer, Goal, Ruling, Verdict};
+use verify::{Answer, Goal, GoalStatus, Verdict};
 
 /// A comparison with more combinations of values is not examined.
 const MAX_COMBINATIONS: usize = 1 << 12;
@@ -74,10 +74,10 @@ pub struct Vacuity<'p> {
 
 /// Returns the properties with `holds` as their answer for this instance.
 pub fn with_answer<'p>(program: &'p Program, answer: &Answer, holds: bool) -> Vec<&'p Property> {
-    let is_wanted = |index| match answer.ruling(Goal::Property(index)) {
-        Ruling::Holds(_) => holds,
-        Ruling::Fails => !holds,
-        Ruling::NotAsked | Ruling::Open | Ruling::FailsFor(_) => false,
+    let is_wanted = |index| match answer.goal_status(Goal::Property(index)) {
+        GoalStatus::Holds(_) => holds,
+        GoalStatus::Fails => !holds,
+        GoalStatus::NotAsked | GoalStatus::Open | GoalStatus::FailsFor(_) => false,
     };
     program.properties.iter().enumerate().filter(|&(index, _)| is_wanted(index)).map(|(_, one)| one).collect()
 }
@@ -99,12 +99,12 @@ pub fn doubtful<'p>(program: &'p Program, answer: &Answer) -> Vec<&'p Property> 
 pub fn examine<'p>(case: &Case<'p>, reductions: Reductions, is_verbose: bool, budget: &Budget) -> Vacuity<'p> {
     let Case { program, answer, sources, .. } = *case;
     let doubtful = doubtful(program, answer);
-    let prober = Prober { program, reductions, transitions: answer.known.figures.transitions, budget };
+    let prober = Prober { program, reductions, transitions: answer.known.statistics.transitions, budget };
     let obstacle = |property: &Property| Some((*property, obstacle(program, &prober, property.relation)?));
     let obstacles = unreached(program, answer).into_iter().filter_map(obstacle).collect();
     let mut found = Vacuity { obstacles, ..Vacuity::default() };
     let is_good = matches!(answer.verdict, Verdict::Holds | Verdict::Confluent);
-    let counts = is_verbose && is_good && answer.known.figures.searches > 0;
+    let counts = is_verbose && is_good && answer.known.statistics.searches > 0;
     if program.nodes.is_empty() || doubtful.is_empty() && !counts {
         return found;
     }

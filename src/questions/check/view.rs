@@ -20,7 +20,7 @@ use report::words::{counted, listed, shown, shown_models};
 use std::collections::BTreeSet;
 use verify::answer::ReplayedViolation;
 use verify::knowledge::Reason;
-use verify::{Basis, Goal, Ruling, Scope, Verdict};
+use verify::{Basis, Goal, GoalStatus, Scope, Verdict};
 
 /// The maximum number of facts in a sentence.
 const MAX_FACTS: usize = 12;
@@ -62,7 +62,7 @@ pub fn headline(case: &Case<'_>) -> Headline {
         Verdict::Inconclusive => {
             let meaning = match answer.basis {
                 Basis::Bound(bound) => {
-                    advice::no_answer(bound, &advice::meaning_of(case.program, bound, &answer.known.figures))
+                    advice::no_answer(bound, &advice::meaning_of(case.program, bound, &answer.known.statistics))
                 }
                 _ => "a limit was reached".to_string(),
             };
@@ -74,7 +74,7 @@ pub fn headline(case: &Case<'_>) -> Headline {
 
 /// Returns a clause that names the properties that hold.
 fn holding_properties(case: &Case<'_>) -> String {
-    let all = with_ruling(case, |ruling| matches!(ruling, Ruling::Holds(_)));
+    let all = with_ruling(case, |status| matches!(status, GoalStatus::Holds(_)));
     let (of_some, of_all): (Vec<_>, Vec<_>) = all.into_iter().partition(|one| one.kind == PropertyKind::Reachable);
     let clause = |(some, how): (Vec<&Property>, &str)| {
         let ((noun, names), verb) = (properties(case.program, &some), if some.len() == 1 { "holds" } else { "hold" });
@@ -91,7 +91,7 @@ fn holding_properties(case: &Case<'_>) -> String {
 
 /// Returns a clause that names the violated properties.
 pub fn violated_properties(case: &Case<'_>) -> String {
-    let violated = with_ruling(case, |ruling| ruling == Ruling::Fails);
+    let violated = with_ruling(case, |status| status == GoalStatus::Fails);
     let (noun, names) = properties(case.program, &violated);
     format!("the {noun} {names} {} not hold", if violated.len() == 1 { "does" } else { "do" })
 }
@@ -106,9 +106,9 @@ fn small_instances(case: &Case<'_>) -> &'static str {
 }
 
 /// Returns the properties with a certain kind of answer.
-fn with_ruling<'a>(case: &Case<'a>, is_wanted: fn(Ruling<'_>) -> bool) -> Vec<&'a Property> {
+fn with_ruling<'a>(case: &Case<'a>, is_wanted: fn(GoalStatus<'_>) -> bool) -> Vec<&'a Property> {
     let all = case.program.properties.iter().enumerate();
-    all.filter(|&(index, _)| is_wanted(case.answer.ruling(Goal::Property(index))))
+    all.filter(|&(index, _)| is_wanted(case.answer.goal_status(Goal::Property(index))))
         .map(|(_, property)| property)
         .collect()
 }
@@ -134,7 +134,7 @@ fn properties(program: &Program, properties: &[&Property]) -> (String, String) {
 
 /// Returns the answer. `in_full` adds the details of each step, which only a page shows.
 pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> Document<'a> {
-    let figures = &case.answer.known.figures;
+    let figures = &case.answer.known.statistics;
     let mut parts = pictures(case, in_full);
     parts.push(view::rows("answer", rows(case)));
     parts.extend(size::part(case));
@@ -164,7 +164,7 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> 
 
 /// Returns whether the verdict is about the outcome. Classes and points of order say nothing about properties.
 fn is_about_outcome(case: &Case<'_>) -> bool {
-    case.answer.ruling(Goal::Outcome) != Ruling::NotAsked && case.answer.verdict != Verdict::Violated
+    case.answer.goal_status(Goal::Outcome) != GoalStatus::NotAsked && case.answer.verdict != Verdict::Violated
 }
 
 /// Returns the sentences below the headline: what happens, and where.
@@ -196,13 +196,13 @@ fn refutation_or_limit(case: &Case<'_>) -> Vec<Text> {
             sentences.push(rule.and(format!(": {}.", points::races(program, race))));
         }
         // The runs fill a screen, and the answers to these questions follow them.
-        let kept = with_ruling(case, |ruling| matches!(ruling, Ruling::Holds(_)));
+        let kept = with_ruling(case, |status| matches!(status, GoalStatus::Holds(_)));
         if !kept.is_empty() {
             let verb = if kept.len() == 1 { "holds" } else { "hold" };
             let (noun, names) = properties(program, &kept);
             sentences.push(format!("The {noun} {names} {verb}.").into());
         }
-        let open = with_ruling(case, |ruling| ruling == Ruling::Open);
+        let open = with_ruling(case, |status| status == GoalStatus::Open);
         if !open.is_empty() {
             let (noun, names) = properties(program, &open);
             let why =
@@ -212,11 +212,11 @@ fn refutation_or_limit(case: &Case<'_>) -> Vec<Text> {
         return sentences;
     }
     let Basis::Bound(bound) = answer.basis else { return Vec::new() };
-    let found = &answer.known.figures;
+    let found = &answer.known.statistics;
     let mut sentences = Vec::new();
     if found.frontier > 0 {
         let are = if found.frontier == 1 { "is" } else { "are" };
-        let asks = answer.ruling(Goal::Outcome) == Ruling::Open;
+        let asks = answer.goal_status(Goal::Outcome) == GoalStatus::Open;
         let open = if asks { "so the program may be confluent or not" } else { "so a run may violate a property" };
         sentences
             .push(format!("{} of the {} states {are} not explored yet, {open}.", found.frontier, found.states).into());
@@ -361,16 +361,16 @@ pub fn rows(case: &Case<'_>) -> Vec<Row> {
 /// Returns a row for each question. If confluence is the only one, the verdict says it all.
 fn questions(case: &Case<'_>) -> Vec<Row> {
     let (program, answer) = (case.program, case.answer);
-    let state = |goal, holds: &str, fails: &str| match answer.ruling(goal) {
-        Ruling::NotAsked => "not checked, because `--property` does not select it".to_string(),
-        Ruling::Open => "open".to_string(),
-        Ruling::Holds(Reason::Explored) => holds.to_string(),
-        Ruling::Holds(Reason::Theorem(theorem @ logic::runs::THEOREM)) => format!("{holds} ({})", theorem.basis()),
-        Ruling::Holds(Reason::Theorem(theorem)) => {
+    let state = |goal, holds: &str, fails: &str| match answer.goal_status(goal) {
+        GoalStatus::NotAsked => "not checked, because `--property` does not select it".to_string(),
+        GoalStatus::Open => "open".to_string(),
+        GoalStatus::Holds(Reason::Explored) => holds.to_string(),
+        GoalStatus::Holds(Reason::Theorem(theorem @ logic::runs::THEOREM)) => format!("{holds} ({})", theorem.basis()),
+        GoalStatus::Holds(Reason::Theorem(theorem)) => {
             format!("{holds} for every network and every input ({})", theorem.basis())
         }
-        Ruling::Fails => fails.to_string(),
-        Ruling::FailsFor(other) => format!("{fails} for `{other}`"),
+        GoalStatus::Fails => fails.to_string(),
+        GoalStatus::FailsFor(other) => format!("{fails} for `{other}`"),
     };
     let row = |(index, property): (usize, &Property)| {
         let holds = match property.kind {
@@ -578,7 +578,7 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
     if let Some(unseen) = case.vacuity.map(|found| found.unseen as u64).filter(|&unseen| unseen > 0) {
         steps.push(format!("`--verbose` lists {} that may never apply", counted(unseen, "rule")));
     }
-    let has_open = answer.goals.iter().any(|goal| answer.ruling(goal) == Ruling::Open);
+    let has_open = answer.goals.iter().any(|goal| answer.goal_status(goal) == GoalStatus::Open);
     let is_refuted = matches!(answer.verdict, Verdict::Violated | Verdict::Diffluent);
     if is_refuted && case.command == "check" && has_open && answer.known.bound().is_none() {
         steps.push("`--all` goes on with the open questions".to_string());

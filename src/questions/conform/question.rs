@@ -12,7 +12,7 @@ use semantics::{Impossible, Simulation, StepRecord, eval};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use verify::RuntimeFailure;
-use verify::instance::figures::SearchStatistics;
+use verify::statistics::SearchStatistics;
 
 /// The numbers of copies of a message that are counted, one after the other.
 const CAPS: [u32; 5] = [4, 32, 256, 2048, 16384];

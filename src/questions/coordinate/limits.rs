@@ -7,7 +7,7 @@ use verify::instance;
 use verify::plan::Clock;
 use verify::plan::Until;
 use verify::scheduler::decide_by_rules;
-use verify::{Answer, Goal, Plan, Problem, Ruling, decide};
+use verify::{Answer, Goal, GoalStatus, Plan, Problem, decide};
 
 /// The number of states that a search with a lost message may have, besides some for each state of the plan's check.
 const STATES: usize = 1 << 15;
@@ -49,13 +49,14 @@ pub fn limits(original: &Program, trial: &Trial, budget: &Budget, options: insta
         decide(&problem, plan.searching(options), &brief, &mut |_| ()).ok()
     };
     let Some(after) = with_loss(&program) else { return Limits { is_proved, loss: None } };
-    let broken: Vec<Goal> = after.goals.iter().filter(|&goal| after.ruling(goal) == Ruling::Fails).collect();
+    let broken: Vec<Goal> = after.goals.iter().filter(|&goal| after.goal_status(goal) == GoalStatus::Fails).collect();
     let before = broken.first().and_then(|_| with_loss(original));
     let losses = broken.into_iter().filter_map(|goal| {
         let property =
             if let Goal::Property(at) = goal { Some(program.show_property(&program.properties[at])) } else { None };
         let same = original.properties.iter().position(|own| Some(original.show_property(own)) == property);
-        let held = before.as_ref().and_then(|before| before.ruling(same.map_or(Goal::Outcome, Goal::Property)).holds());
+        let held =
+            before.as_ref().and_then(|before| before.goal_status(same.map_or(Goal::Outcome, Goal::Property)).holds());
         (held != Some(false)).then_some(Loss { property, survived: held.is_some() })
     });
     Limits { is_proved, loss: losses.max_by_key(|loss| loss.survived) }

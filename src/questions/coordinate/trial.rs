@@ -10,9 +10,9 @@ use dedalus::syntax::load::Input;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use verify::instance;
-use verify::instance::figures::SearchStatistics;
 use verify::instances::{NotSearched, Searched};
 use verify::read::{Read, read};
+use verify::statistics::SearchStatistics;
 use verify::{Basis, Problem, Scope, Verdict, decide};
 
 /// Why a plan was rejected.
@@ -138,7 +138,7 @@ pub fn attempt(
         trial.failure = Some(Failure::Fault);
         return trial;
     };
-    trial.figures = answer.known.figures;
+    trial.figures = answer.known.statistics;
     trial.scope = answer.scope;
     trial.model = (answer.verdict == Verdict::Confluent)
         .then(|| answer.known.models.iter().max_by_key(|model| model.len()).map(|model| shown(&program, model)))

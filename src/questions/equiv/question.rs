@@ -15,10 +15,10 @@ use semantics::budget::{Bound, Budget};
 use semantics::replay::{LassoRun, check_lasso};
 use std::collections::BTreeSet;
 use verify::instance;
-use verify::instance::figures::SearchStatistics;
 use verify::instance::run_with_model;
 use verify::plan::Until;
 use verify::read::Model;
+use verify::statistics::SearchStatistics;
 use verify::{Basis, Evidence, Plan, Problem, RuntimeFailure, decide};
 
 /// A fact as names: its relation, its node and its columns.
@@ -187,7 +187,7 @@ pub fn compare_by(
     }
     let [first, second] = [0, 1].map(|side: usize| named_models(&sides[side].program, &found[side]));
     let models = [found[0].models_found, found[1].models_found];
-    let figures = [found[0].figures, found[1].figures];
+    let figures = [found[0].statistics, found[1].statistics];
     let compared = |comparison| Compared { comparison, models, figures };
     for (side, (own, others)) in [(&first, &second), (&second, &first)].into_iter().enumerate() {
         if side == 0 && demand == Demand::Included {

@@ -25,7 +25,7 @@ use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::{LassoRun, check_lasso};
 use std::collections::{BTreeMap, BTreeSet};
-use verify::instance::figures::SearchStatistics;
+use verify::statistics::SearchStatistics;
 use verify::{Answer, Basis, Plan, Problem, RuntimeFailure, Verdict, decide};
 
 /// The result of exploring the contents of a stream.
@@ -125,7 +125,7 @@ pub fn contents(
     let relation = asked.relation;
     let mut explore = |explored: &Program, claim: Claim| -> Result<Contents, Box<RuntimeFailure>> {
         let answer = decide(&Problem::new(explored, &analyse(explored)), plan, budget, watch)?;
-        let figures = answer.known.figures;
+        let figures = answer.known.statistics;
         let found = match (answer.verdict, answer.basis) {
             (Verdict::Diffluent, _) => {
                 Found::Different(Box::new(difference(program, (relation, claim), answer, budget)))

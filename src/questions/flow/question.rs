@@ -20,8 +20,8 @@ use dedalus::syntax::load::{Input, Readable};
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use std::path::{Path, PathBuf};
-use verify::instance::figures::SearchStatistics;
 use verify::read::read as read_program;
+use verify::statistics::SearchStatistics;
 use verify::{Plan, RuntimeFailure};
 
 /// The result of reading a description.

@@ -7,7 +7,7 @@ use logic::runs::{self, Assumption, Coverage, Finding, Story};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use verify::knowledge::Reason;
-use verify::{Goal, Ruling};
+use verify::{Goal, GoalStatus};
 
 /// The start of a certificate.
 const HEADER: &str = "\
@@ -37,7 +37,7 @@ impl<'a> Proof<'a> {
 
     /// Iterates over the open goals that could fail in some way, as far as the solver can tell.
     pub fn stories(&self) -> impl Iterator<Item = (Goal, &'a Story)> {
-        let open = self.found.own.goals.iter().filter(|&goal| self.ruling(goal) == Ruling::Open);
+        let open = self.found.own.goals.iter().filter(|&goal| self.goal_status(goal) == GoalStatus::Open);
         open.filter_map(
             |goal| if let Finding::Open(Some(story)) = self.finding(goal)? { Some((goal, story)) } else { None },
         )
@@ -58,10 +58,12 @@ impl<'a> Proof<'a> {
     pub fn certificate(&self) -> String {
         let mut text = HEADER.to_string();
         for goal in self.found.own.goals.iter() {
-            let state = match self.ruling(goal) {
-                Ruling::Holds(Reason::Theorem(runs::THEOREM)) => "proved below".to_string(),
-                Ruling::Holds(Reason::Theorem(theorem)) => format!("{WITHOUT_QUERY}, proved by {}", theorem.basis()),
-                Ruling::Holds(Reason::Explored) => format!("{WITHOUT_QUERY}, shown by a run"),
+            let state = match self.goal_status(goal) {
+                GoalStatus::Holds(Reason::Theorem(runs::THEOREM)) => "proved below".to_string(),
+                GoalStatus::Holds(Reason::Theorem(theorem)) => {
+                    format!("{WITHOUT_QUERY}, proved by {}", theorem.basis())
+                }
+                GoalStatus::Holds(Reason::Explored) => format!("{WITHOUT_QUERY}, shown by a run"),
                 _ => "NOT proved".to_string(),
             };
             let _ = writeln!(text, "; {}: {state}", self.name(goal));

@@ -11,9 +11,9 @@ use dedalus::source::SourceMap;
 use engine::reduce::Reductions;
 use semantics::budget::{Bound, Budget};
 use verify::family::{self, readable};
-use verify::instance::figures::SearchStatistics;
 use verify::knowledge::Reason;
-use verify::{Basis, Goal, Ruling, Verdict};
+use verify::statistics::SearchStatistics;
+use verify::{Basis, Goal, GoalStatus, Verdict};
 
 /// A program with the result of `prove`.
 #[derive(Debug, Clone, Copy)]
@@ -54,14 +54,14 @@ impl<'a> Proof<'a> {
     }
 
     /// Returns the answer to a question about all instances. What only a search has shown is open, except for `reachable`.
-    pub fn ruling(&self, goal: Goal) -> Ruling<'a> {
+    pub fn goal_status(&self, goal: Goal) -> GoalStatus<'a> {
         let is_example =
             matches!(goal, Goal::Property(at) if self.program.properties[at].kind == PropertyKind::Reachable);
-        match (self.found.own.ruling(goal), self.found.answer().ruling(goal)) {
-            (own @ (Ruling::NotAsked | Ruling::Holds(Reason::Theorem(_))), _) => own,
-            (own @ Ruling::Holds(_), _) if is_example => own,
-            (_, Ruling::Fails) => Ruling::Fails,
-            _ => Ruling::Open,
+        match (self.found.own.goal_status(goal), self.found.answer().goal_status(goal)) {
+            (own @ (GoalStatus::NotAsked | GoalStatus::Holds(Reason::Theorem(_))), _) => own,
+            (own @ GoalStatus::Holds(_), _) if is_example => own,
+            (_, GoalStatus::Fails) => GoalStatus::Fails,
+            _ => GoalStatus::Open,
         }
     }
 
@@ -78,7 +78,7 @@ impl<'a> Proof<'a> {
 
     /// Returns whether the program's own instance is confluent. Returns `None` if a search did not decide that.
     pub fn confluence(&self) -> Option<bool> {
-        self.found.own.ruling(Goal::Outcome).holds().filter(|_| self.found.theorem().is_none())
+        self.found.own.goal_status(Goal::Outcome).holds().filter(|_| self.found.theorem().is_none())
     }
 
     /// Returns the analysis with the flags that were proved.
@@ -104,8 +104,8 @@ impl<'a> Proof<'a> {
     /// Returns the statistics of the search that the answer is about, with all calls of the solver.
     pub fn figures(&self) -> SearchStatistics {
         SearchStatistics {
-            solver_calls: self.found.own.known.figures.solver_calls,
-            ..self.found.answer().known.figures
+            solver_calls: self.found.own.known.statistics.solver_calls,
+            ..self.found.answer().known.statistics
         }
     }
 

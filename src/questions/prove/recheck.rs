@@ -12,7 +12,7 @@ use logic::solver::{cvc5, smt};
 use semantics::budget::{Bound, Budget};
 use verify::knowledge::Reason;
 use verify::problem::Goals;
-use verify::{Goal, Plan, Problem, Ruling, decide};
+use verify::{Goal, GoalStatus, Plan, Problem, decide};
 
 /// Why a certificate is not accepted.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -89,9 +89,9 @@ fn decide_again(problem: &Problem<'_>, goal: Goal, text: &str, budget: &Budget) 
     let alone = Problem { goals: Goals { outcome: goal == Goal::Outcome, properties }, ..problem.clone() };
     let budget = Budget { max_states: budget.max_states.min(super::question::STATES), ..budget.clone() };
     let answer = decide(&alone, Plan::RECHECK, &budget, &mut |_| ()).map_err(|_| flaw("leads to a runtime error"))?;
-    match answer.ruling(goal) {
-        Ruling::Holds(Reason::Theorem(theorem)) => Ok(format!("{name}: {}", theorem.basis())),
-        Ruling::Holds(Reason::Explored) if !answer.examples.is_empty() => Ok(format!("{name}: a run shows it")),
+    match answer.goal_status(goal) {
+        GoalStatus::Holds(Reason::Theorem(theorem)) => Ok(format!("{name}: {}", theorem.basis())),
+        GoalStatus::Holds(Reason::Explored) if !answer.examples.is_empty() => Ok(format!("{name}: a run shows it")),
         _ => Err(flaw("does not follow without a query")),
     }
 }

@@ -17,7 +17,7 @@ use report::style::Tone;
 use report::words::{counted, listed};
 use std::collections::BTreeSet;
 use verify::knowledge::Reason;
-use verify::{Goal, Ruling, Verdict};
+use verify::{Goal, GoalStatus, Verdict};
 
 /// The maximum number of open goals that an answer explains.
 const MAX_STORIES: usize = 2;
@@ -36,7 +36,7 @@ pub fn headline(proof: &Proof<'_>) -> Headline {
         Verdict::Inconclusive => {
             let has_others = proof.found.others.small.is_some() || proof.found.others.random > 0;
             let searched = if has_others { "this network or on small ones" } else { "this network" };
-            let open = proof.found.own.goals.iter().filter(|&goal| proof.ruling(goal) == Ruling::Open);
+            let open = proof.found.own.goals.iter().filter(|&goal| proof.goal_status(goal) == GoalStatus::Open);
             let open: Vec<String> = open.map(|goal| quoted(proof, goal)).collect();
             let lacks = match open.len() {
                 count if count == proof.found.own.goals.count() || count == 0 => "there is no proof".to_string(),
@@ -134,13 +134,13 @@ fn rows(proof: &Proof<'_>) -> Vec<Row> {
         rows.extend(grounds(proof, is_refuted));
         rows.extend(labeled("assumed", proof.assumptions().into_iter().map(Text::from)));
     }
-    let state = |goal, fails| match (proof.ruling(goal), found.own.ruling(goal)) {
-        (Ruling::NotAsked, _) => "assumed",
-        (Ruling::Holds(Reason::Explored), _) => "holds on the network of the program",
-        (Ruling::Holds(_), _) => "proved",
-        (Ruling::Fails | Ruling::FailsFor(_), _) => fails,
-        (Ruling::Open, Ruling::Holds(_)) => "not proved; it holds on the network of the program",
-        (Ruling::Open, _) => "not proved",
+    let state = |goal, fails| match (proof.goal_status(goal), found.own.goal_status(goal)) {
+        (GoalStatus::NotAsked, _) => "assumed",
+        (GoalStatus::Holds(Reason::Explored), _) => "holds on the network of the program",
+        (GoalStatus::Holds(_), _) => "proved",
+        (GoalStatus::Fails | GoalStatus::FailsFor(_), _) => fails,
+        (GoalStatus::Open, GoalStatus::Holds(_)) => "not proved; it holds on the network of the program",
+        (GoalStatus::Open, _) => "not proved",
     };
     for (index, property) in program.properties.iter().enumerate() {
         rows.push(view::property(program, property, state(Goal::Property(index), "violated")));
@@ -255,7 +255,7 @@ fn next_steps(proof: &Proof<'_>) -> Vec<String> {
     let is_fair =
         |goal| !matches!(goal, Goal::Property(at) if proof.program.properties[at].kind == PropertyKind::Never);
     if !axioms::covers_fair_runs(proof.program)
-        && proof.found.own.goals.iter().any(|goal| is_fair(goal) && proof.ruling(goal) == Ruling::Open)
+        && proof.found.own.goals.iter().any(|goal| is_fair(goal) && proof.goal_status(goal) == GoalStatus::Open)
     {
         steps.push(
             "with faults, `timely`, `must` or a `may` rule without a limit, only `never` can be proved".to_string(),

@@ -4,8 +4,8 @@ use analysis::Analysis;
 use analysis::infinite::{Counter, Extent};
 use dedalus::program::{Order, Program};
 use semantics::budget::Bound;
-use verify::instance::figures::SearchStatistics;
 use verify::knowledge::StateProfile;
+use verify::statistics::SearchStatistics;
 use verify::{Answer, Basis};
 
 /// Returns the reason for an open question as a clause, for example after "because".
@@ -31,7 +31,7 @@ pub fn meaning(bound: Bound) -> &'static str {
 
 /// Returns the same clause, with more details if the search knows them.
 pub fn meaning_of(program: &Program, bound: Bound, figures: &SearchStatistics) -> String {
-    match (bound, figures.crowd) {
+    match (bound, figures.fullest_buffer) {
         (Bound::Transitions, Some((node, messages))) => {
             let node = program.show_node(node);
             format!("{messages} messages are in flight to `{node}` at once, which allow too many deliveries to list")
@@ -86,7 +86,7 @@ fn fewer_variants(program: &Program, profile: &StateProfile) -> Option<String> {
 
 /// Returns what to try after a limit was reached. Each item can follow the word "Try".
 pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, answer: &Answer) -> Vec<String> {
-    let (mut advice, figures) = (Vec::new(), &answer.known.figures);
+    let (mut advice, figures) = (Vec::new(), &answer.known.statistics);
     for Counter { column: (relation, column), extent, .. } in growing_counters(analysis, answer, bound) {
         let (name, column) = (&program.relation(relation).name, column + 1);
         let extent = match extent {
@@ -104,7 +104,7 @@ pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, answer: &Ans
     }
     match bound {
         Bound::States => advice.push(raise("--max-states", figures.states)),
-        Bound::Transitions => match figures.crowd {
+        Bound::Transitions => match figures.fullest_buffer {
             Some((node, messages)) => {
                 let node = program.show_node(node);
                 advice.push(format!("fewer than {messages} messages in flight to `{node}` at the same time"));

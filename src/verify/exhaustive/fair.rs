@@ -27,13 +27,13 @@ pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Option<Driver<Fa
 
 /// Returns what a search has found. The limit `copies` means that the reference search has to decide the rest.
 pub fn evidence(program: &Program, search: FairSearch<'_>, end: End) -> Evidence {
-    let mut figures =
+    let mut statistics =
         SearchStatistics::of_tables(search.progress(), search.moves(), search.searches(), search.savings());
     let Findings { violations, proved, comparison, is_final, loop_states, components } = search.findings;
-    figures.components = components;
-    figures.loop_states = loop_states;
+    statistics.components = components;
+    statistics.loop_states = loop_states;
     let mut known =
-        Evidence { figures, profile: search.profile.map(Box::new), ..outcomes(program, comparison, is_final) };
+        Evidence { statistics, profile: search.profile.map(Box::new), ..outcomes(program, comparison, is_final) };
     known.cut = StopReason::of_end(end);
     for goal in proved {
         assert!(!violations.contains_key(&goal), "internal error: a run contradicts a search");

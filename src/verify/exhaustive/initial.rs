@@ -15,8 +15,8 @@ pub fn evidence(task: &Task<'_>) -> Option<Evidence> {
     let program = task.goals.map(|_| task.program)?;
     program.properties.iter().find(|property| program.relation(property.relation).observer)?;
     let mut known = Evidence::open(program);
-    known.figures.states = 1;
-    known.figures.searches = 1;
+    known.statistics.states = 1;
+    known.statistics.searches = 1;
     let facts = match Simulation::new(program, &task.budget).whole_snapshot(false) {
         Ok(facts) => facts?,
         Err(error) => {

@@ -1,6 +1,6 @@
 //! Evaluates a finished search: which facts are certain or contested, which properties hold, and which runs show it.
 
-use crate::knowledge::{Divergence, Ending, Evidence, Model, Status, StopReason};
+use crate::knowledge::{Divergence, Ending, Evidence, Status, StopReason, UltimateModel};
 use crate::statistics::SearchStatistics;
 use crate::task::{LARGE, Task};
 use bitvec::vec::BitVec;
@@ -24,14 +24,14 @@ pub(super) struct Judge<'p> {
     pub budget: &'p Budget,
     pub system: Asynchronous<'p>,
     pub found: Exploration,
-    pub figures: SearchStatistics,
+    pub statistics: SearchStatistics,
 }
 
 impl Judge<'_> {
     /// Returns what the search has found.
     pub fn evidence(&mut self) -> Evidence {
         let cut = self.cut();
-        let mut known = Evidence { cut, figures: self.figures, ..Evidence::open(self.task.program) };
+        let mut known = Evidence { cut, statistics: self.statistics, ..Evidence::open(self.task.program) };
         let exact = self.exact_part();
         let complete = known.cut.is_none();
         known.properties = self.nevers(exact.as_ref(), complete);
@@ -39,9 +39,9 @@ impl Judge<'_> {
         // The fair parts of a large graph take time, and a violation must not wait for them. If a search with properties is
         // dismissed before its end without one, another job has decided a goal.
         let is_overtaken =
-            known.cut == Some(StopReason::Dismissed) && !known.properties.is_empty() && self.figures.frontier > 0;
+            known.cut == Some(StopReason::Dismissed) && !known.properties.is_empty() && self.statistics.frontier > 0;
         let is_urgent =
-            if known.has_violation() { !complete && self.figures.transitions >= LARGE } else { is_overtaken };
+            if known.has_violation() { !complete && self.statistics.transitions >= LARGE } else { is_overtaken };
         if is_urgent || matches!(known.cut, Some(StopReason::RuntimeError { .. } | StopReason::Bound(Bound::Interrupt)))
         {
             return known;
@@ -62,7 +62,7 @@ impl Judge<'_> {
             known.busy = self.system.pumped_relations();
         }
         let whole = over.as_ref().unwrap_or(&under);
-        known.figures.components = whole.components;
+        known.statistics.components = whole.components;
         self.eventual(&mut known.properties, exact.as_ref(), [&under, whole], known.cut.is_none());
         self.add_outcomes(&mut known, &under, over.as_ref());
         if let Some(wanted) = &self.task.wanted {
@@ -99,7 +99,7 @@ impl Judge<'_> {
             && listed.len() <= self.task.options.max_models
             && over.is_none_or(|over| over.models.complete && over.models.len() == listed.len());
         let has_endings = self.task.program.faults.crashes > 0 || self.task.program.compares_inputs();
-        let mut models: Vec<Model> = Vec::new();
+        let mut models: Vec<UltimateModel> = Vec::new();
         for model in 0..listed.len().min(self.task.options.max_models) {
             let facts = listed.facts(&mut self.system, model);
             models.push(facts.into_iter().map(|output| self.system.output(output)).collect());
@@ -138,7 +138,7 @@ impl Judge<'_> {
         let Some(stopped) = self.found.stopped.clone() else {
             let states = &self.found.graph.states;
             let overflows = |state| self.system.overflows(states.get(state));
-            let may_overflow = self.figures.cap > 0 && self.system.is_ordered();
+            let may_overflow = self.statistics.cap > 0 && self.system.is_ordered();
             return (may_overflow && (0..states.len() as u32).any(overflows))
                 .then_some(StopReason::Bound(Bound::Copies));
         };
@@ -150,7 +150,7 @@ impl Judge<'_> {
                     let words = self.found.graph.states.get(state).to_vec();
                     let listed = self.system.enabled(&words, &mut Vec::new());
                     let crowded = listed == Err(Stop::Bound(Bound::Transitions));
-                    self.figures.crowd = if crowded { self.system.fullest_buffer(&words) } else { None };
+                    self.statistics.fullest_buffer = if crowded { self.system.fullest_buffer(&words) } else { None };
                 }
                 Some(StopReason::Bound(bound))
             }
@@ -180,7 +180,7 @@ impl Judge<'_> {
     pub fn exact_part(&self) -> Option<BitVec> {
         let graph = &self.found.graph;
         let saturated = |state: u32| self.system.saturated(graph.states.get(state));
-        if self.figures.cap == 0 || !(0..graph.states.len() as u32).any(saturated) {
+        if self.statistics.cap == 0 || !(0..graph.states.len() as u32).any(saturated) {
             return None;
         }
         let mut exact = BitVec::repeat(false, graph.states.len());

@@ -40,7 +40,7 @@ fn max_copies(program: &Program, last: &SearchStatistics) -> u32 {
 pub struct Reference<'d> {
     task: Task<'d>,
     counting: Counting,
-    figures: SearchStatistics,
+    statistics: SearchStatistics,
     running: Option<(Asynchronous<'d>, ReferenceSearch)>,
     /// The result with the greatest cap so far.
     best: Option<Evidence>,
@@ -51,8 +51,8 @@ pub struct Reference<'d> {
 impl<'d> Reference<'d> {
     pub fn new(task: Task<'d>) -> Self {
         let counting = Counting { cap: 1, ..Counting::default() };
-        let figures = SearchStatistics::default();
-        Reference { task, counting, figures, running: None, best: None, wants_relaxation: false, is_finished: false }
+        let statistics = SearchStatistics::default();
+        Reference { task, counting, statistics, running: None, best: None, wants_relaxation: false, is_finished: false }
     }
 
     /// Returns whether it is between two searches.
@@ -110,8 +110,8 @@ impl<'d> Reference<'d> {
         system.limit_choices(None);
         let found = search.finish(&system);
         system.release_caches();
-        self.figures.searches += 1;
-        self.figures.local_steps += found.statistics.transitions as u64;
+        self.statistics.searches += 1;
+        self.statistics.local_steps += found.statistics.transitions as u64;
         match (&found.stopped, &mut self.best) {
             (Some(Stopped::Pumped(messages)), _) => {
                 self.counting.pumped.extend(messages.iter().map(|&key| system.sent_message(key)));
@@ -122,10 +122,10 @@ impl<'d> Reference<'d> {
                 if let (Storage::File(checkpoints), Stopped::At { .. }) = (storage, stopped) {
                     checkpoints.note_cut();
                 }
-                let figures = SearchStatistics { searches: self.figures.searches, ..best.figures };
-                let more = Judge { task: &self.task, budget: &self.task.budget, system, found, figures }.evidence();
+                let statistics = SearchStatistics { searches: self.statistics.searches, ..best.statistics };
+                let more = Judge { task: &self.task, budget: &self.task.budget, system, found, statistics }.evidence();
                 best.merge(Evidence { cut: None, ..more });
-                best.figures = figures;
+                best.statistics = statistics;
                 self.is_finished = true;
             }
             _ => self.judge(system, found),
@@ -135,15 +135,15 @@ impl<'d> Reference<'d> {
     /// Judges a search, and raises the cap if that may decide more.
     fn judge(&mut self, system: Asynchronous<'d>, found: Exploration) {
         let cap = self.counting.cap;
-        let figures = self.figures.with_search(&found, if self.counting.is_exact() { 0 } else { cap });
+        let statistics = self.statistics.with_search(&found, if self.counting.is_exact() { 0 } else { cap });
         let budget = &self.task.budget.after_interrupt();
-        let best = self.best.insert(Judge { task: &self.task, budget, system, found, figures }.evidence());
+        let best = self.best.insert(Judge { task: &self.task, budget, system, found, statistics }.evidence());
         let overflows = best.bound() == Some(Bound::Copies);
         let is_undecided = !best.undecided.is_empty() || overflows && best.contested.is_empty();
         let is_open = is_undecided || best.has_open_property() && best.cut.is_none();
         let is_complete = best.cut.is_none() || overflows;
-        self.figures = best.figures;
-        self.is_finished = !is_open || cap >= max_copies(self.task.program, &best.figures);
+        self.statistics = best.statistics;
+        self.is_finished = !is_open || cap >= max_copies(self.task.program, &best.statistics);
         self.wants_relaxation = cap == 1 && is_complete && is_undecided && best.contested.is_empty();
         self.counting.cap += if cap < MAX_COPIES { 1 } else { cap };
     }
@@ -157,7 +157,7 @@ impl<'d> Reference<'d> {
         }
         // The answer is now about the other search.
         best.cut = None;
-        best.figures = SearchStatistics { searches: best.figures.searches, ..SearchStatistics::default() };
+        best.statistics = SearchStatistics { searches: best.statistics.searches, ..SearchStatistics::default() };
         best.merge(found);
         self.is_finished = !best.has_open_property();
     }
@@ -177,7 +177,7 @@ pub fn shorten_violations(task: &Task<'_>, mut known: Evidence) -> Evidence {
     if !goals.any(|(property, status)| status.fails() && !property.kind.is_eventual()) {
         return known;
     }
-    let reduced = if known.cut.is_none() { known.figures.states } else { 0 };
+    let reduced = if known.cut.is_none() { known.statistics.states } else { 0 };
     let states = (WHOLE_TO_REDUCED * reduced).max(SHORTENING_STATES);
     let short = Budget {
         max_states: states.min(budget.max_states),
@@ -190,7 +190,7 @@ pub fn shorten_violations(task: &Task<'_>, mut known: Evidence) -> Evidence {
     let mut search = ReferenceSearch::new(&mut system, short, None);
     while !(is_single && search.progress().violates_invariant) && search.step(&mut system) {}
     let found = search.finish(&system);
-    let mut judge = Judge { task, budget, system, found, figures: known.figures };
+    let mut judge = Judge { task, budget, system, found, statistics: known.statistics };
     let exact = judge.exact_part();
     // Properties with `finally` stay as they are, because this search does not look for fair runs.
     for (status, shorter) in known.properties.iter_mut().zip(judge.nevers(exact.as_ref(), false)) {

@@ -16,8 +16,8 @@ use semantics::violation::violating_part;
 pub fn evidence(task: &Task<'_>, mut search: TableSearch<'_>, end: End) -> Option<Evidence> {
     let program = task.program;
     let budget = &task.budget.with_grace_period();
-    let figures = SearchStatistics::of_tables(search.progress(), search.moves(), search.searches, search.savings());
-    let mut known = Evidence { figures, ..Evidence::open(program) };
+    let statistics = SearchStatistics::of_tables(search.progress(), search.moves(), search.searches, search.savings());
+    let mut known = Evidence { statistics, ..Evidence::open(program) };
     known.cut = StopReason::of_end(end);
     for goal in (0..program.properties.len()).map(Some).chain([None]) {
         let found = search.run_to(goal, budget).map_err(bound_of).and_then(|run| match run {

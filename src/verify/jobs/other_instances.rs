@@ -82,7 +82,7 @@ impl Job<'_> for SmallInstances {
         let plan = request.plan.without_theorems();
         let budget = Budget { max_states: request.budget.max_states.min(SMALL_STATES), ..request.budget.clone() };
         let small = search_briefly(&problem, bare, (SMALL, request.work), plan, &budget, &mut resources.watch).ok();
-        let work = small.as_ref().map_or(0, |small| small.answer.known.figures.transitions);
+        let work = small.as_ref().map_or(0, |small| small.answer.known.statistics.transitions);
         let found = OtherInstances { small: small.map(Box::new), ..OtherInstances::default() };
         Report { found: Found::Elsewhere(found), work, ..Report::default() }
     }
@@ -140,8 +140,9 @@ impl<'s> RandomSearch<'s> {
         let analysis = analyse(program);
         let answer = decide(&self.problem.instance(program, &analysis), self.plan, &self.budget, &mut |_| ()).ok();
         let is_cut = answer.as_ref().is_none_or(|answer| answer.known.bound().is_some());
-        self.work +=
-            SETUP + answer.as_ref().map_or(0, |answer| answer.known.figures.transitions) + usize::from(is_cut) * OPEN;
+        self.work += SETUP
+            + answer.as_ref().map_or(0, |answer| answer.known.statistics.transitions)
+            + usize::from(is_cut) * OPEN;
         answer.is_some_and(|answer| matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated))
     }
 

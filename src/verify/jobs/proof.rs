@@ -39,12 +39,12 @@ impl Job<'_> for Proof {
         let Request { problem, known, budget, .. } = *request;
         let (limits, budget) = match problem.inputs {
             Inputs::Any => (ProofLimits::PROVE, &budget.half()),
-            _ if known.outcome.holds() => (ProofLimits::like_search(known.figures.transitions), budget),
+            _ if known.outcome.holds() => (ProofLimits::like_search(known.statistics.transitions), budget),
             _ => (ProofLimits::like_search(request.work), budget),
         };
         let attempt = semantic::prove(&problem.program, problem.analysis, limits, budget);
         let found = attempt.proof.and_then(|theorem| consequences(theorem, request)).unwrap_or_default();
-        let figures = SearchStatistics { solver_calls: attempt.questions as u64, ..SearchStatistics::default() };
-        Report::new(Evidence { attempt: Some(Box::new(attempt)), figures, ..found }, 0)
+        let statistics = SearchStatistics { solver_calls: attempt.questions as u64, ..SearchStatistics::default() };
+        Report::new(Evidence { attempt: Some(Box::new(attempt)), statistics, ..found }, 0)
     }
 }

@@ -35,7 +35,7 @@ impl Job<'_> for Attempt {
         if problem.inputs == Inputs::Any {
             return provable(request).count() > 0 && budget.check().is_ok();
         }
-        let has_given_up = known.figures.transitions >= LARGE / 4 && known.bound().is_some();
+        let has_given_up = known.statistics.transitions >= LARGE / 4 && known.bound().is_some();
         // A proof does not cover runs in which a rule fails.
         let is_covered =
             || problem.inputs == Inputs::Given && is_faultless(&problem.program) && !is_excluded(&problem.program);
@@ -81,7 +81,7 @@ fn attempt(request: &Request<'_, '_>, goals: &Goals, limits: Limits) -> Evidence
     };
     Evidence {
         properties: (0..program.properties.len()).map(status).collect(),
-        figures: SearchStatistics { solver_calls: findings.queries, ..SearchStatistics::default() },
+        statistics: SearchStatistics { solver_calls: findings.queries, ..SearchStatistics::default() },
         findings: vec![findings],
         ..outcome.unwrap_or_default()
     }

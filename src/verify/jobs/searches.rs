@@ -61,7 +61,7 @@ fn refutes(found: &Evidence, task: &Task<'_>) -> bool {
 
 /// Displays the progress of a search on top of that of the earlier tasks.
 fn show(progress: Progress, request: &Request<'_, '_>, resources: &mut Resources<'_>) {
-    let progress = progress.after(request.known.figures.states, request.known.figures.transitions);
+    let progress = progress.after(request.known.statistics.states, request.known.statistics.transitions);
     (resources.watch)(Progress { violates_invariant: request.known.has_violation(), ..progress });
 }
 

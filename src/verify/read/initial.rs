@@ -72,7 +72,8 @@ pub fn write_out(
             };
             tree.computed.extend(rule.shorthand.is_none().then(|| rule.clone()));
             for kind in written.next().unwrap_or_default() {
-                let (leading, trailing) = (std::mem::take(&mut item.leading), std::mem::take(&mut item.trailing));
+                let leading = std::mem::take(&mut item.leading);
+                let trailing = std::mem::take(&mut item.trailing);
                 tree.items.push(Item { kind, span: item.span, leading, trailing, spaced: item.spaced });
                 item.spaced = false;
             }
@@ -252,7 +253,8 @@ impl Context<'_> {
 
     /// Returns the facts of `relation` at each node, in the form of `head`.
     fn evaluate(&self, program: &Program, relation: RelationId, head: &Atom) -> Result<Vec<Atom>, EvalError> {
-        let (mut facts, span) = (Vec::new(), head.span);
+        let mut facts = Vec::new();
+        let span = head.span;
         let constant = |value: Value| TermKind::Constant(program.constant(value));
         for node in program.node_ids() {
             let input: BTreeSet<_> = program.static_facts(node).into_iter().collect();

@@ -102,7 +102,9 @@ impl Open {
             return Err(wrong(first.message.clone()));
         }
         let definitions = Definitions::of(&self.loaded.trees);
-        literals.iter_mut().for_each(|literal| Visitor(|part| definitions.replace(part)).literal(literal));
+        for literal in &mut literals {
+            Visitor(|part| definitions.replace(part)).literal(literal);
+        }
         let valuation = self.unknowns.read(&literals).map_err(wrong)?;
         match self.unknowns.broken(&valuation) {
             Some(assumption) => Err(wrong(format!("these values do not satisfy the assumption `{assumption}`"))),

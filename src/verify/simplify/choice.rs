@@ -9,7 +9,7 @@
 //! The search on tables compares the outcomes itself if it can. Otherwise, the answer follows from the list of all ultimate models
 //! of outputs and choices, so it is open unless this list is complete. Results about properties carry over as they are.
 
-use crate::knowledge::{Divergence, Ending, Evidence, Model, Status, StopReason};
+use crate::knowledge::{Divergence, Ending, Evidence, Status, StopReason, UltimateModel};
 use crate::task::{Detail, Options, Programs, Task};
 use dedalus::program::{FaultLimits, Feature, LocatedFact, Program};
 use dedalus::schedule::Schedule;
@@ -41,12 +41,15 @@ pub fn compared(program: &Program) -> Program {
 }
 
 /// A fact, a model that has it, and a model that does not.
-type Pair<'m> = (LocatedFact, &'m Model, &'m Model);
+type Pair<'m> = (LocatedFact, &'m UltimateModel, &'m UltimateModel);
 
 /// Returns the output facts in which models with equal choices differ, sorted, and two such models. The models must
 /// belong to runs without crashes.
-fn differences<'m>(program: &Program, models: impl Iterator<Item = &'m Model>) -> (Vec<LocatedFact>, Option<Pair<'m>>) {
-    let mut first_with: BTreeMap<Vec<&LocatedFact>, &Model> = BTreeMap::new();
+fn differences<'m>(
+    program: &Program,
+    models: impl Iterator<Item = &'m UltimateModel>,
+) -> (Vec<LocatedFact>, Option<Pair<'m>>) {
+    let mut first_with: BTreeMap<Vec<&LocatedFact>, &UltimateModel> = BTreeMap::new();
     let mut contested = BTreeSet::new();
     let mut pair = None;
     for model in models {
@@ -113,7 +116,7 @@ impl<'d> Comparison<'d> {
     pub fn add(&mut self, found: Evidence, is_dismissed: bool) -> ControlFlow<Evidence, Task<'d>> {
         match std::mem::replace(&mut self.awaited, Awaited::Models) {
             Awaited::Verdict if found.bound() == Some(Bound::Copies) && !is_dismissed => {
-                self.known.figures.searches = found.figures.searches;
+                self.known.statistics.searches = found.statistics.searches;
                 return Continue(self.listing.clone());
             }
             Awaited::Verdict => self.known = found,
@@ -139,7 +142,7 @@ impl<'d> Comparison<'d> {
     }
 
     fn add_models(&mut self, mut found: Evidence, is_dismissed: bool) -> ControlFlow<Evidence, Task<'d>> {
-        found.figures.add(&self.known.figures);
+        found.statistics.add(&self.known.statistics);
         if is_dismissed || matches!(found.cut, Some(StopReason::RuntimeError { .. })) {
             return Break(found.without_outcome());
         }
@@ -214,7 +217,7 @@ fn contested(
         let running = || group.iter().filter(|ending| ending.crashed.is_empty());
         let (facts, pair) = differences(program, running().map(|ending| &ending.model));
         contested.extend(facts);
-        let ending = |model: &Model| running().find(|ending| ending.model == *model).map(uncrashed);
+        let ending = |model: &UltimateModel| running().find(|ending| ending.model == *model).map(uncrashed);
         wanted =
             wanted.or_else(|| pair.and_then(|(fact, holds, lacks)| Some((fact, [ending(holds)?, ending(lacks)?]))));
     }
@@ -237,7 +240,7 @@ fn contested(
 type Endings = BTreeMap<Vec<LocatedFact>, Vec<Ending>>;
 
 fn endings(known: &Evidence) -> Endings {
-    let plain = |model: &Model| Ending { crashed: BTreeSet::new(), inputs: Vec::new(), model: model.clone() };
+    let plain = |model: &UltimateModel| Ending { crashed: BTreeSet::new(), inputs: Vec::new(), model: model.clone() };
     let plain = known.models.iter().filter(|_| known.endings.is_empty()).map(plain);
     let mut groups = Endings::new();
     for ending in known.endings.iter().cloned().chain(plain) {

@@ -13,8 +13,8 @@ use dedalus::source::SourceMap;
 use questions::answer::{DiagnosticObject, Statistics};
 use report::document::{Document, Headline};
 use serde::Serialize;
-use verify::instance::figures::SearchStatistics;
 use verify::read::Model;
+use verify::statistics::SearchStatistics;
 
 use crate::session::Session;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -58,7 +58,7 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided<'_>, session: &mut Session
     let examines = is_single && (is_verbose || !doubtful(program, &decided.answer).is_empty())
         || !unreached(program, &decided.answer).is_empty();
     // Beside a small search, preparing the answer for the watchdog would cost more than the examination.
-    let may_be_ended = budget.deadline.is_some() || decided.answer.known.figures.transitions > SMALL;
+    let may_be_ended = budget.deadline.is_some() || decided.answer.known.statistics.transitions > SMALL;
     if examines && may_be_ended || is_refuted && (question.explains() || question.points) {
         secure(asking, &decided.case(command, &names), session);
     }
@@ -145,7 +145,7 @@ impl Answer for Case<'_> {
     }
 
     fn figures(&self) -> SearchStatistics {
-        self.answer.known.figures
+        self.answer.known.statistics
     }
 
     fn findings(&self) -> Vec<sarif::Finding> {

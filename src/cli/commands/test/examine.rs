@@ -19,9 +19,9 @@ use report::words::{listed, shown};
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
 use std::path::Path;
-use verify::instance::figures::SearchStatistics;
 use verify::plan::Until;
-use verify::{Answer, Basis, Goal, Plan, Ruling, Verdict, instance};
+use verify::statistics::SearchStatistics;
+use verify::{Answer, Basis, Goal, GoalStatus, Plan, Verdict, instance};
 
 /// The result of a test: a program, its answer, and the expectations that failed.
 #[derive(Debug, Clone)]
@@ -113,7 +113,7 @@ pub fn examine(
     }
     failures.extend(unexpected(&own.sources, &own.diagnostics, &expectations));
     let warnings = unexpected_warnings(&own, &others, &expectations);
-    let searched = own.answer.as_ref().map(|answer| answer.known.figures).filter(|figures| figures.searches > 0);
+    let searched = own.answer.as_ref().map(|answer| answer.known.statistics).filter(|figures| figures.searches > 0);
     Examined {
         file: path.display().to_string(),
         class: own.class(),
@@ -264,12 +264,12 @@ impl<'b> Checked<'b> {
     /// Returns whether each property with this name holds. One that a refutation has left open is checked by itself.
     fn rulings(&self, name: &str) -> Vec<Option<bool>> {
         let Some((program, answer)) = self.program().zip(self.answer.as_ref()) else { return Vec::new() };
-        let holds = |index| match answer.ruling(Goal::Property(index)) {
-            Ruling::Open if matches!(answer.verdict, Verdict::Violated | Verdict::Diffluent) => {
+        let holds = |index| match answer.goal_status(Goal::Property(index)) {
+            GoalStatus::Open if matches!(answer.verdict, Verdict::Violated | Verdict::Diffluent) => {
                 let alone = self.checker.clone().property(program.show_property(&program.properties[index]));
-                self.ask(&alone.keep_going(true), PLAN)?.answer.ruling(Goal::Property(index)).holds()
+                self.ask(&alone.keep_going(true), PLAN)?.answer.goal_status(Goal::Property(index)).holds()
             }
-            ruling => ruling.holds(),
+            status => status.holds(),
         };
         (0..program.properties.len())
             .filter(|&index| program.is_named(&program.properties[index], name))
@@ -300,7 +300,7 @@ impl<'b> Checked<'b> {
         if self.counted.is_none() {
             let plan = Plan { until: Until::AllContested, ..PLAN.searches_only() };
             let checker = self.checker.clone().theorems(true).reductions(false);
-            self.counted = self.ask(&checker, plan).map(|decided| decided.answer.known.figures);
+            self.counted = self.ask(&checker, plan).map(|decided| decided.answer.known.statistics);
         }
         self.counted
     }

@@ -37,6 +37,6 @@ pub(super) fn obstacles(case: &Case<'_>) -> Vec<Row> {
         let (nodes, place) = (nodes.join(", "), case.sources.place(obstacle.span));
         Row::new("no symmetry", format!("{nodes} have the same facts, but {place} {}", obstacle.verb()))
     };
-    let tables = case.answer.known.figures.tables;
+    let tables = case.answer.known.statistics.tables;
     tables.iter().flat_map(|_| symmetry::obstacles(case.program)).map(row).collect()
 }
