@@ -144,3 +144,15 @@ fn verdicts_and_refusals_are_those_of_the_command_line() {
         }
     }
 }
+
+#[test]
+fn a_replay_does_not_pass_over_a_property_that_it_cannot_evaluate() {
+    let with_rule = |rule: &str| {
+        let facts = "p(#a, 0); p(#a, 1); p(#a, 2); p(#b, 1); p(#b, 2); p(#b, 3);";
+        Checker::from_text(format!("nodes a, b; never bad; {facts} {rule}"))
+    };
+    let large = with_rule("bad(X, Y, Z) :- p(#a, X), p(#b, Y), p(#b, Z);");
+    assert!(matches!(large.max_facts(10).replay("a ; b"), Ok(Replay::Inconclusive(Bound::Facts))));
+    let failing = with_rule("bad(Z) :- p(#a, X), p(#b, Y), Z = Y / X;");
+    assert_eq!(failing.replay("a ; b").expect_err("a division by zero").codes(), ["E0707"]);
+}

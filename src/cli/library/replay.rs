@@ -7,6 +7,7 @@ use dedalus::schedule::{Schedule, parse};
 use semantics::StepRecord;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::{ImpossibleStep, LassoError, LassoRun, check_lasso, replay};
+use semantics::simulate::Impossible;
 use semantics::violation::{check_violation, violating_part};
 
 /// A schedule and the result of its replay.
@@ -40,7 +41,13 @@ pub fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<
     let mut reached = Vec::new();
     for declared in &program.properties {
         let property = &declared.as_searched();
-        let Ok(Some(part)) = violating_part(program, schedule, property, budget) else { continue };
+        let part = match violating_part(program, schedule, property, budget) {
+            Ok(Some(part)) => part,
+            // A property that cannot be evaluated must not look as if it held.
+            Err(step @ ImpossibleStep { why: Impossible::Observe(_), .. }) => return Err(stop(program, &step)),
+            // If the loop cannot be repeated, `check_lasso` says why.
+            Ok(None) | Err(_) => continue,
+        };
         match check_violation(program, &part, property, budget) {
             Ok(example) if declared.kind == PropertyKind::Reachable => reached.extend(example.facts),
             Ok(violation) if violation.facts.is_empty() => violations.push(program.show_property(property)),
