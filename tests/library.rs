@@ -69,6 +69,9 @@ fn a_proof_covers_all_instances() {
     let answer = Checker::from_text(text).prove().expect("an answer");
     answer.assert_holds();
     assert_eq!(answer.scope, Scope::AllInstances);
+    // Other instances lack `got(#b)`.
+    assert_eq!(answer.certain, None);
+    assert!(answer.outcomes.is_empty() && !answer.has_all_outcomes);
 }
 
 #[test]

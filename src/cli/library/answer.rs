@@ -33,6 +33,7 @@ pub struct Answer {
     /// Two fair runs with different outcomes, if they were found.
     pub divergence: Option<Divergence>,
     /// The distinct outcomes that were found. Each is a sorted list of the output facts that become permanently true.
+    /// [`prove`](crate::Checker::prove) lists none, because they depend on the instance.
     pub outcomes: Vec<Vec<String>>,
     /// Whether `outcomes` is complete. Only [`explore`](crate::Checker::explore) tries to find all.
     pub has_all_outcomes: bool,
@@ -161,7 +162,15 @@ impl Answer {
         let statistics = machine::statistics(&proof.figures(), start, || 0);
         let document = prove::view::document(proof, &statistics, false);
         let answer = Answer::new(&proof.case(), |goal| proof.goal_status(goal).holds(), warnings, statistics, document);
-        Answer { basis: proof.basis(), valuation, ..answer }
+        // The outcomes of one instance say nothing about the others, which the scope of a proof includes.
+        Answer {
+            basis: proof.basis(),
+            valuation,
+            outcomes: Vec::new(),
+            has_all_outcomes: false,
+            certain: None,
+            ..answer
+        }
     }
 
     fn new(
