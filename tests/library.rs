@@ -159,3 +159,11 @@ fn a_replay_does_not_pass_over_a_property_that_it_cannot_evaluate() {
     let failing = with_rule("bad(Z) :- p(#a, X), p(#b, Y), Z = Y / X;");
     assert_eq!(failing.replay("a ; b").expect_err("a division by zero").codes(), ["E0707"]);
 }
+
+#[test]
+#[cfg(feature = "z3")]
+fn an_answer_says_why_some_values_reach_nothing() {
+    let answer =
+        Checker::from_text("nodes a; reachable g; p(#a, ?v); g() :- p(X), X != 3;").check().expect("an answer");
+    assert!(answer.to_string().contains("`X != 3`"), "{answer}");
+}

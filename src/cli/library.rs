@@ -282,8 +282,9 @@ impl Checker {
         let decided = self.decide(&subject, plan, &budget, &mut host)?;
         let names = Default::default();
         let case = decided.case(command, &names);
-        // With unknown inputs, the facts of the model are only one case, which says nothing about vacuity.
-        let vacuity = subject.open.is_none().then(|| vacuous::examine(&case, self.limits.reductions, false, &budget));
+        // With unknown inputs, the facts of the model are only one case, which can explain only its own violation.
+        let examines = subject.open.is_none() || !vacuous::unreached(case.program, case.answer).is_empty();
+        let vacuity = examines.then(|| vacuous::examine(&case, self.limits.reductions, false, &budget));
         let case = Case { vacuity: vacuity.as_ref(), ..case };
         Ok(Answer::of_case(&case, &[host.0, warnings(&case, &[])].concat(), start))
     }
