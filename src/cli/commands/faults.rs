@@ -2,7 +2,7 @@
 
 use crate::Error;
 use crate::commands::Exit;
-use crate::library::error::no_nodes;
+use crate::library::error::{no_nodes, rule_failure};
 use crate::library::limits::Limits;
 use crate::library::load::Subject;
 use crate::session::Session;
@@ -240,15 +240,10 @@ pub fn runtime_error_diagnostic(program: &Program, failure: &Failure) -> Diagnos
     let EvalError::RuntimeError { error, .. } = failure.error.error else {
         unreachable!("internal error: a limit that is reported as the error of a rule")
     };
-    let (code, what) = (crate::library::error::runtime_error_code(error), error.to_string());
     let round = failure.error.round;
     let faults = view::fault_list(program, &failure.faults);
     let how = if faults.is_empty() { "without any fault".to_string() } else { format!("after {}", faults.join(", ")) };
-    let message = format!("a rule {what} in round {round} {how}");
-    match failure.error.rule {
-        Some(span) => Diagnostic::at(code, span, message, what.clone()),
-        None => Diagnostic::new(code, message),
-    }
+    rule_failure(error, failure.error.rule, &format!("in round {round} {how}"))
 }
 
 /// The result of a search or a sweep.

@@ -4,7 +4,6 @@ mod stratified;
 
 use crate::Error;
 use crate::commands::Exit;
-use crate::library::error::runtime_error_finding;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::{Format, PageOptions};
@@ -12,7 +11,6 @@ use crate::session::options::{ProgramOptions, RunLimitOptions, count};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
 use dedalus::program::gap;
-use dedalus::schedule::Schedule;
 use dedalus::source::SourceMap;
 use questions::answer::{CostObject, RunObject, nodes, outputs};
 use questions::answer::{DiagnosticObject, Statistics};
@@ -27,12 +25,14 @@ use report::formats::Drawable;
 use report::run::Recorded;
 use report::style::Tone;
 use report::words::{counted, listed, shown};
+use search::system::Stop;
 use semantics::budget::Budget;
 use semantics::eval::EvalError;
 use semantics::replay::{ClaimError, ImpossibleStep};
-use semantics::simulate::{Impossible, StepRecord};
+use semantics::simulate::StepRecord;
 use semantics::violation::{check_violation, may_violate, violating_part};
 use serde::Serialize;
+use verify::RuntimeFailure;
 use verify::answer::ReplayedViolation;
 use verify::read::Model;
 use witness::file::{InvariantObject, StepObject};
@@ -103,7 +103,11 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     if let End::RuntimeError(step, error) = &run.end {
         let mut schedule = run.schedule.clone();
         schedule.stem.push(step.clone());
-        return Err(failing_rule(&model, &schedule, error, &budget));
+        let EvalError::RuntimeError { rule, error } = *error else {
+            unreachable!("internal error: a limit that is reported as the error of a rule")
+        };
+        let failure = RuntimeFailure { error: Stop::RuntimeError { rule, error }, schedule };
+        return Err(Error::failing_rule(&model.sources, &model.program, &failure));
     }
     let (run, violations) = match violations(&model.program, &run, &budget) {
         Ok(violations) => {
@@ -136,23 +140,6 @@ fn violations(program: &Program, run: &Run, budget: &Budget) -> Result<Vec<Repla
         }
     }
     Ok(found)
-}
-
-/// Returns the error for a rule that fails with a runtime error in the last step of `schedule`.
-fn failing_rule(model: &Model, schedule: &Schedule, error: &EvalError, budget: &Budget) -> Error {
-    let EvalError::RuntimeError { error, .. } = *error else {
-        unreachable!("internal error: a limit that is reported as the error of a rule")
-    };
-    // The replay tells whether an operational or an observer rule failed.
-    let replayed = semantics::replay::replay(&model.program, schedule, budget).err();
-    let rule = match &replayed {
-        Some(step @ ImpossibleStep { why: Impossible::Eval(_) | Impossible::Observe(_), .. }) => {
-            step.failing_rule(&model.program)
-        }
-        _ => None,
-    };
-    let finding = runtime_error_finding(&model.program, error, rule.map(|rule| rule.span), schedule);
-    Error::new(&model.sources, [finding])
 }
 
 /// Returns the cost of a run whose loop starts after `stem` steps.

@@ -3,8 +3,7 @@
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
-use dedalus::schedule::Schedule;
-use dedalus::source::SourceMap;
+use dedalus::source::{SourceMap, Span};
 use search::system::Stop;
 use semantics::eval::RuntimeError;
 use semantics::violation::failing_step;
@@ -130,12 +129,16 @@ pub fn runtime_error_diagnostic(program: &Program, report: &RuntimeFailure) -> D
     // Observer rules have numbers of their own. The replay tells whether an observer rule failed.
     let replayed = failing_step(program, &report.schedule);
     let rule = replayed.as_ref().and_then(|step| step.failing_rule(program)).or(program.rules.get(rule.0 as usize));
-    runtime_error_finding(program, error, rule.map(|rule| rule.span), &report.schedule)
+    let finding = rule_failure(error, rule.map(|rule| rule.span), "in a reachable step");
+    if report.schedule.steps().next().is_none() {
+        return finding.help("it fails in the initial state, before any node takes a step");
+    }
+    finding.help(format!("it fails in the last step of this schedule: {}", report.schedule.show(program)))
 }
 
-/// Returns the code of the diagnostic for a runtime error.
-pub fn runtime_error_code(error: RuntimeError) -> codes::Code {
-    match error {
+/// Returns the diagnostic for a runtime error in a rule. `when` ends the message, as in `in round 2`.
+pub fn rule_failure(error: RuntimeError, rule: Option<Span>, when: &str) -> Diagnostic {
+    let code = match error {
         RuntimeError::DivisionByZero => codes::DIVISION_BY_ZERO,
         RuntimeError::ArithmeticOnSymbol => codes::ARITHMETIC_MEETS_SYMBOL,
         RuntimeError::OrdersIntegerAndSymbol => codes::ORDERING_MEETS_SYMBOL,
@@ -148,24 +151,10 @@ pub fn runtime_error_code(error: RuntimeError) -> codes::Code {
         RuntimeError::IntegerBeyond64Bits | RuntimeError::ValueTooLarge => {
             unreachable!("internal error: a limit that is reported as the error of a rule")
         }
-    }
-}
-
-/// Returns the diagnostic for a runtime error, with the schedule of a run that leads to it.
-pub fn runtime_error_finding(
-    program: &Program,
-    error: RuntimeError,
-    rule: Option<dedalus::source::Span>,
-    schedule: &Schedule,
-) -> Diagnostic {
-    let code = runtime_error_code(error);
-    let message = format!("a rule {error} in a reachable step");
-    let finding = match rule {
+    };
+    let message = format!("a rule {error} {when}");
+    match rule {
         Some(span) => Diagnostic::at(code, span, message, error.to_string()),
         None => Diagnostic::new(code, message),
-    };
-    if schedule.stem.is_empty() && schedule.cycle.is_empty() {
-        return finding.help("it fails in the initial state, before any node takes a step");
     }
-    finding.help(format!("it fails in the last step of this schedule: {}", schedule.show(program)))
 }

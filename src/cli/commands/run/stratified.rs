@@ -5,12 +5,11 @@
 use crate::Error;
 use crate::commands::Exit;
 use crate::commands::run::Arguments;
-use crate::library::error::runtime_error_code;
+use crate::library::error::rule_failure;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use analysis::{Class, Reason, ReasonKind};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Program, RuleId};
 use dedalus::source::SourceMap;
 use questions::answer::RunObject;
 use questions::answer::{DiagnosticObject, Statistics};
@@ -23,7 +22,7 @@ use report::document::{Headline, Row};
 use report::style::Tone;
 use report::words::shown;
 use semantics::budget::{Bound, Budget};
-use semantics::eval::{EvalError, RuntimeError};
+use semantics::eval::EvalError;
 use serde::Serialize;
 use verify::datalog_model::stratified_model;
 use verify::read::Model;
@@ -40,8 +39,8 @@ pub fn run(arguments: &Arguments, model: &Model, budget: &Budget, session: &mut 
         }
         Some(Err(error)) => match (error.bound(), error) {
             (None, EvalError::RuntimeError { rule, error }) => {
-                let finding = failing(&model.program, rule, error);
-                return Err(Error::new(&model.sources, [finding]));
+                let span = model.program.rules[rule.0 as usize].span;
+                return Err(Error::new(&model.sources, [rule_failure(error, Some(span), "in the stratified model")]));
             }
             (bound, _) => Err(bound.unwrap_or(Bound::Facts)),
         },
@@ -59,12 +58,6 @@ pub fn run(arguments: &Arguments, model: &Model, budget: &Budget, session: &mut 
 fn outside(reason: &Reason) -> Diagnostic {
     let message = format!("{}, so the program is not in DedalusS and has no stratified model", reason.message);
     Diagnostic::at(codes::OUTSIDE_DEDALUS_S, reason.span, message, "").help(reason.remedy.clone())
-}
-
-fn failing(program: &Program, rule: RuleId, error: RuntimeError) -> Diagnostic {
-    let span = program.rules[rule.0 as usize].span;
-    let message = format!("a rule {error} in the stratified model");
-    Diagnostic::at(runtime_error_code(error), span, message, error.to_string())
 }
 
 struct Evaluated<'a> {
