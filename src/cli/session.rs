@@ -34,6 +34,7 @@ use dedalus::program::resolve;
 use dedalus::source::SourceMap;
 use questions::answer::{DiagnosticObject, Statistics};
 use report::style::Style;
+use search::explore::Progress;
 use serde::Serialize;
 use std::io::Write as _;
 use std::path::Path;
@@ -153,9 +154,10 @@ impl Session {
         self.report(&SourceMap::new(), diagnostics);
     }
 
-    /// Returns the line that shows the progress of a search, until it is dropped.
-    pub fn progress(&self) -> progress::Watch {
-        progress::Watch::new(self.verbosity > Verbosity::Quiet)
+    /// Returns a function that shows the progress of a search in one line. Dropping it removes the line.
+    pub fn progress(&self) -> Box<dyn FnMut(Progress)> {
+        let mut watch = progress::Watch::new(self.verbosity > Verbosity::Quiet);
+        Box::new(move |progress| watch.update(progress))
     }
 
     /// Returns how to resolve a program of this command.

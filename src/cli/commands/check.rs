@@ -11,7 +11,6 @@ use crate::session::cluster::{Cluster, ClusterOptions, Role, Shape, join};
 use crate::session::console::Verbosity;
 use crate::session::format::{Format, PageOptions};
 use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
-use crate::session::progress::Watch;
 use crate::{Checker, Error};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::gap;
@@ -193,7 +192,7 @@ type CaseOption = fn(&mut ProgramOptions) -> &mut Option<String>;
 pub(super) struct CommandHost<'a> {
     asking: &'a Asking<'a>,
     session: &'a mut Session,
-    watch: Watch,
+    watch: Box<dyn FnMut(Progress)>,
     cluster: Cluster,
     option: CaseOption,
 }
@@ -206,7 +205,7 @@ impl<'a> CommandHost<'a> {
 
 impl Watcher for CommandHost<'_> {
     fn progress(&mut self, progress: Progress) {
-        self.watch.update(progress);
+        (self.watch)(progress);
     }
 
     fn violation(&mut self, answer: &Answer, text: &str, read: &Read) {
@@ -227,7 +226,6 @@ impl Host for CommandHost<'_> {
     fn search(&mut self, model: &Model, problem: &Problem<'_>, plan: Plan, budget: &Budget) -> Result<Answer, Error> {
         let CommandHost { asking, session, watch, cluster, .. } = self;
         let checkpoints = session.output().checkpoints.clone();
-        let watch = &mut |progress| watch.update(progress);
         let names = [asking.program.names(), asking.program.shell_words()];
         let on_violation = &mut |answer: &Answer| {
             let program = (&model.program, &model.analysis);

@@ -76,9 +76,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         has_timers: arguments.logged.iter().any(|kind| kind == "timers"),
         has_sends: arguments.logged.iter().any(|kind| kind == "sends"),
     };
-    let mut watch = session.progress();
-    let answer = conform(program, &steps, which, &budget, &mut |progress| watch.update(progress));
-    drop(watch);
+    let answer = conform(program, &steps, which, &budget, &mut session.progress());
     let answer =
         answer.map_err(|failure| Error::new(&model.sources, [failure_diagnostic(&failure, &steps, &log_name)]))?;
     if let Conformance::Accepted(run) = &answer.result

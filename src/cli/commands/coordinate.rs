@@ -86,17 +86,16 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let wanted = aims(arguments, &program)?;
     let options = limits.instance();
     let mut watch = session.progress();
-    let update = &mut |progress| watch.update(progress);
     let answered = if arguments.full {
-        coordinate::as_it_is(&program, &analysis, &budget, options, update)
+        coordinate::as_it_is(&program, &analysis, &budget, options, &mut watch)
     } else {
-        coordinate::coordinate(&program, &analysis, &trees, (prices, small, &wanted), &budget, options, update)
+        coordinate::coordinate(&program, &analysis, &trees, (prices, small, &wanted), &budget, options, &mut watch)
     };
     let full = match &answered {
         Ok(answered)
             if arguments.full || (!matches!(answered.outcome, PlanResult::Unneeded) && budget.check().is_ok()) =>
         {
-            coordinate::full(&program, &analysis, &trees, &budget, options, update)
+            coordinate::full(&program, &analysis, &trees, &budget, options, &mut watch)
         }
         _ => None,
     };

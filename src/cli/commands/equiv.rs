@@ -55,9 +55,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let [first, second] = programs.each_ref().map(|program| session.load_instance(program));
     let mut sides: [Model; 2] = both(first, second)?.into();
     align(&mut sides).map_err(|why| not_comparable(&why))?;
-    let mut watch = session.progress();
-    let compared = compare(&sides, &budget, limits.instance(), &mut |progress| watch.update(progress));
-    drop(watch);
+    let compared = compare(&sides, &budget, limits.instance(), &mut session.progress());
     let compared =
         compared.map_err(|(side, error)| Error::failing_rule(&sides[side].sources, &sides[side].program, &error))?;
     let case = EquivCase {

@@ -50,9 +50,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let Some(described) = described else { return Err(Error::new(&sources, diagnostics)) };
     session.report(&sources, &diagnostics);
     let plan = Plan::CHECK.without_proofs().searching(limits.instance());
-    let mut watch = session.progress();
-    let examined = examine(&described, &budget, plan, &mut |progress| watch.update(progress));
-    drop(watch);
+    let examined = examine(&described, &budget, plan, &mut session.progress());
     let examined = match (examined, &described) {
         (Ok(examined), _) => examined,
         (Err(error), Described::Derived(white)) => return Err(Error::failing_rule(&sources, &white.program, &error)),

@@ -74,9 +74,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         let object = RecheckObject::new(names, &model.program, &model.sources, result);
         return Ok(session.answer(&Rechecked { object, exit }));
     }
-    let mut watch = session.progress();
-    let found = checker.find_proof(&subject, &budget, &mut |progress| watch.update(progress))?;
-    drop(watch);
+    let found = checker.find_proof(&subject, &budget, &mut session.progress())?;
     if let Some((refuting, _)) = found.refuting() {
         described.reading.instance = Some(refuting.text.clone());
     }

@@ -67,10 +67,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let (read, trees) = read_trees(&arguments.program.inputs(), &session.resolving(&arguments.program));
     let Model { sources, program, analysis } = session.accept(Subject::closed(read)?)?.runnable()?;
     let options = Options { faults, instance: limits.instance(), mutation: None };
-    let mut watch = session.progress();
-    let update = &mut |progress| watch.update(progress);
-    let answer = reclaim(&program, &analysis, &trees, options, &budget, update);
-    drop(watch);
+    let answer = reclaim(&program, &analysis, &trees, options, &budget, &mut session.progress());
     let answer = answer.map_err(|error| Error::failing_rule(&sources, &program, &error))?;
     let shell_words = arguments.program.shell_words();
     let case =
