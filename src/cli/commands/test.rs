@@ -12,7 +12,6 @@ use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::Format;
-use crate::session::list;
 use crate::session::options::LimitOptions;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
@@ -235,9 +234,4 @@ pub fn table(tested: &[TestedProgram], style: Style) -> String {
         }
     }
     text
-}
-
-/// Returns the items of a list in an expectation.
-fn items(text: &str) -> Vec<String> {
-    list::items(text).into_iter().map(str::to_string).collect()
 }

@@ -1,7 +1,7 @@
 //! Parses lists on the command line and in expectations. For example, `a, "b, c", r(#n, d)` has three items.
 
 /// Splits `text` at the commas outside of quotes and parentheses. The items are trimmed, and empty ones are left out.
-pub fn items(text: &str) -> Vec<&str> {
+pub fn items(text: &str) -> Vec<String> {
     let mut items = Vec::new();
     let (mut start, mut depth, mut quoted, mut escaped) = (0, 0usize, false, false);
     for (at, c) in text.char_indices() {
@@ -26,8 +26,7 @@ pub fn items(text: &str) -> Vec<&str> {
         }
     }
     items.push(text[start..].trim());
-    items.retain(|item| !item.is_empty());
-    items
+    items.into_iter().filter(|item| !item.is_empty()).map(str::to_string).collect()
 }
 
 #[cfg(test)]

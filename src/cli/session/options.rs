@@ -142,16 +142,11 @@ impl FaultOptions {
             crashes: limit("--crashes", &self.crashes),
             restarts: limit("--restarts", &self.restarts),
             duplications: limit("--duplications", &self.duplications),
-            nodes: faulty_nodes(&self.faulty),
+            nodes: self.faulty.as_deref().map(list::items),
         };
         wrong.extend(faulty_without_faults(&faults));
         if wrong.is_empty() { Ok(faults) } else { Err(wrong) }
     }
-}
-
-/// Returns the names after `--faulty`.
-pub fn faulty_nodes(text: &Option<String>) -> Option<Vec<String>> {
-    text.as_ref().map(|text| list::items(text).into_iter().map(str::to_string).collect())
 }
 
 fn order() -> impl TypedValueParser<Value = Order> {
@@ -210,13 +205,10 @@ impl ProgramOptions {
 
     /// Returns the options in the form that the resolver takes.
     pub fn resolving(&self) -> resolve::Options {
-        let list = |text: &Option<String>| {
-            text.as_ref().map(|text| list::items(text).into_iter().map(str::to_string).collect::<Vec<_>>())
-        };
         let reading = &self.reading;
         resolve::Options {
-            nodes: list(&reading.nodes),
-            outputs: list(&self.compare),
+            nodes: reading.nodes.as_deref().map(list::items),
+            outputs: self.compare.as_deref().map(list::items),
             symbols: reading.symbols.clone(),
             lasting: Vec::new(),
             order: reading.network,
@@ -400,7 +392,7 @@ impl LimitOptions {
             return if self.no_reduction { Reductions::NONE } else { Reductions::ALL };
         };
         let expected = format!("one of the reductions {}", Reductions::names().collect::<Vec<_>>().join(", "));
-        list::items(text).into_iter().fold(Reductions::NONE, |sum, name| match Reductions::only(name) {
+        list::items(text).iter().fold(Reductions::NONE, |sum, name| match Reductions::only(name) {
             Some(reduction) => sum.and(reduction),
             None => {
                 wrong.push(malformed("--reduce", name, &expected));

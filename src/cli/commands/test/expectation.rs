@@ -13,7 +13,7 @@
 
 use crate::commands::test::faults;
 use crate::commands::test::faults::FaultExpectation;
-use crate::commands::test::items;
+use crate::session::list::items;
 use crate::session::options::FaultOptions;
 use clap::Parser;
 use dedalus::diagnostic::{Diagnostic, codes};
