@@ -6,7 +6,7 @@ use crate::library::error::both;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::FormatOptions;
-use crate::session::options::{FaultOptions, RunLimitOptions, SourceOptions};
+use crate::session::options::{FaultOptions, RunLimitOptions, SourceOptions, parsed};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::syntax::load::{Input, read_text};
@@ -61,8 +61,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         let message = "`-` stands for both the program and the log, but there is only one standard input";
         return Err(Diagnostic::new(codes::USAGE, message).help("name a file for one of them").into());
     }
-    let parsed = both(arguments.limits.limits(), arguments.faults.apply(&given));
-    let ((limits, mut options), (log_name, log)) = both(parsed, read_log(&arguments.log, session))?;
+    let settings = both(parsed(|wrong| arguments.limits.parse(wrong)), arguments.faults.apply(&given));
+    let ((limits, mut options), (log_name, log)) = both(settings, read_log(&arguments.log, session))?;
     let budget = limits.budget(session);
     options.reading.symbols = log.symbols();
     let model = session.load_instance(&options)?;

@@ -3,7 +3,6 @@
 use crate::Error;
 use crate::commands::Exit;
 use crate::library::error::{no_nodes, rule_failure};
-use crate::library::limits::Limits;
 use crate::library::load::Subject;
 use crate::session::Session;
 use crate::session::answer;
@@ -116,7 +115,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         Judging::Invariant => VerdictRule::Invariant,
         Judging::Baseline => VerdictRule::Baseline,
     };
-    let most = if arguments.all { most(&limits) } else { 1 };
+    let most = if arguments.all { limits.instance().max_models } else { 1 };
     let question = Question { specification, rule, most, patience: PATIENCE };
     let answered = if arguments.sweep {
         sweep(&program, &question, &budget).map(|swept| (swept.question, swept.answer.clone(), Some(swept)))
@@ -146,10 +145,6 @@ fn load(arguments: &Arguments, session: &mut Session) -> Result<Model, Error> {
     }
     session.report(&model.sources, &findings);
     Ok(model)
-}
-
-fn most(limits: &Limits) -> usize {
-    limits.instance().max_models
 }
 
 fn specification(arguments: &Arguments, wrong: &mut Vec<Diagnostic>) -> Option<Specification> {

@@ -43,8 +43,8 @@ const TRANSITIONS: usize = 1 << 21;
 /// Runs `watershed flow`.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let input = Input::from_argument(&arguments.file);
-    let limits = arguments.limits.limits()?;
-    let limits = limits.with_transitions(TRANSITIONS);
+    let mut limits = arguments.limits.limits()?;
+    limits.max_transitions.get_or_insert(TRANSITIONS);
     let budget = limits.budget(session);
     let Read { sources, described, diagnostics } = read(&input, &arguments.include);
     let Some(described) = described else { return Err(Error::new(&sources, diagnostics)) };

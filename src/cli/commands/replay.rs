@@ -9,7 +9,7 @@ use crate::library::replay::{Replayed, Stop, alone, read_schedule, stop};
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::PageOptions;
-use crate::session::options::{ProgramOptions, StepLimitOptions};
+use crate::session::options::{ProgramOptions, StepLimitOptions, parsed};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, PropertyKind};
 use dedalus::schedule::Schedule;
@@ -64,7 +64,7 @@ enum Given {
 /// Runs `watershed replay`.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
-    let limits = arguments.limits.limits()?;
+    let limits = parsed(|wrong| arguments.limits.parse(wrong))?;
     let budget = limits.budget(session);
     let mut model = session.load_instance(&with_instance(arguments))?;
     let given = given(arguments, &mut model.program, session)?;

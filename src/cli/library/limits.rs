@@ -49,13 +49,9 @@ impl Limits {
 
     /// Returns the options for the search of an instance.
     pub fn instance(&self) -> instance::Options {
-        let unlimited = instance::Options::default();
-        instance::Options {
-            head_start: 0,
-            max_models: self.max_models.unwrap_or(unlimited.max_models),
-            reductions: self.reductions,
-            ..unlimited
-        }
+        let default = instance::Options::default();
+        let max_models = self.max_models.unwrap_or(default.max_models);
+        instance::Options { max_models, reductions: self.reductions, ..default }
     }
 }
 

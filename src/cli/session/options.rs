@@ -261,14 +261,6 @@ pub struct StepLimitOptions {
 }
 
 impl StepLimitOptions {
-    /// Parses the options.
-    ///
-    /// # Errors
-    /// Returns one diagnostic for each invalid option.
-    pub fn limits(&self) -> Result<Limits, Vec<Diagnostic>> {
-        parsed(|wrong| self.parse(wrong))
-    }
-
     /// Parses the options, and adds a diagnostic to `wrong` for each invalid one.
     pub fn parse(&self, wrong: &mut Vec<Diagnostic>) -> Limits {
         Limits { max_facts: count("--max-facts", &self.max_facts, wrong), ..self.resources.limits(wrong) }
@@ -291,14 +283,6 @@ pub struct RunLimitOptions {
 }
 
 impl RunLimitOptions {
-    /// Parses the options.
-    ///
-    /// # Errors
-    /// Returns one diagnostic for each invalid option.
-    pub fn limits(&self) -> Result<Limits, Vec<Diagnostic>> {
-        parsed(|wrong| self.parse(wrong))
-    }
-
     /// Parses the options, and adds a diagnostic to `wrong` for each invalid one.
     pub fn parse(&self, wrong: &mut Vec<Diagnostic>) -> Limits {
         Limits {
@@ -403,7 +387,7 @@ impl LimitOptions {
 }
 
 /// Returns the value of `parse`, or its diagnostics if there are any.
-fn parsed<T>(parse: impl FnOnce(&mut Vec<Diagnostic>) -> T) -> Result<T, Vec<Diagnostic>> {
+pub fn parsed<T>(parse: impl FnOnce(&mut Vec<Diagnostic>) -> T) -> Result<T, Vec<Diagnostic>> {
     let mut wrong = Vec::new();
     let value = parse(&mut wrong);
     if wrong.is_empty() { Ok(value) } else { Err(wrong) }
@@ -452,11 +436,6 @@ fn malformed(option: &str, text: &str, expected: &str) -> Diagnostic {
 }
 
 impl Limits {
-    /// Returns the same limits with a default for `--max-transitions`.
-    pub fn with_transitions(self, transitions: usize) -> Self {
-        Limits { max_transitions: self.max_transitions.or(Some(transitions)), ..self }
-    }
-
     /// Returns a budget whose time starts with the command. The watchdog enforces it.
     pub fn budget(&self, session: &Session) -> Budget {
         self.budget_from(session.started, session)
