@@ -174,33 +174,23 @@ impl ProgramOptions {
 
     /// Returns the arguments that pass the same program to another command, quoted for a shell.
     pub fn shell_words(&self) -> Vec<String> {
-        let mut words: Vec<String> = self.files.iter().map(|file| escape::shell(&file.to_string_lossy())).collect();
-        for constant in &self.reading.constants {
-            words.extend(["--const".to_string(), escape::shell(constant)]);
-        }
-        for (option, value) in [
-            ("--instance", &self.reading.instance),
-            ("--valuation", &self.reading.valuation),
-            ("--nodes", &self.reading.nodes),
-            ("--compare", &self.compare),
-        ] {
-            if let Some(value) = value {
-                words.extend([option.to_string(), escape::shell(value)]);
-            }
-        }
-        for directory in &self.reading.include {
-            words.extend(["--include".to_string(), escape::shell(&directory.to_string_lossy())]);
-        }
-        if let Some(order) = self.reading.network {
-            words.extend(["--network".to_string(), order.name().to_string()]);
-        }
-        if let Some(delivery) = &self.reading.delivery {
-            words.extend(["--delivery".to_string(), delivery.clone()]);
-        }
-        if let Some(drift) = self.reading.drift {
-            words.extend(["--drift".to_string(), drift.to_string()]);
-        }
-        words
+        let reading = &self.reading;
+        let mut options: Vec<_> = reading.constants.iter().map(|text| ("--const", Some(text.clone()))).collect();
+        options.extend([
+            ("--instance", reading.instance.clone()),
+            ("--valuation", reading.valuation.clone()),
+            ("--nodes", reading.nodes.clone()),
+            ("--compare", self.compare.clone()),
+        ]);
+        options.extend(reading.include.iter().map(|directory| ("--include", Some(directory.display().to_string()))));
+        options.extend([
+            ("--network", reading.network.map(|order| order.name().to_string())),
+            ("--delivery", reading.delivery.clone()),
+            ("--drift", reading.drift.map(|drift| drift.to_string())),
+        ]);
+        let files = self.files.iter().map(|file| escape::shell(&file.to_string_lossy()));
+        let given = options.into_iter().filter_map(|(name, value)| Some([name.to_string(), escape::shell(&value?)]));
+        files.chain(given.flatten()).collect()
     }
 
     /// Returns the options in the form that the resolver takes.
