@@ -236,7 +236,8 @@ impl Host for CommandHost<'_> {
         let decide = || decide_in(problem, plan, context).map(|(answer, _)| answer);
         let rests_on_file = checkpoints.as_ref().is_some_and(|checkpoints| !checkpoints.is_empty());
         let file = &asking.question.checkpoint;
-        let answer = if rests_on_file { resumed(decide).ok_or_else(|| file.misfit())? } else { decide() };
+        let answer = if rests_on_file { resumed(decide) } else { Some(decide()) };
+        let answer = answer.ok_or_else(|| file.not_resumed("its contents do not fit together"))?;
         session.report_without_span(&cluster.diagnostics());
         if let Some(checkpoints) = &checkpoints {
             if budget.check().is_err() || answer.as_ref().is_ok_and(Answer::needs_greater_limits) {

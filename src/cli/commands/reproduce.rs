@@ -78,8 +78,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         None => arguments.artifacts.clone().unwrap_or(DIRECTORY.into()),
     };
     let names = names(&directory, arguments)?;
-    let lost =
-        |error| vec![Diagnostic::new(codes::CANNOT_READ, format!("cannot find the file of this executable: {error}"))];
+    let lost = |error| Diagnostic::new(codes::CANNOT_READ, format!("cannot find the file of this executable: {error}"));
     let file = std::env::current_exe().map_err(lost)?;
     let tool = super::command();
     let has_threads = |option: &clap::Arg| option.get_long() == Some("threads");
@@ -147,7 +146,7 @@ impl Answer for Results {
 }
 
 /// Writes the embedded artifacts to a directory that is deleted when it is dropped.
-fn unpack() -> Result<tempfile::TempDir, Vec<Diagnostic>> {
+fn unpack() -> Result<tempfile::TempDir, Error> {
     let unpacked = tempfile::tempdir().and_then(|directory| {
         for (name, bytes) in EMBEDDED {
             let path = directory.path().join(name);
@@ -158,7 +157,7 @@ fn unpack() -> Result<tempfile::TempDir, Vec<Diagnostic>> {
     });
     unpacked.map_err(|error| {
         let finding = Diagnostic::new(codes::CANNOT_WRITE, format!("cannot unpack the artifacts: {error}"));
-        vec![finding.help("set `TMPDIR` to a directory that you can write to")]
+        finding.help("set `TMPDIR` to a directory that you can write to").into()
     })
 }
 
@@ -169,17 +168,14 @@ pub fn answering(tool: &clap::Command) -> Vec<&str> {
 }
 
 /// Returns the names of the requested artifacts, sorted and without duplicates.
-fn names(artifacts: &Path, arguments: &Arguments) -> Result<Vec<String>, Vec<Diagnostic>> {
+fn names(artifacts: &Path, arguments: &Arguments) -> Result<Vec<String>, Error> {
     let directory = arguments.artifacts.as_deref().unwrap_or(Path::new(DIRECTORY)).display();
     let file = file_name(arguments.programs.as_deref());
-    let known = find(artifacts, file).map_err(|error| {
-        let message = format!("cannot read the artifact directory `{directory}`: {error}");
-        vec![no_artifacts(message)]
-    })?;
+    let known = find(artifacts, file)
+        .map_err(|error| no_artifacts(format!("cannot read the artifact directory `{directory}`: {error}")))?;
     if known.is_empty() {
-        return Err(vec![no_artifacts(format!(
-            "`{directory}` has no artifact, that is, no folder with a file `{file}`"
-        ))]);
+        let message = format!("`{directory}` has no artifact, that is, no folder with a file `{file}`");
+        return Err(no_artifacts(message).into());
     }
     let unknown: Vec<Diagnostic> = (arguments.names.iter())
         .filter(|name| !known.contains(name))
@@ -195,9 +191,7 @@ fn names(artifacts: &Path, arguments: &Arguments) -> Result<Vec<String>, Vec<Dia
             Diagnostic::new(codes::UNKNOWN_ARTIFACT, message).help(help)
         })
         .collect();
-    if !unknown.is_empty() {
-        return Err(unknown);
-    }
+    Error::if_any(unknown)?;
     Ok(known.into_iter().filter(|name| arguments.names.is_empty() || arguments.names.contains(name)).collect())
 }
 

@@ -1,6 +1,7 @@
 //! `--checkpoint`: saves a search, so that the same command can resume it after an interruption.
 
-use crate::session::options::seconds;
+use crate::Error;
+use crate::session::options::{parsed, seconds};
 use dedalus::diagnostic::{Diagnostic, codes};
 use search::checkpoint::Checkpoints;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -34,36 +35,34 @@ impl CheckpointOptions {
     ///
     /// # Errors
     /// Returns an error if the search cannot resume from the file, or if `--checkpoint-every` is invalid.
-    pub fn open(&self, question: &str, model: &Model, is_shared: bool) -> Result<Option<Checkpoints>, Box<Diagnostic>> {
-        let mut wrong = Vec::new();
-        let every = seconds("--checkpoint-every", &self.checkpoint_every, &mut wrong).unwrap_or(EVERY);
-        if let Some(wrong) = wrong.pop() {
-            return Err(Box::new(wrong));
-        }
+    pub fn open(&self, question: &str, model: &Model, is_shared: bool) -> Result<Option<Checkpoints>, Error> {
+        let every = parsed(|wrong| seconds("--checkpoint-every", &self.checkpoint_every, wrong))?.unwrap_or(EVERY);
         let Some(path) = &self.checkpoint else { return Ok(None) };
         if is_shared {
             let message = "a search that is shared among workers or processes cannot be saved";
             let finding = Diagnostic::new(codes::CHECKPOINT_REFUSED, message);
-            return Err(Box::new(finding.help("remove `--checkpoint`, or remove `--workers` and `--processes`")));
+            return Err(finding.help("remove `--checkpoint`, or remove `--workers` and `--processes`").into());
         }
         let opened = Checkpoints::open(path, &[question, &format!("{:?}", model.program)], every);
-        opened.map(Some).map_err(|why| Box::new(not_resumed(&path.display().to_string(), &why.to_string())))
+        opened.map(Some).map_err(|why| self.not_resumed(&why.to_string()))
     }
 
-    /// Returns the error for a checkpoint whose contents caused a panic.
-    pub fn misfit(&self) -> Diagnostic {
+    /// Returns the error for a checkpoint from which a search cannot resume.
+    pub fn not_resumed(&self, why: &str) -> Error {
         let name = self.checkpoint.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
-        not_resumed(&name, "its contents do not fit together")
+        let message = format!("cannot resume from checkpoint `{name}`: {why}");
+        let help = "use another file, or delete this one to start over";
+        Diagnostic::new(codes::CHECKPOINT_REFUSED, message).help(help).into()
     }
 
     /// Deletes the file if the answer is complete. Returns a warning if the file could not be written.
     ///
     /// # Errors
     /// Returns an error if a search could not resume from the file.
-    pub fn close(&self, checkpoints: &Checkpoints) -> Result<Option<Diagnostic>, Box<Diagnostic>> {
+    pub fn close(&self, checkpoints: &Checkpoints) -> Result<Option<Diagnostic>, Error> {
         let name = self.checkpoint.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
         if let Some(why) = checkpoints.gave_up() {
-            return Err(Box::new(not_resumed(&name, &why)));
+            return Err(self.not_resumed(&why));
         }
         checkpoints.finish();
         let warn = |why| {
@@ -90,12 +89,6 @@ pub fn resumed<T>(answer: impl FnOnce() -> T) -> Option<T> {
     let answer = catch_unwind(AssertUnwindSafe(answer)).ok();
     RESUMING.store(false, Ordering::Relaxed);
     answer
-}
-
-/// Returns the error for a checkpoint from which a search cannot resume.
-fn not_resumed(name: &str, why: &str) -> Diagnostic {
-    Diagnostic::new(codes::CHECKPOINT_REFUSED, format!("cannot resume from checkpoint `{name}`: {why}"))
-        .help("use another file, or delete this one to start over")
 }
 
 #[cfg(test)]

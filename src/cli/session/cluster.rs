@@ -70,7 +70,7 @@ impl ClusterOptions {
     ///
     /// # Errors
     /// Returns one diagnostic for each mistake.
-    pub fn shape(&self) -> Result<Option<Shape>, Vec<Diagnostic>> {
+    pub fn shape(&self) -> Result<Option<Shape>, Error> {
         let given = [&self.workers, &self.processes, &self.rank];
         if given.iter().all(|option| option.is_none()) {
             return Ok(None);
@@ -91,14 +91,11 @@ impl ClusterOptions {
             let message = format!("there is no process {process} with `--processes {processes}`");
             refuse(message, "number the processes from 0, and give their count with `--processes`");
         }
-        if !wrong.is_empty() {
-            return Err(wrong);
-        }
+        Error::if_any(wrong)?;
         let local = || (0..processes).map(|process| format!("localhost:{}", FIRST_PORT + process)).collect();
-        let addresses = self.hostfile.as_ref().map_or_else(|| Ok(local()), |file| hosts(file, processes));
-        let secret = self.secret_file.as_ref().map_or_else(|| Ok(String::new()), |file| secret(file));
-        let shape = |(addresses, secret)| Some(Shape { workers, process, addresses, secret });
-        addresses.and_then(|addresses| Ok((addresses, secret?))).map(shape).map_err(|wrong| vec![*wrong])
+        let addresses = self.hostfile.as_ref().map_or_else(|| Ok(local()), |file| hosts(file, processes))?;
+        let secret = self.secret_file.as_ref().map_or_else(|| Ok(String::new()), |file| secret(file))?;
+        Ok(Some(Shape { workers, process, addresses, secret }))
     }
 }
 
@@ -112,7 +109,7 @@ pub fn read_option(file: &Path) -> Result<(String, String), Box<Diagnostic>> {
 }
 
 /// Reads the addresses of the processes from a hostfile. Empty lines and comments after `#` are ignored.
-fn hosts(file: &Path, processes: usize) -> Result<Vec<String>, Box<Diagnostic>> {
+fn hosts(file: &Path, processes: usize) -> Result<Vec<String>, Error> {
     let (_, text) = read_option(file)?;
     let lines = text.lines().filter_map(|line| line.split('#').next()).map(str::trim).filter(|line| !line.is_empty());
     let addresses: Vec<String> = lines.take(processes).map(str::to_string).collect();
@@ -120,21 +117,20 @@ fn hosts(file: &Path, processes: usize) -> Result<Vec<String>, Box<Diagnostic>> 
     if found < processes {
         let message = format!("`{}` has {found} addresses for {processes} processes", file.display());
         let finding = Diagnostic::new(codes::MALFORMED_CLUSTER, message);
-        return Err(Box::new(finding.help("write one address on each line, such as `machine:2101`")));
+        return Err(finding.help("write one address on each line, such as `machine:2101`").into());
     }
     Ok(addresses)
 }
 
 /// Reads the secret from a file, without the white space around it.
-fn secret(file: &Path) -> Result<String, Box<Diagnostic>> {
+fn secret(file: &Path) -> Result<String, Error> {
     const LEAST: usize = 16;
     let (name, text) = read_option(file)?;
     let secret = text.trim();
     if secret.len() < LEAST {
         let message = format!("expected a secret of at least {LEAST} characters in `{name}`, found {}", secret.len());
-        return Err(Box::new(
-            Diagnostic::new(codes::MALFORMED_CLUSTER, message).help("create one: `head -c 32 /dev/urandom | base64`"),
-        ));
+        let finding = Diagnostic::new(codes::MALFORMED_CLUSTER, message);
+        return Err(finding.help("create one: `head -c 32 /dev/urandom | base64`").into());
     }
     Ok(secret.to_string())
 }
