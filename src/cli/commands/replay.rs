@@ -3,13 +3,13 @@
 //! A step that is impossible and a text that is not a schedule are errors (exit code 2). If the schedule is possible
 //! but does not prove what the file claims, the check fails (exit code 1).
 
-use crate::Error;
 use crate::commands::Exit;
 use crate::library::replay::{Replayed, Stop, alone, read_schedule, stop};
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::PageOptions;
 use crate::session::options::{ProgramOptions, StepLimitOptions, parsed};
+use crate::{Error, Run};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, PropertyKind};
 use dedalus::schedule::Schedule;
@@ -27,7 +27,6 @@ use report::formats::Drawable;
 use report::run::Recorded;
 use report::style::Tone;
 use report::words::{listed, shown};
-use semantics::StepRecord;
 use semantics::budget::{Bound, Budget};
 use semantics::divergence::check_faults;
 use semantics::replay::{ClaimError, LassoRun, check_claim};
@@ -37,7 +36,7 @@ use std::path::Path;
 use verify::read::Model;
 use witness::file;
 use witness::file::restrictions::Restrictions;
-use witness::file::{Claims, StepObject, check_claimed_violation, read};
+use witness::file::{Claims, check_claimed_violation, read};
 
 /// The arguments of `watershed replay`.
 #[derive(Debug, clap::Args)]
@@ -75,9 +74,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let (runs, bound) = match replayed {
         Ok(runs) => (runs, None),
         Err(Stop::Bound(bound)) => (Vec::new(), Some(bound)),
-        Err(Stop::Wrong(finding)) => {
-            return Err(Error::new(&model.sources, [*finding]));
-        }
+        Err(Stop::Wrong(finding)) => return Err(Error::new(&model.sources, [*finding])),
     };
     session.report(&model.sources, &runs.iter().filter_map(|run| run.failure.clone()).collect::<Vec<_>>());
     Ok(session.answer(&Replay { files: names, model, runs, bound }))
@@ -293,7 +290,7 @@ fn shown_runs(replayed: &[Replayed]) -> Vec<Recorded<'_>> {
         .map(|(number, run)| Recorded {
             title: title(run),
             records: &run.records,
-            stem: run.stem,
+            stem: run.schedule.stem.len(),
             fact: run.fact.as_ref(),
             differs_at: marks.map(|marks| marks[number]),
             violated: &[],
@@ -302,13 +299,12 @@ fn shown_runs(replayed: &[Replayed]) -> Vec<Recorded<'_>> {
 }
 
 fn object(program: &Program, run: &Replayed) -> ReplayedRun {
-    let steps = |records: &[StepRecord]| records.iter().map(|record| StepObject::new(program, record)).collect();
-    let (stem, cycle) = run.records.split_at(run.stem);
+    let Run { stem, cycle, .. } = Run::new(program, &run.schedule, &run.records, run.schedule.stem.len());
     ReplayedRun {
         claim: run.claim.clone(),
         reproduced: run.failure.is_none(),
-        stem: steps(stem),
-        cycle: steps(cycle),
+        stem,
+        cycle,
         ultimate_model: run.lasso.as_ref().map(|lasso| shown(program, &lasso.ultimate_model(program))),
         violations: run.violations.clone(),
     }

@@ -252,7 +252,7 @@ impl Replay {
         match replayed.failure {
             Some(failure) => Replay::NotReproduced(failure.message),
             None => Replay::Reproduced {
-                run: Run::new(program, &replayed.schedule, &replayed.records, replayed.stem),
+                run: Run::new(program, &replayed.schedule, &replayed.records, replayed.schedule.stem.len()),
                 violations: replayed.violations,
                 outcome: replayed.lasso.map(|lasso| shown(program, &lasso.ultimate_model(program))),
             },

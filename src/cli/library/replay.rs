@@ -16,7 +16,6 @@ pub struct Replayed {
     pub claim: String,
     pub schedule: Schedule,
     pub records: Vec<StepRecord>,
-    pub stem: usize,
     pub fact: Option<LocatedFact>,
     /// The run, if it is fair.
     pub lasso: Option<LassoRun>,
@@ -57,25 +56,17 @@ pub fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<
     }
     // A limit must not look like the absence of a violation.
     budget.check().map_err(Stop::Bound)?;
-    let replayed = |claim: &str| Replayed {
-        claim: claim.to_string(),
-        schedule: schedule.clone(),
-        stem: schedule.stem.len(),
-        records: records.clone(),
-        fact: None,
-        lasso: None,
-        violations: violations.clone(),
-        reached: reached.clone(),
-        failure: None,
+    let (claim, lasso, failure) = if schedule.cycle.is_empty() {
+        ("a possible run", None, None)
+    } else {
+        match check_lasso(program, schedule, budget) {
+            Ok(lasso) => ("a fair run", Some(lasso), None),
+            Err(LassoError::Impossible(step)) => return Err(stop(program, &step)),
+            Err(error) => ("a fair run", None, Some(error.diagnostic(program))),
+        }
     };
-    if schedule.cycle.is_empty() {
-        return Ok(replayed("a possible run"));
-    }
-    match check_lasso(program, schedule, budget) {
-        Ok(lasso) => Ok(Replayed { lasso: Some(lasso), ..replayed("a fair run") }),
-        Err(LassoError::Impossible(step)) => Err(stop(program, &step)),
-        Err(error) => Ok(Replayed { failure: Some(error.diagnostic(program)), ..replayed("a fair run") }),
-    }
+    let schedule = schedule.clone();
+    Ok(Replayed { claim: claim.to_string(), schedule, records, fact: None, lasso, violations, reached, failure })
 }
 
 /// Returns why a step is impossible: a limit was reached, or the schedule or the program has a mistake.
