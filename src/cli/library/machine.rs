@@ -65,14 +65,9 @@ fn groups() -> Vec<u64> {
             _ => continue,
         };
         // In a container, this may be a path of the host. Then only the root directory exists.
-        let mut group = Path::new(path.trim_start_matches('/'));
-        loop {
+        for group in Path::new(path.trim_start_matches('/')).ancestors() {
             let text = fs::read_to_string(Path::new(root).join(group).join(file)).unwrap_or_default();
             limits.extend(limit(&text));
-            match group.parent() {
-                Some(parent) => group = parent,
-                None => break,
-            }
         }
     }
     limits
