@@ -314,12 +314,8 @@ pub fn main(arguments: Vec<OsString>, meter: Meter) -> Exit {
     {
         parsed = command.try_get_matches_from_mut(complete);
     }
-    let matches = match parsed {
-        Ok(matches) => matches,
-        Err(error) => return usage::explain(&error.format(&mut command), &arguments, meter),
-    };
-    let cli = match Cli::from_arg_matches(&matches) {
-        Ok(cli) => cli,
+    let (cli, matches) = match parsed.and_then(|matches| Ok((Cli::from_arg_matches(&matches)?, matches))) {
+        Ok(parsed) => parsed,
         Err(error) => return usage::explain(&error.format(&mut command), &arguments, meter),
     };
     let mut session = Session::new(cli.color, cli.verbosity(), meter);
