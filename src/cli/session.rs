@@ -60,8 +60,6 @@ pub struct Session {
     pub gap: Option<&'static Gap>,
     /// The output files that options name.
     pub outputs: Vec<OutputFile>,
-    /// All diagnostics so far, in the form that reports use.
-    pub diagnostics: Vec<DiagnosticObject>,
     /// When the command started.
     pub started: Instant,
     /// The output state, which the watchdog shares.
@@ -85,7 +83,6 @@ impl Session {
             failed_to_write: false,
             allowed: Vec::new(),
             outputs: Vec::new(),
-            diagnostics: Vec::new(),
             started: Instant::now(),
             output: Arc::default(),
         }
@@ -114,6 +111,11 @@ impl Session {
         watchdog::lock(&self.output)
     }
 
+    /// Returns all diagnostics so far, in the form that reports use.
+    pub fn diagnostics(&self) -> Vec<DiagnosticObject> {
+        self.output().diagnostics.clone()
+    }
+
     /// Returns the style of text on standard output.
     pub fn style(&self) -> Style {
         Style { color: self.color.on_stdout(), width: width() }
@@ -135,12 +137,11 @@ impl Session {
         let drawn: Vec<Diagnostic> = diagnostics().filter(is_printed).cloned().collect();
         let objects: Vec<_> = diagnostics().map(|finding| DiagnosticObject::new(sources, finding)).collect();
         let mut output = self.output();
-        output.diagnostics.extend_from_slice(&objects);
+        output.diagnostics.extend(objects);
         if !drawn.is_empty() {
             write_stderr(&render(sources, &drawn, self.color.on_stderr()));
         }
         drop(output);
-        self.diagnostics.extend(objects);
         if let Some(Code(code)) = diagnostics().map(|finding| finding.code).find(|&code| self.request.denies(code)) {
             let error = Diagnostic::new(codes::DENIED, format!("`--deny` turns the warning {code} into a failure"));
             let help =

@@ -116,7 +116,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
             break;
         }
     }
-    let found = |code: codes::Code| session.diagnostics.iter().any(|finding| finding.code == code.0);
+    let found = |code: codes::Code| session.diagnostics().iter().any(|finding| finding.code == code.0);
     let exit = match view::verdict(&all) {
         _ if is_stopped => Exit::Interrupted,
         _ if found(codes::CANNOT_WRITE) => Exit::Wrong,
@@ -215,7 +215,7 @@ fn load(directory: &Path, names: &[String], arguments: &Arguments, commands: &[&
 fn list(artifacts: &[Artifact], format: Format, session: &mut Session) -> Exit {
     if format == Format::Json {
         let statistics = session.statistics(&SearchStatistics::default());
-        let object = ReproduceObject::listed(artifacts, session.diagnostics.clone(), statistics);
+        let object = ReproduceObject::listed(artifacts, session.diagnostics(), statistics);
         return session.print_exactly(&session.request.json(object), Exit::Yes);
     }
     let width = artifacts.iter().map(|artifact| artifact.name.len()).max().unwrap_or(0);

@@ -102,11 +102,11 @@ impl Session {
                     self.verbosity == Verbosity::Verbose,
                 )
             }),
-            Format::Json => self.request.json(answer.object(self.diagnostics.clone(), statistics)),
-            Format::Sarif => json_text(&sarif::log(&self.diagnostics, answer.findings())),
+            Format::Json => self.request.json(answer.object(self.diagnostics(), statistics)),
+            Format::Sarif => json_text(&sarif::log(&self.diagnostics(), answer.findings())),
             Format::Html => {
                 let mut document = answer.document(&statistics, true);
-                document.parts.extend(warnings(answer.sources().unwrap_or(&SourceMap::new()), &self.diagnostics));
+                document.parts.extend(warnings(answer.sources().unwrap_or(&SourceMap::new()), &self.diagnostics()));
                 page::write(&document, &self.request.title, &self.request.files)
             }
             Format::Graph => answer.graph().ok_or_else(nothing_to_draw)?,
@@ -126,10 +126,10 @@ impl Session {
         match self.request.format {
             Format::Json => {
                 let statistics = self.statistics(&SearchStatistics::default());
-                let refusal = Refusal::new(self.request.files.clone(), self.diagnostics.clone(), statistics);
+                let refusal = Refusal::new(self.request.files.clone(), self.diagnostics(), statistics);
                 self.print_exactly(&self.request.json(Refusal { schedule, ..refusal }), Exit::Wrong)
             }
-            Format::Sarif => self.print_json(&sarif::log(&self.diagnostics, Vec::new()), Exit::Wrong),
+            Format::Sarif => self.print_json(&sarif::log(&self.diagnostics(), Vec::new()), Exit::Wrong),
             _ => Exit::Wrong,
         }
     }

@@ -38,7 +38,7 @@ pub fn explain(error: &clap::Error, arguments: &[OsString], meter: Meter) -> Exi
     let message = plain.lines().next().unwrap_or_default().trim_start_matches("error: ");
     let diagnostic = Diagnostic::new(codes::USAGE, message);
     let mut session = Session::new(Color::Never, Verbosity::Normal, meter);
-    session.diagnostics.push(DiagnosticObject::new(&SourceMap::new(), &diagnostic));
+    session.output().diagnostics.push(DiagnosticObject::new(&SourceMap::new(), &diagnostic));
     let command = arguments.get(1).map(|word| word.to_string_lossy().into_owned()).unwrap_or_default();
     session.request = Request { command, format, ..Request::default() };
     session.refuse(None)

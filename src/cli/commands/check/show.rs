@@ -105,7 +105,7 @@ pub fn secure(asking: &Asking<'_>, case: &Case<'_>, session: &Session) {
 /// Prints the answer and writes the witness.
 fn conclude(asking: &Asking<'_>, case: &Case<'_>, session: &mut Session) -> Result<Exit, Error> {
     // One warning must not hide another that is denied.
-    let reported = session.diagnostics.iter().filter(|_| session.request.denied.is_empty());
+    let reported = session.diagnostics().into_iter().filter(|_| session.request.denied.is_empty());
     let reported: Vec<_> = reported.map(|finding| codes::Code(finding.code)).collect();
     session.report(case.sources, &warnings(case, &reported));
     session.report_without_span(missing_run(asking, case).as_slice());

@@ -44,7 +44,7 @@ pub fn run(limits: &[String], budget: &Budget, session: &mut Session) -> Exit {
         Ok(exit) => return exit,
         Err(error) => session.report_error(&error),
     }
-    session.print_json(&json!({ "diagnostics": session.diagnostics, "view": null }), Exit::Wrong)
+    session.print_json(&json!({ "diagnostics": session.diagnostics(), "view": null }), Exit::Wrong)
 }
 
 fn respond(limits: &[String], budget: &Budget, session: &mut Session) -> Result<Exit, Error> {
@@ -58,7 +58,7 @@ fn respond(limits: &[String], budget: &Budget, session: &mut Session) -> Result<
     };
     let model = session.load_instance(&arguments.question.faults.apply(&arguments.program)?)?;
     let view = walk(&model.program, &model.sources, &request, budget);
-    Ok(session.print_json(&json!({ "diagnostics": session.diagnostics, "view": view }), Exit::Yes))
+    Ok(session.print_json(&json!({ "diagnostics": session.diagnostics(), "view": view }), Exit::Yes))
 }
 
 /// Reads a request, and returns its program and options as arguments of `check`.
@@ -109,5 +109,5 @@ pub fn verdict(case: &Case<'_>, statistics: &Statistics, report: &str, session: 
         "valuation": case.valuations.and_then(Searched::valuation),
         "report": report,
     });
-    json_text(&json!({ "diagnostics": session.diagnostics, "verdict": verdict }))
+    json_text(&json!({ "diagnostics": session.diagnostics(), "verdict": verdict }))
 }
