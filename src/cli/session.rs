@@ -23,15 +23,12 @@ use crate::session::options::ProgramOptions;
 use crate::session::outputs::Output as OutputFile;
 use crate::session::watchdog::{Output, Watchdog};
 use crate::{Checker, Error};
-use verify::read::Model;
-
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Code, Diagnostic, codes};
-use dedalus::escape;
-use dedalus::files;
 use dedalus::program::gap::Gap;
 use dedalus::program::resolve;
 use dedalus::source::SourceMap;
+use dedalus::{escape, files};
 use questions::answer::{DiagnosticObject, Statistics};
 use report::style::Style;
 use search::explore::Progress;
@@ -41,6 +38,7 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
+use verify::read::Model;
 use verify::statistics::SearchStatistics;
 
 /// The state of one invocation.

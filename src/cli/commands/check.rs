@@ -21,8 +21,7 @@ use semantics::budget::Budget;
 use show::{secure, show};
 use std::path::PathBuf;
 use verify::family::{Watcher, readable};
-use verify::read::Model;
-use verify::read::Read;
+use verify::read::{Model, Read};
 use verify::scheduler::{Context, decide_in};
 use verify::{Answer, Plan, Problem};
 

@@ -10,8 +10,7 @@ use crate::session::options::{FaultOptions, RunLimitOptions, SourceOptions, pars
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::syntax::load::{Input, read_text};
-use questions::answer::ConformObject;
-use questions::answer::{DiagnosticObject, Statistics};
+use questions::answer::{ConformObject, DiagnosticObject, Statistics};
 use questions::conform::question::{Conformance, Failure, conform, violation_in_order};
 use questions::conform::view::{ConformCase, document};
 use report::document::Document;

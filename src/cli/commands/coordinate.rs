@@ -15,23 +15,19 @@ use dedalus::program::{Program, gap, resolve};
 use dedalus::schedule::parse::parse_fact;
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::{Input, read_text};
-use questions::answer::CoordinateObject;
-use questions::answer::{DiagnosticObject, Statistics};
+use questions::answer::{CoordinateObject, DiagnosticObject, Statistics};
 use questions::coordinate;
 use questions::coordinate::answer::CoordinateCase;
 use questions::coordinate::rewrite::{Plan, rewrite};
-use questions::coordinate::view;
-use questions::coordinate::{PlanResult, Prices, Small};
+use questions::coordinate::{PlanResult, Prices, Small, view};
 use questions::keywords::CoordinateVerdict;
-use report::document::Document;
-use report::document::Headline;
+use report::document::{Document, Headline};
 use semantics::budget::Bound;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 use verify::Basis;
 use verify::instances::Bounds;
-use verify::read::Model;
-use verify::read::read_trees_bare;
+use verify::read::{Model, read_trees_bare};
 use verify::statistics::SearchStatistics;
 
 /// The arguments of `watershed coordinate`.

@@ -11,8 +11,7 @@ use dedalus::syntax::expand::promises;
 use dedalus::syntax::print::print;
 use std::ffi::OsString;
 use std::path::PathBuf;
-use verify::read::Model;
-use verify::read::read_trees;
+use verify::read::{Model, read_trees};
 
 /// The arguments of `watershed expand`.
 #[derive(Debug, Clone, clap::Args)]

@@ -9,17 +9,14 @@ use crate::session::format::FormatOptions;
 use crate::session::options::{LimitOptions, ProgramOptions, count};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::gap;
-use questions::answer::ReclaimObject;
-use questions::answer::{DiagnosticObject, Statistics};
+use questions::answer::{DiagnosticObject, ReclaimObject, Statistics};
 use questions::keywords::ReclaimVerdict;
 use questions::reclaim::question::{Options, reclaim};
 use questions::reclaim::view::{self, ReclaimCase};
-use report::document::Document;
-use report::document::Headline;
+use report::document::{Document, Headline};
 use serde::Serialize;
 use std::path::PathBuf;
-use verify::read::Model;
-use verify::read::read_trees;
+use verify::read::{Model, read_trees};
 
 /// The arguments of `watershed reclaim`.
 #[derive(Debug, clap::Args)]

@@ -2,22 +2,19 @@
 
 use crate::Error;
 use crate::commands::Exit;
-use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::console::Verbosity;
 use crate::session::format::Format;
-use crate::session::options;
+use crate::session::{Session, options};
 use clap::Args;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::files;
 use dedalus::program::resolve::nearest;
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::{Input, read_text};
-use questions::answer::ReproduceObject;
-use questions::answer::{DiagnosticObject, Statistics};
+use questions::answer::{DiagnosticObject, ReproduceObject, Statistics};
 use questions::reproduce::reproduced::Reproduced;
-use questions::reproduce::view;
-use questions::reproduce::{Artifact, Executable, Verdict, file_name, find, read, run_figure, run_rows};
+use questions::reproduce::{Artifact, Executable, Verdict, file_name, find, read, run_figure, run_rows, view};
 use report::document::Document;
 use report::terminal;
 use serde::Serialize;

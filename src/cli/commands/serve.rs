@@ -4,9 +4,8 @@ pub(super) mod answer;
 
 use crate::Error;
 use crate::commands::Exit;
-use crate::session::Session;
 use crate::session::options::ResourceOptions;
-use crate::session::quantity;
+use crate::session::{Session, quantity};
 use clap::Args;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::syntax::load::{Input, load};

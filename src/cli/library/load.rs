@@ -7,10 +7,9 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use questions::prove::question::choose_values;
 use semantics::assumptions;
 use semantics::budget::Budget;
-use verify::read::Model;
 use verify::read::bare::Bare;
 use verify::read::open::Open;
-use verify::read::{Read, read, read_bare, read_given};
+use verify::read::{Model, Read, read, read_bare, read_given};
 
 /// What a question is about: a model, and the means to give it other inputs.
 #[derive(Debug)]

@@ -3,8 +3,7 @@
 use crate::Error;
 use crate::library::limits::{Limits, MAX_FAULTS, faulty_without_faults};
 use crate::library::machine;
-use crate::session::Session;
-use crate::session::{list, quantity};
+use crate::session::{Session, list, quantity};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use dedalus::diagnostic::{Diagnostic, codes};
