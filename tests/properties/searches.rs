@@ -39,6 +39,7 @@ fn compare(program: &Program, budget: &Budget, options: Options, seed: u64, tall
         .map(|number| NonZeroUsize::new(number).expect("not 0"));
     let setting = format!("{options:?}, {} states, {} transitions", budget.max_states, budget.max_transitions);
     let run = |store: Option<&mut dyn SharedStore>, budget: &Budget| {
+        #[expect(clippy::redundant_closure, reason = "the closure shortens the lifetime of the trait object")]
         let storage = store.map_or(Storage::Memory, |store| Storage::Cluster(store));
         explore_instance_in(program, options, Context { storage, ..Context::new(budget, &mut |_| ()) })
     };
