@@ -18,7 +18,7 @@ use other_instances::{RANDOM_INSTANCES, SMALL_INSTANCES};
 use proof::PROOF;
 use random_runs::RANDOM_RUNS;
 use run_axioms::{GUESSED_LEMMAS, RUN_AXIOMS};
-use searches::{REFERENCE_SEARCH, RELAXED_SEARCH, SAFETY_SEARCH, SEARCH};
+use searches::{REFERENCE_SEARCH, RELAXED_SEARCH, SEARCH};
 use theorem::THEOREM;
 
 const K: usize = 1 << 10;
@@ -33,7 +33,6 @@ macro_rules! with_searches {
         &[
             $($row,)*
             (RELAXED_SEARCH, Retried { from: 16 * K, percent: 50 }),
-            (SAFETY_SEARCH, Retried { from: 16 * K, percent: 25 }),
             (REFERENCE_SEARCH, Retried { from: 128 * K, percent: 3 }),
             (SEARCH, Lead),
         ]

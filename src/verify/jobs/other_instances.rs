@@ -123,8 +123,8 @@ impl<'s> RandomSearch<'s> {
     fn advance(&mut self, work: usize) -> Option<Counterexample> {
         let end = self.work + work;
         while self.work < end && self.budget.check().is_ok() {
-            self.seed = self.seed + 1;
-            self.work = self.work + SETUP;
+            self.seed += 1;
+            self.work += SETUP;
             let Some(instance) = self.generator.instance(self.seed) else { continue };
             if self.seen.insert(self.generator.text(&instance)) && self.refutes(&instance) {
                 let smallest = self.shrink(instance);

@@ -25,10 +25,6 @@ pub const SEARCH: Kind = Kind {
 pub const RELAXED_SEARCH: Kind =
     Kind { name: "relaxed search", create: |programs| Alternatives::job(programs, relaxed), ..SEARCH };
 
-/// Covering and symmetry can leave out more than in the search for fair runs, because no message has to arrive.
-pub const SAFETY_SEARCH: Kind =
-    Kind { name: "safety search", create: |programs| Alternatives::job(programs, safety), ..SEARCH };
-
 /// Lasting messages occasionally make the search on tables far larger than the reference search, or even infinite.
 pub const REFERENCE_SEARCH: Kind =
     Kind { name: "reference search", create: |programs| Alternatives::job(programs, reference), ..SEARCH };
@@ -139,16 +135,9 @@ fn relaxed<'d>(task: &Task<'d>, _: Algorithm, programs: &'d Programs) -> Vec<Alt
     tasks.map(|task| Alternative { task, is_relaxed: true }).collect()
 }
 
-fn safety<'d>(task: &Task<'d>, _: Algorithm, _: &'d Programs) -> Vec<Alternative<'d>> {
-    with_algorithm(task, Algorithm::Safety, task.algorithm == Algorithm::Fair && task.is_about_safety())
-}
-
 fn reference<'d>(task: &Task<'d>, leading: Algorithm, _: &'d Programs) -> Vec<Alternative<'d>> {
-    with_algorithm(task, Algorithm::Reference, leading == Algorithm::Fair)
-}
-
-fn with_algorithm<'d>(task: &Task<'d>, algorithm: Algorithm, may_help: bool) -> Vec<Alternative<'d>> {
-    Vec::from_iter(may_help.then(|| Alternative { task: Task { algorithm, ..task.clone() }, is_relaxed: false }))
+    let task = Task { algorithm: Algorithm::Reference, ..task.clone() };
+    Vec::from_iter((leading == Algorithm::Fair).then_some(Alternative { task, is_relaxed: false }))
 }
 
 impl<'d> Alternative<'d> {
@@ -192,8 +181,7 @@ impl<'d> Alternative<'d> {
                 found.cut = Some(StopReason::Dismissed);
                 Some(Found::Dismissed(found))
             }
-            // After a limit, the reference search returns the result with a smaller cap, which does not show that limit.
-            _ => (is_unfinished || algorithm == Algorithm::Reference).then_some(Found::Nothing),
+            _ => Some(Found::Nothing),
         }
     }
 }
