@@ -12,7 +12,7 @@ use semantics::budget::Budget;
 use verify::answer::{Answer, Basis, Verdict};
 use verify::instance::Options;
 use verify::plan::Until;
-use verify::{Plan, Problem};
+use verify::{Goal, Plan, Problem};
 
 /// With these options, all attempts take place before the first state is expanded, or as soon as a message is pumped.
 const AT_ONCE: Options = Options { head_start: 1 << 18, ..Options::DEFAULT };
@@ -114,6 +114,21 @@ fn messages_that_no_output_depends_on_do_not_hide_a_small_search() {
         report(#b, X)@async :- load(X); latest(X)@next :- report(X), notin latest(X);";
     let found = answer(text, AT_ONCE).expect("an answer");
     assert!(found.verdict == Verdict::Confluent && found.known.statistics.states < 10, "{:?}", found.known.statistics);
+}
+
+#[test]
+fn an_answer_says_which_job_decided_each_goal() {
+    let deciders = |network: &str, options| {
+        let text = format!(
+            "output got; {network} nodes a, b; go(#a, 1)@1; go(#a, 2)@2; keep got;
+            m(#b, X)@async :- go(X); n(#a, X)@async :- m(X); got(X) :- n(X);"
+        );
+        let jobs = answer(&text, options).expect("an answer").jobs;
+        Vec::from_iter(jobs.into_iter().filter(|job| job.decided == [Goal::Outcome]).map(|job| job.name))
+    };
+    assert_eq!(deciders("fifo;", Options::DEFAULT), ["search"]);
+    assert_eq!(deciders("fifo;", AT_ONCE), ["relaxed search"]);
+    assert_eq!(deciders("", AT_ONCE), ["reference search"]);
 }
 
 /// Returns a program in which two nodes have flags, and send messages once, in reply, or forever.
