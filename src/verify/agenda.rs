@@ -113,7 +113,9 @@ impl<'d> Agenda<'d> {
             Next::OnlyErrors => self.is_outdated(known, clock) && wanted.count() == 0,
             Next::None => false,
         };
-        let Some((goals, program)) = is_allowed.then(|| self.first_part(&wanted)).flatten() else { return false };
+        let Some((goals, program)) = is_allowed.then(|| self.first_part(&wanted, known)).flatten() else {
+            return false;
+        };
         let mut options = self.plan.search;
         if self.plan.until == Until::AllContested {
             options.detail = options.detail.max(Detail::Facts);
@@ -129,27 +131,29 @@ impl<'d> Agenda<'d> {
     }
 
     /// Returns those of the wanted goals that are searched first, and the program for them.
-    fn first_part(&mut self, wanted: &Goals) -> Option<(Goals, &'d Program)> {
+    fn first_part(&mut self, wanted: &Goals, known: &Knowledge) -> Option<(Goals, &'d Program)> {
         let program = &*self.problem.program;
         let whole = match wanted.program(program) {
             Cow::Borrowed(same) => same,
             Cow::Owned(narrowed) => self.programs.alloc(narrowed),
         };
         let [nevers, others] = invariants::split(wanted, program);
+        // An example ends the search for its `reachable` property, but the observers behind it may still fail in another run.
+        let hides_errors = known.examples.keys().any(|&index| program.is_global(&program.properties[index]))
+            && program.observers.iter().any(|rule| rule.can_err)
+            && !is_faultless(program);
+        let helps = self.plan.search.reductions.tables && invariants::helps(whole);
         let can_fail = match self.invariants {
-            _ if wanted.count() == 0 => return Some((Goals::default(), whole)),
-            Invariants::Searched { is_complete } => !is_complete,
-            _ if !self.plan.search.reductions.tables || !invariants::helps(whole) => {
-                return Some((wanted.clone(), whole));
-            }
-            _ if invariants::one_search_suffices(whole) => {
-                return Some((wanted.clone(), self.programs.alloc(invariants::for_fair_runs(whole.clone(), false))));
-            }
-            Invariants::NotSearched | Invariants::Searching => {
+            Invariants::Searched { is_complete } => !is_complete || invariants::may_fail_unseen(whole),
+            _ if hides_errors || helps && !invariants::one_search_suffices(whole) => {
                 self.invariants = Invariants::Searching;
                 let first = invariants::for_snapshots(&nevers, program);
                 return Some((nevers, self.programs.alloc(first)));
             }
+            _ if helps => {
+                return Some((wanted.clone(), self.programs.alloc(invariants::for_fair_runs(whole.clone(), false))));
+            }
+            _ => return Some((wanted.clone(), whole)),
         };
         let second = invariants::for_fair_runs(others.program(program).into_owned(), can_fail);
         (others.count() > 0).then(|| (others, &*self.programs.alloc(second)))
@@ -166,7 +170,7 @@ impl<'d> Agenda<'d> {
             Some(ControlFlow::Break(compared)) => found = compared,
             None => {}
         }
-        let Some([_, goals]) = &self.goals else { return Some(found) };
+        let Some([wanted, goals]) = &self.goals else { return Some(found) };
         self.next = if is_dismissed { Next::OtherGoals } else { Next::OnlyErrors };
         if self.invariants == Invariants::Searching {
             self.invariants = Invariants::NotSearched;
@@ -177,8 +181,9 @@ impl<'d> Agenda<'d> {
             } else if found.cut.is_none() {
                 self.next = Next::OtherGoals;
             }
-            // The other goals have not been searched yet.
-            found.cut.get_or_insert(StopReason::Dismissed);
+            if goals != wanted {
+                found.cut.get_or_insert(StopReason::Dismissed);
+            }
         }
         Some(found.widen(goals, &self.problem.program))
     }

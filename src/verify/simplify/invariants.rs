@@ -27,11 +27,14 @@ pub(super) fn supports(feature: Feature) -> bool {
 
 /// Returns whether the search for fair runs then has to test only the snapshots that recur.
 pub fn helps(program: &Program) -> bool {
-    let can_fail = program.observers.iter().any(|rule| rule.can_err);
-    // `finally` does not see crashed nodes, so its snapshots are not those of the first search.
-    let fails_unseen = can_fail && program.has(Feature::Finally) && program.faults.crashes > 0;
     let is_about_fair_runs = program.has(Feature::Outcome) || program.has(Feature::Finally);
-    is_about_fair_runs && program.is_within(supports) && needs_every_snapshot(program) && !fails_unseen
+    is_about_fair_runs && program.is_within(supports) && needs_every_snapshot(program) && !may_fail_unseen(program)
+}
+
+/// Returns whether an observer rule may fail although the first search is complete: `finally` does not see crashed nodes, so it has
+/// other snapshots.
+pub fn may_fail_unseen(program: &Program) -> bool {
+    program.observers.iter().any(|rule| rule.can_err) && program.has(Feature::Finally) && program.faults.crashes > 0
 }
 
 /// Returns whether the first search has nothing to find.
