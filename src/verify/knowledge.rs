@@ -293,7 +293,7 @@ impl Evidence {
         self.cut = StopReason::worse(self.cut.take(), Some(StopReason::Bound(bound)));
     }
 
-    /// Turns evidence about [`Goals::program`] into evidence about `program`.
+    /// Turns evidence about [`Goals::program`] into evidence about `program`. For `reachable`, a violation becomes an example.
     pub(crate) fn widen(mut self, goals: &Goals, program: &Program) -> Evidence {
         let mut properties = vec![Status::Open; program.properties.len()];
         for (&index, status) in goals.properties.iter().zip(self.properties.drain(..)) {

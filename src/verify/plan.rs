@@ -195,6 +195,11 @@ pub(crate) struct Request<'r, 'd> {
 }
 
 impl Request<'_, '_> {
+    /// Returns the limits of the user, with no more transitions than [`Self::work`].
+    pub fn limits(&self) -> Budget {
+        Budget { max_transitions: self.budget.max_transitions.min(self.work), ..self.budget.clone() }
+    }
+
     /// Returns the goals that are still open.
     pub fn open_goals(&self) -> Goals {
         self.known.open_among(&self.problem.goals)

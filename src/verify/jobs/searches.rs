@@ -148,8 +148,7 @@ impl<'d> Alternative<'d> {
         request: &Request<'_, 'd>,
         resources: &mut Resources<'_>,
     ) -> (Option<Evidence>, usize) {
-        let mut task = self.task.clone();
-        task.budget.max_transitions = task.budget.max_transitions.min(request.work);
+        let task = Task { budget: request.limits(), ..self.task.clone() };
         let may_refute = task.goals.is_some();
         let mut search = Exhaustive::new(task, programs);
         while !search.algorithms.ends_with(&[Algorithm::Safety, Algorithm::Fair]) {
