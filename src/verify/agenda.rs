@@ -80,7 +80,9 @@ impl<'d> Agenda<'d> {
             Until::Violated => known.has_violation() || known.outcome.fails() && has_only_keys_left(),
             Until::AllDecided | Until::AllContested => false,
         };
-        let has_no_steps = known.bound() == Some(Bound::Facts) && *inputs != Inputs::Any;
+        // A step that is too large stops all but proofs for every input, and the second search, which has fewer observers.
+        let is_second = matches!(self.invariants, Invariants::Searched { .. }) && self.next == Next::Any;
+        let has_no_steps = known.bound() == Some(Bound::Facts) && *inputs != Inputs::Any && !is_second;
         is_refuted || has_no_steps || matches!(known.cut, Some(StopReason::RuntimeError { .. }))
     }
 

@@ -304,7 +304,8 @@ pub(crate) fn judge(problem: &Problem<'_>, known: &Evidence, budget: &Budget) ->
     let has_assumptions = statuses().any(|status| status == Status::Holds(Reason::Theorem(logic::runs::THEOREM)));
     match (known.bound(), theorem) {
         (Some(Bound::Law), _) => inconclusive(Bound::Law),
-        // These proofs are about unbounded values. Only `prove` lists their assumptions.
+        // These proofs are about unbounded values. Only `prove` lists their assumptions. Its theorems are about unbounded values
+        // too, so a limit in its search of one instance does not affect them.
         (_, Some(theorem)) if has_assumptions || is_any => {
             (verdict, if is_any { Scope::AllInstances } else { Scope::ThisInstance }, Basis::Theorem(theorem))
         }

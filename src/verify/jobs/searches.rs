@@ -11,7 +11,7 @@ use crate::task::{Algorithm, Detail, LARGE, Programs, Task};
 use dedalus::program::Feature;
 use engine::driver::Storage;
 use search::explore::Progress;
-use semantics::budget::Bound;
+use semantics::budget::{Bound, Budget};
 
 /// The exhaustive search. Its last resort is the reference search, which knows every feature.
 pub const SEARCH: Kind = Kind {
@@ -148,7 +148,8 @@ impl<'d> Alternative<'d> {
         request: &Request<'_, 'd>,
         resources: &mut Resources<'_>,
     ) -> (Option<Evidence>, usize) {
-        let task = Task { budget: request.limits(), ..self.task.clone() };
+        let budget = Budget { max_states: self.task.budget.max_states, ..request.limits() };
+        let task = Task { budget, ..self.task.clone() };
         let may_refute = task.goals.is_some();
         let mut search = Exhaustive::new(task, programs);
         while !search.algorithms.ends_with(&[Algorithm::Safety, Algorithm::Fair]) {
