@@ -74,7 +74,7 @@ pub fn headline(case: &Case<'_>) -> Headline {
 
 /// Returns a clause that names the properties that hold.
 fn holding_properties(case: &Case<'_>) -> String {
-    let all = with_ruling(case, |status| matches!(status, GoalStatus::Holds(_)));
+    let all = with_status(case, |status| matches!(status, GoalStatus::Holds(_)));
     let (of_some, of_all): (Vec<_>, Vec<_>) = all.into_iter().partition(|one| one.kind == PropertyKind::Reachable);
     let clause = |(some, how): (Vec<&Property>, &str)| {
         let ((noun, names), verb) = (properties(case.program, &some), if some.len() == 1 { "holds" } else { "hold" });
@@ -91,7 +91,7 @@ fn holding_properties(case: &Case<'_>) -> String {
 
 /// Returns a clause that names the violated properties.
 pub fn violated_properties(case: &Case<'_>) -> String {
-    let violated = with_ruling(case, |status| status == GoalStatus::Fails);
+    let violated = with_status(case, |status| status == GoalStatus::Fails);
     let (noun, names) = properties(case.program, &violated);
     format!("the {noun} {names} {} not hold", if violated.len() == 1 { "does" } else { "do" })
 }
@@ -106,7 +106,7 @@ fn small_instances(case: &Case<'_>) -> &'static str {
 }
 
 /// Returns the properties with a certain kind of answer.
-fn with_ruling<'a>(case: &Case<'a>, is_wanted: fn(GoalStatus<'_>) -> bool) -> Vec<&'a Property> {
+fn with_status<'a>(case: &Case<'a>, is_wanted: fn(GoalStatus<'_>) -> bool) -> Vec<&'a Property> {
     let all = case.program.properties.iter().enumerate();
     all.filter(|&(index, _)| is_wanted(case.answer.goal_status(Goal::Property(index))))
         .map(|(_, property)| property)
@@ -196,13 +196,13 @@ fn refutation_or_limit(case: &Case<'_>) -> Vec<Text> {
             sentences.push(rule.and(format!(": {}.", points::races(program, race))));
         }
         // The runs fill a screen, and the answers to these questions follow them.
-        let kept = with_ruling(case, |status| matches!(status, GoalStatus::Holds(_)));
+        let kept = with_status(case, |status| matches!(status, GoalStatus::Holds(_)));
         if !kept.is_empty() {
             let verb = if kept.len() == 1 { "holds" } else { "hold" };
             let (noun, names) = properties(program, &kept);
             sentences.push(format!("The {noun} {names} {verb}.").into());
         }
-        let open = with_ruling(case, |status| status == GoalStatus::Open);
+        let open = with_status(case, |status| status == GoalStatus::Open);
         if !open.is_empty() {
             let (noun, names) = properties(program, &open);
             let why =

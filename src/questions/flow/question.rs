@@ -31,7 +31,7 @@ pub struct Read {
     pub sources: SourceMap,
     /// The graph, unless there is an error.
     pub described: Option<Described>,
-    /// Evidence about the description and the program.
+    /// Knowledge about the description and the program.
     pub diagnostics: Vec<Diagnostic>,
 }
 
