@@ -3,7 +3,7 @@
 //! The open goals become a [`Task`] through the simplifications. Most problems need a single task, but `never` properties across
 //! nodes get one of their own, and `choice` can need several.
 
-use crate::knowledge::{Evidence, Knowledge, StopReason};
+use crate::knowledge::{Evidence, Knowledge, Status, StopReason};
 use crate::plan::{Clock, Plan, Until};
 use crate::problem::{Goals, Inputs, Problem};
 use crate::simplify::choice::Comparison;
@@ -98,7 +98,18 @@ impl<'d> Agenda<'d> {
         open.outcome |= lists && !known.outcome.holds();
         let has_only_examples = !known.examples.is_empty() && known.examples.len() == goals.count();
         let is_unsearched = *inputs == Inputs::Any && clock.work == 0 && known.statistics.searches == 0;
-        (open.count() > 0 || (has_only_examples || is_unsearched) && !is_faultless(program)).then_some(open)
+        let may_miss_errors =
+            || self.hides_errors(known) || (has_only_examples || is_unsearched) && !is_faultless(program);
+        (open.count() > 0 || may_miss_errors()).then_some(open)
+    }
+
+    /// Returns whether an example has ended the search for a `reachable` property whose observers may still fail in another run.
+    fn hides_errors(&self, known: &Knowledge) -> bool {
+        let program = &*self.problem.program;
+        !matches!(self.invariants, Invariants::Searched { .. })
+            && known.examples.keys().any(|&index| program.is_global(&program.properties[index]))
+            && program.observers.iter().any(|rule| rule.can_err)
+            && !is_faultless(program)
     }
 
     /// Returns whether another job has decided a goal since the current task started.
@@ -140,14 +151,10 @@ impl<'d> Agenda<'d> {
             Cow::Owned(narrowed) => self.programs.alloc(narrowed),
         };
         let [nevers, others] = invariants::split(wanted, program);
-        // An example ends the search for its `reachable` property, but the observers behind it may still fail in another run.
-        let hides_errors = known.examples.keys().any(|&index| program.is_global(&program.properties[index]))
-            && program.observers.iter().any(|rule| rule.can_err)
-            && !is_faultless(program);
         let helps = self.plan.search.reductions.tables && invariants::helps(whole);
         let can_fail = match self.invariants {
             Invariants::Searched { is_complete } => !is_complete || invariants::may_fail_unseen(whole),
-            _ if hides_errors || helps && !invariants::one_search_suffices(whole) => {
+            _ if self.hides_errors(known) || helps && !invariants::one_search_suffices(whole) => {
                 self.invariants = Invariants::Searching;
                 let first = invariants::for_snapshots(&nevers, program);
                 return Some((nevers, self.programs.alloc(first)));
@@ -174,10 +181,18 @@ impl<'d> Agenda<'d> {
         }
         let Some([wanted, goals]) = &self.goals else { return Some(found) };
         self.next = if is_dismissed { Next::OtherGoals } else { Next::OnlyErrors };
-        if self.invariants == Invariants::Searching {
+        let program = &*self.problem.program;
+        // A search that has refuted all its goals may have ended early.
+        let has_all_runs = found.properties.iter().any(Status::holds) || goals.outcome && found.certain.is_some();
+        let is_complete = has_all_runs && found.cut.is_none() && !found.has_open_property();
+        if self.invariants != Invariants::Searching {
+            let [nevers, _] = invariants::split(goals, program);
+            if is_complete && nevers.properties.iter().any(|&index| program.is_global(&program.properties[index])) {
+                self.invariants = Invariants::Searched { is_complete };
+            }
+        } else {
             self.invariants = Invariants::NotSearched;
-            if !is_dismissed && !found.has_violation() {
-                let is_complete = found.cut.is_none() && !found.has_open_property();
+            if is_complete || !is_dismissed && !found.has_violation() {
                 self.invariants = Invariants::Searched { is_complete };
                 self.next = Next::Any;
             } else if found.cut.is_none() {
@@ -187,6 +202,6 @@ impl<'d> Agenda<'d> {
                 found.cut.get_or_insert(StopReason::Dismissed);
             }
         }
-        Some(found.widen(goals, &self.problem.program))
+        Some(found.widen(goals, program))
     }
 }
