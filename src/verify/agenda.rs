@@ -26,6 +26,8 @@ pub(crate) struct Agenda<'d> {
     goals: Option<[Goals; 2]>,
     comparison: Option<Comparison<'d>>,
     invariants: Invariants,
+    /// Whether some search has covered all runs, and so would have met any error in the rules of nodes.
+    has_complete_search: bool,
     next: Next,
 }
 
@@ -55,7 +57,18 @@ impl<'d> Agenda<'d> {
     pub fn new(problem: &'d Problem<'d>, plan: Plan, programs: &'d Programs, budget: &'d Budget) -> Self {
         let next = if problem.inputs == Inputs::Any && !problem.has_instance() { Next::None } else { Next::Any };
         let invariants = Invariants::NotSearched;
-        Agenda { problem, plan, programs, budget, task: None, goals: None, comparison: None, invariants, next }
+        Agenda {
+            problem,
+            plan,
+            programs,
+            budget,
+            task: None,
+            goals: None,
+            comparison: None,
+            invariants,
+            has_complete_search: false,
+            next,
+        }
     }
 
     /// Makes this the only task, whose result is passed on as it is.
@@ -97,9 +110,10 @@ impl<'d> Agenda<'d> {
         let mut open = known.open_among(goals);
         open.outcome |= lists && !known.outcome.holds();
         let has_only_examples = !known.examples.is_empty() && known.examples.len() == goals.count();
-        let is_unsearched = *inputs == Inputs::Any && clock.work == 0 && known.statistics.searches == 0;
-        let may_miss_errors =
-            || self.hides_errors(known) || (has_only_examples || is_unsearched) && !is_faultless(program);
+        let may_miss_errors = || match inputs {
+            Inputs::Any => clock.work == 0 && !self.has_complete_search && !is_faultless(program),
+            Inputs::Given | Inputs::Unknown => self.hides_errors(known) || has_only_examples && !is_faultless(program),
+        };
         (open.count() > 0 || may_miss_errors()).then_some(open)
     }
 
@@ -185,6 +199,7 @@ impl<'d> Agenda<'d> {
         // A search that has refuted all its goals may have ended early.
         let has_all_runs = found.properties.iter().any(Status::holds) || goals.outcome && found.certain.is_some();
         let is_complete = has_all_runs && found.cut.is_none() && !found.has_open_property();
+        self.has_complete_search |= is_complete;
         if self.invariants != Invariants::Searching {
             let [nevers, _] = invariants::split(goals, program);
             if is_complete && nevers.properties.iter().any(|&index| program.is_global(&program.properties[index])) {
