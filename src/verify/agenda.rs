@@ -207,7 +207,7 @@ impl<'d> Agenda<'d> {
             }
         } else {
             self.invariants = Invariants::NotSearched;
-            if is_complete || !is_dismissed && !found.has_violation() {
+            if is_complete || !is_dismissed && (found.cut.is_some() || !found.has_violation()) {
                 self.invariants = Invariants::Searched { is_complete };
                 self.next = Next::Any;
             } else if found.cut.is_none() {
