@@ -8,7 +8,7 @@ use engine::reduce::{Mutation, Reductions};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
-use semantics::budget::Budget;
+use semantics::budget::{Bound, Budget};
 use verify::answer::{Answer, Basis, Verdict};
 use verify::instance::Options;
 use verify::plan::Until;
@@ -129,6 +129,12 @@ fn an_answer_says_which_job_decided_each_goal() {
     assert_eq!(deciders("fifo;", Options::DEFAULT), ["search"]);
     assert_eq!(deciders("fifo;", AT_ONCE), ["relaxed search"]);
     assert_eq!(deciders("", AT_ONCE), ["reference search"]);
+}
+
+#[test]
+fn resending_ever_more_facts_counts_as_work() {
+    let text = "nodes a; output n; keep n; n(#a, 1)@1; n(#a, X + 1)@async :- n(#a, X), X < 1000;";
+    assert_eq!(answer(text, Options::DEFAULT).expect("an answer").basis, Basis::Bound(Bound::Transitions));
 }
 
 /// Returns a program in which two nodes have flags, and send messages once, in reply, or forever.

@@ -17,6 +17,10 @@ use search::words::number;
 use semantics::budget::Bound;
 use serde::{Deserialize, Serialize};
 
+/// The work of a step includes sending this many messages to a node. Further ones count by themselves, or a program that resends
+/// ever more facts would keep all other jobs waiting.
+const MESSAGES_PER_STEP: usize = 64;
+
 /// All that the steps of a node depend on.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Configuration {
@@ -173,6 +177,7 @@ impl Tables<'_> {
         messages: List<MessageId>,
         sending: Sending,
     ) -> Result<ConfigurationId, Bound> {
+        self.learned.work += self.steps.list(messages).len().saturating_sub(MESSAGES_PER_STEP);
         let mut base = self[configuration];
         let mut buffer = self.buffer(configuration);
         for message in self.steps.list(messages).to_vec() {
