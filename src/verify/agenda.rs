@@ -108,7 +108,8 @@ impl<'d> Agenda<'d> {
         let Problem { program, goals, inputs, .. } = self.problem;
         let lists = self.plan.search.every_model() || goals.outcome && self.plan.until == Until::AllContested;
         let mut open = known.open_among(goals);
-        open.outcome |= lists && !known.outcome.holds();
+        // Without outputs, an example ends a search although its outcome stays open.
+        open.outcome |= lists && !known.outcome.holds() && (!program.outputs.is_empty() || known.examples.is_empty());
         let has_only_examples = !known.examples.is_empty() && known.examples.len() == goals.count();
         let may_miss_errors = || match inputs {
             Inputs::Any => clock.work == 0 && !self.has_complete_search && !is_faultless(program),
