@@ -1,6 +1,7 @@
 //! The interface for other programs. These tests use no other crate of the workspace.
 
 mod election;
+mod errors;
 
 use std::time::Duration;
 use watershed::{Basis, Bound, Checker, Replay, Scope, Verdict};

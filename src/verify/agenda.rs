@@ -1,16 +1,16 @@
 //! Says what the searches should work on next, and turns their results into evidence about the problem.
 //!
 //! The open goals become a [`Task`] through the simplifications. Most problems need a single task, but `never` properties across
-//! nodes get one of their own, and `choice` can need several.
+//! nodes get one of their own, and `choice` can need several. If examples and theorems have answered all goals, a task without goals
+//! may still have to rule out runtime errors, because a program that has one has no answer.
 
-use crate::knowledge::{Evidence, Knowledge, Status, StopReason};
+use crate::knowledge::{ErrorFree, Evidence, Knowledge, Status, StopReason};
 use crate::plan::{Clock, Plan, Until};
-use crate::problem::{Goals, Inputs, Problem};
+use crate::problem::{Goal, Goals, Inputs, Problem};
 use crate::simplify::choice::Comparison;
 use crate::simplify::{invariants, simplified};
 use crate::task::{Detail, Programs, Task};
-use analysis::faultless::is_faultless;
-use dedalus::program::Program;
+use dedalus::program::{Feature, Program};
 use semantics::budget::{Bound, Budget};
 use std::borrow::Cow;
 use std::ops::ControlFlow;
@@ -21,60 +21,56 @@ pub(crate) struct Agenda<'d> {
     plan: Plan,
     programs: &'d Programs,
     budget: &'d Budget,
+    /// See [`ErrorFree::required`].
+    required: ErrorFree,
     task: Option<Task<'d>>,
-    /// The goals that were wanted when the latest task started, and those that it is about. `None` for a task that the caller gave.
-    goals: Option<[Goals; 2]>,
+    /// What the latest task is for. `None` for a task that the caller gave.
+    purpose: Option<Purpose>,
     comparison: Option<Comparison<'d>>,
-    invariants: Invariants,
-    /// Whether some search has covered all runs, and so would have met any error in the rules of nodes.
-    has_complete_search: bool,
-    next: Next,
+    /// The goals of the searches that ended by themselves. If one of them is still open, another search would do no better.
+    searched: Vec<Goal>,
+    /// Whether the task that ended last was the separate one for `never` properties.
+    follows_invariants: bool,
+    /// Whether no further task may start.
+    is_closed: bool,
 }
 
-/// The state of the separate search for `never` properties ([`invariants`]).
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Invariants {
-    NotSearched,
-    Searching,
-    /// If that search was complete, no observer rule fails in any run.
-    Searched {
-        is_complete: bool,
-    },
+/// What a task is for.
+#[derive(Clone, PartialEq, Eq)]
+struct Purpose {
+    /// The goals that were wanted when it started.
+    wanted: Goals,
+    /// Whether it is only about the `never` properties among them, and about errors of observers ([`invariants`]).
+    is_for_invariants: bool,
 }
 
-/// Whether another task may follow.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Next {
-    Any,
-    /// The latest search was dismissed, and would only be dismissed again for the same goals.
-    OtherGoals,
-    /// The latest search has done what it can for its goals.
-    OnlyErrors,
-    None,
+impl Purpose {
+    fn goals(&self, program: &Program) -> Goals {
+        if self.is_for_invariants { invariants::among(&self.wanted, program) } else { self.wanted.clone() }
+    }
 }
 
 impl<'d> Agenda<'d> {
     pub fn new(problem: &'d Problem<'d>, plan: Plan, programs: &'d Programs, budget: &'d Budget) -> Self {
-        let next = if problem.inputs == Inputs::Any && !problem.has_instance() { Next::None } else { Next::Any };
-        let invariants = Invariants::NotSearched;
         Agenda {
             problem,
             plan,
             programs,
             budget,
+            required: ErrorFree::required(problem),
             task: None,
-            goals: None,
+            purpose: None,
             comparison: None,
-            invariants,
-            has_complete_search: false,
-            next,
+            searched: Vec::new(),
+            follows_invariants: false,
+            is_closed: problem.inputs == Inputs::Any && !problem.has_instance(),
         }
     }
 
     /// Makes this the only task, whose result is passed on as it is.
     pub fn fix(&mut self, task: Task<'d>) {
         self.task = Some(task);
-        self.next = Next::None;
+        self.is_closed = true;
     }
 
     pub fn task(&self) -> Option<&Task<'d>> {
@@ -94,98 +90,95 @@ impl<'d> Agenda<'d> {
             Until::AllDecided | Until::AllContested => false,
         };
         // A step that is too large stops all but proofs for every input, and the second search, which has fewer observers.
-        let is_second = matches!(self.invariants, Invariants::Searched { .. }) && self.next == Next::Any;
-        let has_no_steps = known.bound() == Some(Bound::Facts) && *inputs != Inputs::Any && !is_second;
+        let has_no_steps = known.bound() == Some(Bound::Facts) && *inputs != Inputs::Any && !self.follows_invariants;
         is_refuted || has_no_steps || matches!(known.cut, Some(StopReason::RuntimeError { .. }))
     }
 
     /// Returns what a search would be for: the open goals, and the outcome if its facts or models are to be listed.
-    ///
-    /// A search without goals looks for runtime errors, because a program that has one has no answer. That is necessary if single runs
-    /// have answered all goals. A theorem for all inputs leaves out those with errors, which would mislead if the user's own input
-    /// were among them, so we then look until the first tick.
     fn wanted(&self, known: &Knowledge, clock: Clock) -> Option<Goals> {
-        let Problem { program, goals, inputs, .. } = self.problem;
+        let goals = &self.problem.goals;
         let lists = self.plan.search.every_model() || goals.outcome && self.plan.until == Until::AllContested;
         let mut open = known.open_among(goals);
-        // Without outputs, an example ends a search although its outcome stays open.
-        open.outcome |= lists && !known.outcome.holds() && (!program.outputs.is_empty() || known.examples.is_empty());
-        let has_only_examples = !known.examples.is_empty() && known.examples.len() == goals.count();
-        let may_miss_errors = || match inputs {
-            Inputs::Any => clock.work == 0 && !self.has_complete_search && !is_faultless(program),
-            Inputs::Given | Inputs::Unknown => self.hides_errors(known) || has_only_examples && !is_faultless(program),
-        };
-        (open.count() > 0 || may_miss_errors()).then_some(open)
+        open.outcome |= lists && !known.outcome.holds();
+        open.outcome &= !self.searched.contains(&Goal::Outcome);
+        open.properties.retain(|&index| !self.searched.contains(&Goal::Property(index)));
+        (open.count() > 0 || self.wants_errors(known, clock)).then_some(open)
     }
 
-    /// Returns whether an example has ended the search for a `reachable` property whose observers may still fail in another run.
-    fn hides_errors(&self, known: &Knowledge) -> bool {
-        let program = &*self.problem.program;
-        !matches!(self.invariants, Invariants::Searched { .. })
-            && known.examples.keys().any(|&index| program.is_global(&program.properties[index]))
-            && program.observers.iter().any(|rule| rule.can_err)
-            && !is_faultless(program)
+    /// Returns whether the verdict still waits for a search to rule out runtime errors, which a counterexample does not.
+    ///
+    /// Neither does a theorem for all inputs, because it leaves out those with errors. But that would mislead if the user's own input
+    /// were among them, so we then look until the first tick.
+    fn wants_errors(&self, known: &Knowledge, clock: Clock) -> bool {
+        let is_refuted = self.problem.goals.iter().any(|goal| known.status(goal).fails());
+        let is_too_late = known.bound().is_some() || self.problem.inputs == Inputs::Any && clock.work > 0;
+        known.error_free < self.required && !is_refuted && !is_too_late
     }
 
     /// Returns whether another job has decided a goal since the current task started.
     pub fn is_outdated(&self, known: &Knowledge, clock: Clock) -> bool {
-        self.goals.as_ref().is_some_and(|[wanted, _]| self.wanted(known, clock).as_ref() != Some(wanted))
+        self.purpose.as_ref().is_some_and(|purpose| self.wanted(known, clock).as_ref() != Some(&purpose.wanted))
     }
 
     /// Starts the next task, and returns whether there is one.
     pub fn start(&mut self, known: &Knowledge, clock: Clock) -> bool {
-        let Some(wanted) = self.wanted(known, clock) else { return false };
-        let is_allowed = match self.next {
-            Next::Any => true,
-            Next::OtherGoals => self.is_outdated(known, clock),
-            Next::OnlyErrors => self.is_outdated(known, clock) && wanted.count() == 0,
-            Next::None => false,
-        };
-        let Some((goals, program)) = is_allowed.then(|| self.first_part(&wanted, known)).flatten() else {
+        let Some(wanted) = self.wanted(known, clock).filter(|_| !self.is_closed) else { return false };
+        let (purpose, program) = self.first_part(wanted, known, clock);
+        // The same search would end in the same way.
+        if self.purpose.as_ref() == Some(&purpose) {
             return false;
+        }
+        let program = match program {
+            Cow::Borrowed(same) => same,
+            Cow::Owned(derived) => self.programs.alloc(derived),
         };
         let mut options = self.plan.search;
         if self.plan.until == Until::AllContested {
             options.detail = options.detail.max(Detail::Facts);
         }
         let budget = self.budget.after(known.statistics.states, known.statistics.transitions);
-        let mut task = Task { goals: Some(wanted.count()), ..Task::new(program, options, budget) };
-        task.simplifications.extend((self.invariants != Invariants::NotSearched).then_some(invariants::NAME));
+        let mut task = Task { goals: Some(purpose.wanted.count()), ..Task::new(program, options, budget) };
+        task.simplifications.extend(purpose.is_for_invariants.then_some(invariants::NAME));
         task = simplified(task, self.programs);
         self.comparison = Comparison::start(&mut task, self.programs);
         self.task = Some(task);
-        self.goals = Some([wanted, goals]);
+        self.purpose = Some(purpose);
         true
     }
 
-    /// Returns those of the wanted goals that are searched first, and the program for them.
-    fn first_part(&mut self, wanted: &Goals, known: &Knowledge) -> Option<(Goals, &'d Program)> {
+    /// Returns which of the wanted goals are searched first, and the program for them.
+    fn first_part(&self, wanted: Goals, known: &Knowledge, clock: Clock) -> (Purpose, Cow<'d, Program>) {
         let program = &*self.problem.program;
-        let whole = match wanted.program(program) {
-            Cow::Borrowed(same) => same,
-            Cow::Owned(narrowed) => self.programs.alloc(narrowed),
+        let whole = wanted.program(program);
+        let helps = self.plan.search.reductions.tables && invariants::helps(&whole);
+        let may_fail = known.error_free < self.required;
+        let misses_errors = ErrorFree::after_search(&whole) < self.required && self.wants_errors(known, clock);
+        let is_for_invariants =
+            misses_errors || helps && (whole.has(Feature::GlobalNever) || may_fail && known.bound().is_none());
+        let purpose = Purpose { wanted, is_for_invariants };
+        let part = if is_for_invariants {
+            invariants::for_snapshots(&purpose.goals(program), program)
+        } else if helps || self.follows_invariants {
+            let can_fail = may_fail || invariants::may_fail_unseen(&whole);
+            invariants::for_fair_runs(whole.into_owned(), can_fail)
+        } else {
+            return (purpose, whole);
         };
-        let [nevers, others] = invariants::split(wanted, program);
-        let helps = self.plan.search.reductions.tables && invariants::helps(whole);
-        let can_fail = match self.invariants {
-            Invariants::Searched { is_complete } => !is_complete || invariants::may_fail_unseen(whole),
-            _ if self.hides_errors(known) || helps && !invariants::one_search_suffices(whole) => {
-                self.invariants = Invariants::Searching;
-                let first = invariants::for_snapshots(&nevers, program);
-                return Some((nevers, self.programs.alloc(first)));
-            }
-            _ if helps => {
-                return Some((wanted.clone(), self.programs.alloc(invariants::for_fair_runs(whole.clone(), false))));
-            }
-            _ => return Some((wanted.clone(), whole)),
-        };
-        let second = invariants::for_fair_runs(others.program(program).into_owned(), can_fail);
-        (others.count() > 0).then(|| (others, &*self.programs.alloc(second)))
+        (purpose, Cow::Owned(part))
     }
 
     /// Takes the result of the current task. Returns evidence about the problem, unless that needs a further task.
     pub fn complete(&mut self, mut found: Evidence, is_dismissed: bool) -> Option<Evidence> {
-        self.task = None;
+        let task = self.task.take()?;
+        let Some(purpose) = &self.purpose else { return Some(found) };
+        let goals = purpose.goals(&self.problem.program);
+        // A search that has refuted all its goals may have ended early.
+        let is_unrefuted = !found.has_violation() && !found.outcome.fails();
+        let has_all_runs =
+            is_unrefuted || found.properties.iter().any(Status::holds) || goals.outcome && found.certain.is_some();
+        if has_all_runs && found.cut.is_none() && task.goals.is_some() {
+            found.error_free = ErrorFree::after_search(task.program);
+        }
         match self.comparison.as_mut().map(|comparison| comparison.add(std::mem::take(&mut found), is_dismissed)) {
             Some(ControlFlow::Continue(task)) => {
                 self.task = Some(task);
@@ -194,30 +187,13 @@ impl<'d> Agenda<'d> {
             Some(ControlFlow::Break(compared)) => found = compared,
             None => {}
         }
-        let Some([wanted, goals]) = &self.goals else { return Some(found) };
-        self.next = if is_dismissed { Next::OtherGoals } else { Next::OnlyErrors };
-        let program = &*self.problem.program;
-        // A search that has refuted all its goals may have ended early.
-        let has_all_runs = found.properties.iter().any(Status::holds) || goals.outcome && found.certain.is_some();
-        let is_complete = has_all_runs && found.cut.is_none() && !found.has_open_property();
-        self.has_complete_search |= is_complete;
-        if self.invariants != Invariants::Searching {
-            let [nevers, _] = invariants::split(goals, program);
-            if is_complete && nevers.properties.iter().any(|&index| program.is_global(&program.properties[index])) {
-                self.invariants = Invariants::Searched { is_complete };
-            }
-        } else {
-            self.invariants = Invariants::NotSearched;
-            if is_complete || !is_dismissed && (found.cut.is_some() || !found.has_violation()) {
-                self.invariants = Invariants::Searched { is_complete };
-                self.next = Next::Any;
-            } else if found.cut.is_none() {
-                self.next = Next::OtherGoals;
-            }
-            if goals != wanted {
-                found.cut.get_or_insert(StopReason::Dismissed);
-            }
+        if !is_dismissed {
+            self.searched.extend(goals.iter());
         }
-        Some(found.widen(goals, program))
+        self.follows_invariants = purpose.is_for_invariants;
+        if goals != purpose.wanted {
+            found.cut.get_or_insert(StopReason::Dismissed);
+        }
+        Some(found.widen(&goals, &self.problem.program))
     }
 }

@@ -3,10 +3,9 @@
 //! [`judge`] is the only function that turns knowledge into a verdict. Every run of an answer was replayed on the
 //! original program with the reference evaluator, together with the whole claim about it.
 
-use crate::knowledge::{Divergence, Evidence, Knowledge, Reason, Status, StopReason};
+use crate::knowledge::{Divergence, ErrorFree, Evidence, Knowledge, Reason, Status, StopReason};
 use crate::problem::{Goal, Goals, Inputs, Problem};
 use analysis::Theorem;
-use analysis::faultless::is_faultless;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Feature, LocatedFact, Program, Property, PropertyKind};
 use dedalus::schedule::Schedule;
@@ -298,9 +297,11 @@ pub(crate) fn judge(problem: &Problem<'_>, known: &Evidence, budget: &Budget) ->
     }
     let verdict = if goals.outcome { Verdict::Confluent } else { Verdict::Holds };
     let inconclusive = |bound| (Verdict::Inconclusive, Scope::Bounded, Basis::Bound(bound));
-    let is_open = statuses().any(|status| status.is_open());
-    let theorem = theorem(problem, known);
     let is_any = problem.inputs == Inputs::Any;
+    // A program with a runtime error has no answer. A theorem for all inputs says so in its assumptions.
+    let may_fail = known.error_free < ErrorFree::required(problem);
+    let is_open = statuses().any(|status| status.is_open()) || may_fail && (!is_any || known.bound().is_some());
+    let theorem = theorem(problem, known).filter(|_| is_any || !may_fail);
     let has_assumptions = statuses().any(|status| status == Status::Holds(Reason::Theorem(logic::runs::THEOREM)));
     match (known.bound(), theorem) {
         (Some(Bound::Law), _) => inconclusive(Bound::Law),
@@ -312,8 +313,7 @@ pub(crate) fn judge(problem: &Problem<'_>, known: &Evidence, budget: &Budget) ->
         // These limits cut steps short, and no argument covers that.
         (Some(bound @ (Bound::Facts | Bound::Integer | Bound::Value)), _) => inconclusive(bound),
         (_, Some(theorem)) => (verdict, Scope::AllInstances, Basis::Theorem(theorem)),
-        // A rule may fail in the part that was not searched, and then the program has no answer.
-        (Some(bound), _) if is_open || !is_faultless(&problem.program) => inconclusive(bound),
+        (Some(bound), _) if is_open => inconclusive(bound),
         // A fact is contested, but time ran out before two runs were found for it.
         _ if is_open
             && (known.cut.is_some() || goals.outcome && known.outcome.is_open() && !known.contested.is_empty()) =>

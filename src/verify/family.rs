@@ -5,7 +5,7 @@
 
 use crate::answer::{Answer, Basis, GoalStatus, RuntimeFailure, Verdict};
 pub use crate::elsewhere::Found;
-use crate::knowledge::{Evidence, Knowledge, Status, StopReason};
+use crate::knowledge::{ErrorFree, Evidence, Knowledge, Status, StopReason};
 use crate::plan::{Plan, Until};
 use crate::problem::{Goal, Problem};
 use crate::read::Read;
@@ -158,6 +158,8 @@ impl<'f> Family<'f> {
             let mut known = Evidence::open(&self.problem.program);
             known.statistics = self.statistics;
             known.cut = self.bound.or(cut).map(StopReason::Bound);
+            // Each case has a verdict of its own, for which errors were ruled out.
+            known.error_free = if known.cut.is_none() { ErrorFree::Observers } else { ErrorFree::None };
             for goal in self.problem.goals.iter().filter(|&goal| holds(goal)) {
                 match goal {
                     Goal::Outcome => known.outcome = Status::EXPLORED,

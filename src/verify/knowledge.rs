@@ -2,9 +2,10 @@
 //!
 //! A job returns [`Evidence`], which is plain data. Once it is confirmed, it is merged into [`Knowledge`], which others can only read.
 
-use crate::problem::{Goal, Goals};
+use crate::problem::{Goal, Goals, Problem};
 use crate::statistics::SearchStatistics;
 use analysis::Theorem;
+use analysis::faultless::is_faultless;
 use dedalus::program::{LocatedFact, Program, PropertyKind, RelationId};
 use dedalus::schedule::Schedule;
 pub use engine::fair::Ending;
@@ -170,6 +171,39 @@ impl StopReason {
     }
 }
 
+/// The rules that fail in no run of an instance. Each value includes those before it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ErrorFree {
+    /// No job has ruled out an error.
+    #[default]
+    None,
+    /// The rules that nodes evaluate.
+    Nodes,
+    /// The observer rules too, which only a property across nodes evaluates.
+    Observers,
+}
+
+impl ErrorFree {
+    /// Returns what jobs must show before the goals can hold, given what the form of the rules already shows.
+    pub(crate) fn required(problem: &Problem<'_>) -> Self {
+        let Problem { program, goals, .. } = problem;
+        let is_observed = goals.properties.iter().any(|&index| program.is_global(&program.properties[index]));
+        if is_faultless(program) {
+            ErrorFree::None
+        } else if is_observed && program.observers.iter().any(|rule| rule.can_err) {
+            ErrorFree::Observers
+        } else {
+            ErrorFree::Nodes
+        }
+    }
+
+    /// Returns what a complete search of a program shows. No simplification or reduction leaves out a rule that may fail.
+    pub(crate) fn after_search(program: &Program) -> Self {
+        let is_observed = program.properties.iter().any(|property| program.is_global(property));
+        if is_observed { ErrorFree::Observers } else { ErrorFree::Nodes }
+    }
+}
+
 /// The confirmed evidence about a problem. It dereferences to [`Evidence`] for reading.
 #[derive(Debug, Clone)]
 pub struct Knowledge(Evidence);
@@ -215,6 +249,8 @@ pub struct Evidence {
     pub outcome: Status<Divergence>,
     /// The status of each property, in the order of [`Program::properties`].
     pub properties: Vec<Status<Schedule>>,
+    /// The rules for which runtime errors are ruled out.
+    pub error_free: ErrorFree,
     /// The facts that become permanently true in every fair run, sorted. `None` if not all runs are known.
     pub certain: Option<Vec<LocatedFact>>,
     /// The facts that become permanently true in some fair runs but not in others, sorted. Runs with exact message
@@ -340,8 +376,8 @@ impl Evidence {
     /// Forgets everything about outcomes.
     #[must_use]
     pub fn without_outcome(self) -> Self {
-        let Evidence { properties, examples, busy, cut, profile, statistics, .. } = self;
-        Evidence { properties, examples, busy, cut, profile, statistics, ..Evidence::default() }
+        let Evidence { properties, error_free, examples, busy, cut, profile, statistics, .. } = self;
+        Evidence { properties, error_free, examples, busy, cut, profile, statistics, ..Evidence::default() }
     }
 
     /// Adds another result about the same problem.
@@ -366,6 +402,7 @@ impl Evidence {
         for (mine, other) in self.properties.iter_mut().zip(other.properties.drain(..)) {
             mine.merge(other);
         }
+        self.error_free = self.error_free.max(other.error_free);
         self.statistics = self.statistics.followed_by(other.statistics);
         self.add_runs(other);
         if self.outcome.holds() {

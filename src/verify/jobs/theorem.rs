@@ -1,7 +1,7 @@
 //! Decides the outcome by a theorem about the form of the rules ([`analysis::theorem`]).
 
 use crate::datalog_model;
-use crate::knowledge::{Evidence, Reason, Status};
+use crate::knowledge::{ErrorFree, Evidence, Reason, Status};
 use crate::plan::{Clock, Job, Kind, Method, Report, Request, Resources};
 use crate::problem::Inputs;
 use analysis::Theorem;
@@ -68,6 +68,7 @@ pub(super) fn consequences(theorem: Theorem, request: &Request<'_, '_>) -> Optio
             _ => None,
         },
     };
+    let holds = Evidence { error_free: ErrorFree::Nodes, ..holds };
     let Some(model) = model else { return Some(holds) };
     let certain = Some(model.iter().cloned().collect());
     Some(Evidence { certain, models: vec![model], models_found: 1, models_complete: true, ..holds })

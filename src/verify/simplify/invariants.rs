@@ -9,7 +9,6 @@
 
 use super::relevant::needed_for;
 use crate::problem::Goals;
-use analysis::faultless::is_faultless;
 use dedalus::program::{Feature, Program, Property, PropertyKind, Relation};
 use engine::fair::monotonicity::needs_every_snapshot;
 
@@ -37,15 +36,10 @@ pub fn may_fail_unseen(program: &Program) -> bool {
     program.observers.iter().any(|rule| rule.can_err) && program.has(Feature::Finally) && program.faults.crashes > 0
 }
 
-/// Returns whether the first search has nothing to find.
-pub fn one_search_suffices(program: &Program) -> bool {
-    !program.has(Feature::GlobalNever) && is_faultless(program)
-}
-
-/// Returns the goals of the first search, and those of the second.
-pub fn split(goals: &Goals, program: &Program) -> [Goals; 2] {
-    let (eventual, nevers) = goals.properties.iter().partition(|&&at| program.properties[at].kind.is_eventual());
-    [Goals { outcome: false, properties: nevers }, Goals { outcome: goals.outcome, properties: eventual }]
+/// Returns the goals of the first search.
+pub fn among(goals: &Goals, program: &Program) -> Goals {
+    let nevers = goals.properties.iter().filter(|&&at| !program.properties[at].kind.is_eventual());
+    Goals { outcome: false, properties: nevers.copied().collect() }
 }
 
 /// Returns the program for the first search, which has these goals.
