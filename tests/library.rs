@@ -168,3 +168,13 @@ fn an_answer_says_why_some_values_reach_nothing() {
         Checker::from_text("nodes a; reachable g; p(#a, ?v); g() :- p(X), X != 3;").check().expect("an answer");
     assert!(answer.to_string().contains("`X != 3`"), "{answer}");
 }
+
+#[test]
+fn a_replay_reports_what_it_reached_and_warns_about_a_typo() {
+    let checker = Checker::from_text(format!("{PING} got() :- pnig();"));
+    let Ok(Replay::Reproduced { reached, warnings, .. }) = checker.replay("a ; b{ping(#b)}") else {
+        panic!("a possible run")
+    };
+    assert_eq!(reached, ["ping(#b)"]);
+    assert_eq!(warnings[0].code, "W0201");
+}

@@ -11,7 +11,7 @@ pub mod load;
 pub mod machine;
 pub mod replay;
 
-use crate::{Answer, Error, Replay};
+use crate::{Answer, Error, Replay, Verdict};
 use decide::Silent;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Order, resolve};
@@ -67,7 +67,7 @@ impl Checker {
         Checker::new(paths.into_iter().map(|path| Input::Path(path.into())).collect(), resolve::Options::default())
     }
 
-    /// Creates a checker for the text of a program, which messages call `program.ded`.
+    /// Creates a checker for the text of a program, which counts as the file `program.ded` in the working directory.
     pub fn from_text(text: impl Into<String>) -> Self {
         let input = Input::Text { name: "program.ded".to_string(), text: text.into() };
         Checker::new(vec![input], resolve::Options::default())
@@ -86,7 +86,7 @@ impl Checker {
         }
     }
 
-    /// Allows the program to include files below this directory (`--include`).
+    /// Allows the program to include files below this directory (`--include`). This is a permission, and not a search path.
     pub fn include(mut self, directory: impl Into<PathBuf>) -> Self {
         self.inputs.push(Input::Includes(directory.into()));
         self
@@ -161,13 +161,13 @@ impl Checker {
         self
     }
 
-    /// Sets whether theorems and proofs may answer instead of a search (`--no-theorems`). The default is `true`.
+    /// Lets a theorem or a proof replace the search, which is the default. `false` corresponds to `--no-theorems`.
     pub fn theorems(mut self, enabled: bool) -> Self {
         self.theorems = enabled;
         self
     }
 
-    /// Sets whether the search may reduce the state space (`--no-reduction`). The default is `true`.
+    /// Lets the search reduce the state space, which is the default. `false` corresponds to `--no-reduction`.
     pub fn reductions(mut self, enabled: bool) -> Self {
         self.limits.reductions = if enabled { Reductions::ALL } else { Reductions::NONE };
         self
@@ -235,11 +235,13 @@ impl Checker {
         self.ask("explore", Plan::EXPLORE)
     }
 
-    /// Proves what the program asks for every network and every input, or finds a counterexample, like `watershed prove`.
+    /// Looks for a proof for every network and every input, and for a counterexample, like `watershed prove`. Only `reachable`
+    /// is about the program's own instance.
     ///
     /// # Errors
     /// Returns an error if the program or a setting is invalid, or if a rule fails in a reachable step. [`Self::property`],
-    /// [`Self::keep_going`] and [`Self::theorems`] do not apply to proofs, so changing them is an error too.
+    /// [`Self::keep_going`] and [`Self::theorems`] do not apply to proofs, so changing them is an error too. Without the
+    /// feature `z3`, a question that stays open is the error E1204, because a solver might have answered it.
     pub fn prove(&self) -> Result<Answer, Error> {
         if !self.properties.is_empty() || self.keep_going || !self.theorems {
             let message = "`prove` does not accept the settings `property`, `keep_going` and `theorems`";
@@ -250,6 +252,10 @@ impl Checker {
         let mut checker = self.clone();
         let subject = checker.load_for_proof(&budget)?;
         let found = checker.find_proof(&subject, &budget, &mut |_| ())?;
+        if !cfg!(feature = "z3") && found.answer().verdict == Verdict::Inconclusive {
+            let message = "a proof of this program needs a solver, and this build of watershed has none";
+            return Err(Diagnostic::new(codes::NO_SOLVER, message).help("enable the feature `z3`").into());
+        }
         let Model { sources, program, analysis } = &subject.model;
         let proof = Proof { files: &[], shell_words: &[], sources, program, analysis, found: &found };
         let warnings = [subject.warnings, proof.warnings(&budget)].concat();
@@ -263,12 +269,14 @@ impl Checker {
     /// Returns an error if the program, a setting or the schedule is invalid, or if a step is impossible.
     pub fn replay(&self, schedule: &str) -> Result<Replay, Error> {
         let budget = self.limits.starting_at(Instant::now());
-        let model = Subject::closed(self.read()?)?.runnable()?;
+        let subject = Subject::closed(self.read()?)?;
+        let warnings = subject.warnings.clone();
+        let model = subject.runnable()?;
         // This refuses a misspelled property.
         self.problem(&model)?;
         let schedule = replay::read_schedule(&model.program, "<schedule>", schedule)?;
         match replay::alone(&model.program, &schedule, &budget) {
-            Ok(replayed) => Ok(Replay::new(&model.program, replayed)),
+            Ok(replayed) => Ok(Replay::new(&model, replayed, &warnings)),
             Err(Stop::Bound(bound)) => Ok(Replay::Inconclusive(bound)),
             Err(Stop::Wrong(error)) => Err(Error::new(&model.sources, [*error])),
         }

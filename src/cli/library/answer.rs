@@ -7,6 +7,7 @@ use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Diagnostic, Severity};
 use dedalus::program::Program;
 use dedalus::schedule::Schedule;
+use dedalus::source::SourceMap;
 use questions::check::{Case, view};
 use questions::prove::{self, proof::Proof};
 use report::document::{Block, Document};
@@ -16,17 +17,18 @@ use semantics::StepRecord;
 use std::fmt;
 use std::time::Instant;
 use verify::Goal;
+use verify::read::Model;
 
 /// The answer of a check, an exploration or a proof. `Display` and `Debug` write it for people, with diagrams of its runs.
 #[derive(Clone)]
 #[non_exhaustive]
 #[must_use = "an answer may be a violation; call `assert_holds`, or read the verdict"]
 pub struct Answer {
-    /// The verdict on all questions together.
+    /// The overall verdict: `Holds` or `Confluent` on success, `Violated` or `Diffluent` on failure, or else `Inconclusive`.
     pub verdict: Verdict,
     /// The networks and inputs to which the verdict applies.
     pub scope: Scope,
-    /// The reason for the verdict, or the limit that left it inconclusive.
+    /// The reason for the verdict, or the limit that left it inconclusive. For `prove`, that is usually the lack of a proof.
     pub basis: Basis,
     /// The result for each property, including the implicit keys of tables.
     pub properties: Vec<Property>,
@@ -41,11 +43,12 @@ pub struct Answer {
     pub certain: Option<Vec<String>>,
     /// The facts that are known to be in some outcomes but not in others, sorted.
     pub contested: Vec<String>,
-    /// The instance that the runs belong to, if `prove` found them in another. [`instance`](crate::Checker::instance) takes it.
+    /// The network and inputs of the counterexample, if they are not the program's own. To replay it, pass them to
+    /// [`instance`](crate::Checker::instance).
     pub instance: Option<String>,
     /// The values of unknown inputs that the runs belong to. [`valuation`](crate::Checker::valuation) takes them.
     pub valuation: Option<String>,
-    /// The warnings that the program does not allow. They often mean that the verdict says less than it seems to.
+    /// All warnings that the program does not suppress. They often mean that the verdict says less than it seems to.
     pub warnings: Vec<Warning>,
     /// The size of the search, its time, and the peak memory of the whole process, which is 0 except on Linux.
     pub statistics: Statistics,
@@ -61,8 +64,8 @@ pub struct Property {
     pub name: String,
     /// `Holds` or `Violated`. It is `Inconclusive` if the property was not selected, or if a limit or another violation came first.
     pub verdict: Verdict,
-    /// The counterexample, or for a `reachable` property that holds, the example. A violation has no run if the property is
-    /// `reachable`, or if it needs other values of the unknown inputs than [`Answer::valuation`].
+    /// The counterexample, or for a `reachable` property that holds, the example. All runs of an answer belong to its
+    /// [`instance`](Answer::instance) and [`valuation`](Answer::valuation), so one that needs other inputs is left out.
     pub run: Option<Run>,
 }
 
@@ -111,10 +114,14 @@ pub enum Replay {
         run: Run,
         /// The facts that violate a property in this run, or the property itself if a missing fact violates it.
         violations: Vec<String>,
+        /// The facts that show `reachable` properties in this run.
+        reached: Vec<String>,
+        /// The warnings about the program.
+        warnings: Vec<Warning>,
         /// The output facts that become permanently true, or `None` if the schedule has no loop.
         outcome: Option<Vec<String>>,
     },
-    /// Every step is possible, but for this reason, repeating the loop does not make a fair run.
+    /// Every step is possible, but repeating the loop is not a fair run. The string explains why.
     NotReproduced(String),
     /// This limit ended the replay.
     Inconclusive(Bound),
@@ -196,8 +203,6 @@ impl Answer {
             let [with, without] = [0, 1].map(|at| Run::new(program, &schedules[at], &runs[at].records, runs[at].stem));
             Divergence { fact: program.show_fact(fact.node, &fact.fact), with, without }
         });
-        let warnings = warnings.iter().filter(|one| one.severity() == Severity::Warning && !sources.silences(one));
-        let warning = |finding: Diagnostic| Warning { code: finding.code.0, text: render(sources, &[finding], false) };
         // Suggested command lines would lack the settings of the checker.
         for part in &mut document.parts {
             part.blocks.retain(|block| !matches!(block, Block::Commands(_)));
@@ -215,12 +220,18 @@ impl Answer {
             contested: shown(program, &answer.known.contested),
             instance: case.instance.map(str::to_string),
             valuation: case.valuations.and_then(|searched| searched.valuation()).map(str::to_string),
-            warnings: warnings.cloned().map(warning).collect(),
+            warnings: rendered(sources, warnings),
             statistics,
             program: program.clone(),
             text: report::terminal::print(&document, Style::plain(), false),
         }
     }
+}
+
+/// Returns those findings that are warnings, unless the program suppresses them.
+fn rendered(sources: &SourceMap, findings: &[Diagnostic]) -> Vec<Warning> {
+    let warnings = findings.iter().filter(|one| one.severity() == Severity::Warning && !sources.silences(one));
+    warnings.cloned().map(|one| Warning { code: one.code.0, text: render(sources, &[one], false) }).collect()
 }
 
 impl fmt::Display for Answer {
@@ -248,12 +259,15 @@ impl Run {
 }
 
 impl Replay {
-    pub(crate) fn new(program: &Program, replayed: Replayed) -> Self {
+    pub(crate) fn new(model: &Model, replayed: Replayed, warnings: &[Diagnostic]) -> Self {
+        let Model { sources, program, .. } = model;
         match replayed.failure {
             Some(failure) => Replay::NotReproduced(failure.message),
             None => Replay::Reproduced {
                 run: Run::new(program, &replayed.schedule, &replayed.records, replayed.schedule.stem.len()),
                 violations: replayed.violations,
+                reached: replayed.reached,
+                warnings: rendered(sources, warnings),
                 outcome: replayed.lasso.map(|lasso| shown(program, &lasso.ultimate_model(program))),
             },
         }

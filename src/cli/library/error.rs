@@ -29,7 +29,7 @@ impl Error {
     }
 
     /// Returns the schedule in whose last step a rule fails, for example by dividing by zero. Returns `None` for other errors,
-    /// and if the rule fails for some values of unknown inputs, which the text of the error then names.
+    /// after a replay, and if the rule fails for some values of unknown inputs, which the text of the error then names.
     pub fn schedule(&self) -> Option<&str> {
         self.schedule.as_deref()
     }
@@ -118,7 +118,7 @@ pub fn no_nodes() -> Diagnostic {
 /// Returns the error for unknown inputs in a build without a solver.
 pub fn no_solver() -> Diagnostic {
     Diagnostic::new(codes::NO_SOLVER, "the program has unknown inputs, and this build of watershed has no solver")
-        .help("give values with `--valuation`, or run `make setup` and build with default features")
+        .help("give values with `--valuation`, or run `make setup` and build with the feature `z3`")
 }
 
 /// Returns the diagnostic for a rule that fails with a runtime error in the last step of a schedule.
