@@ -139,7 +139,7 @@ fn row(subject: &Subject) -> Row {
             named(&subject.program, &answered.channels, &found.plan),
             found.price.total(prices),
             found.trial.rules_added,
-            found.trial.figures.states,
+            found.trial.search.states,
             run(found.trial.measured)
         ),
     };
@@ -152,7 +152,7 @@ fn row(subject: &Subject) -> Row {
         None => "| | |".to_string(),
         Some(whole) => {
             let states = match &whole.trial.failure {
-                None => whole.trial.figures.states.to_string(),
+                None => whole.trial.search.states.to_string(),
                 Some(failure) => failure.to_string(),
             };
             let trial = &whole.trial;

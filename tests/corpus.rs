@@ -99,7 +99,7 @@ fn compare(root: &Path, file: &Path) -> Compared {
         failures.push(format!("{name}: reductions make {:?} of {:?}", reduced.verdict, explored.verdict));
     }
     let count = |examined: &Examined, of: fn(&SearchStatistics) -> usize| {
-        examined.figures.as_ref().map_or_else(|| "-".to_string(), |figures| of(figures).to_string())
+        examined.search.as_ref().map_or_else(|| "-".to_string(), |search| of(search).to_string())
     };
     let class = explored.class.map_or("-", |class| class.name()).to_string();
     let verdict = explored.verdict_name().to_string();

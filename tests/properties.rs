@@ -125,9 +125,9 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
         tally.count("library: cut by a bound");
         return Ok(());
     }
-    let figures = &found.statistics;
-    tally.count(if figures.cap == 0 { "library: exact" } else { "library: copies saturated" });
-    tally.count_if(figures.states > 100, "over 100 states");
+    let search = &found.statistics;
+    tally.count(if search.cap == 0 { "library: exact" } else { "library: copies saturated" });
+    tally.count_if(search.states > 100, "over 100 states");
     tally.count_if(!found.contested.is_empty(), "diffluent");
     tally.count_if(!found.undecided.is_empty(), "undecided");
 
@@ -148,7 +148,7 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
     let claims = |index: usize| &found.properties[index];
 
     tally.count("definition: cut");
-    if figures.cap == 0 {
+    if search.cap == 0 {
         tally.count("definition: cut, library exact");
     }
     let saturate = Limits { copies: 1, excess: Excess::Saturate, transitions: TRANSITIONS_CUT };
@@ -182,7 +182,7 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
 
 /// Compares what the library has found with a system that brute force has explored without exceeding a limit.
 fn compare_exactly(program: &Program, found: &Evidence, under: &Explored, tally: &mut Tally) -> Result<(), String> {
-    let figures = &found.statistics;
+    let search = &found.statistics;
     let certain = set(found.certain.as_deref().unwrap_or_default());
     let (contested, undecided) = (set(&found.contested), set(&found.undecided));
     let least = under.ultimate();
@@ -192,9 +192,9 @@ fn compare_exactly(program: &Program, found: &Evidence, under: &Explored, tally:
     tally.count_if(!least.contested().is_empty(), "definition: exact and diffluent");
     // The library takes only one of several crashes that lead to the same state.
     let crashes = program.faults.crashes > 0;
-    let sizes = (under.states(), if crashes { figures.transitions } else { under.transitions() });
-    if figures.cap != 0 || (figures.states, figures.transitions) != sizes {
-        return Err(format!("{sizes:?} states and transitions, the library has {figures:?}"));
+    let sizes = (under.states(), if crashes { search.transitions } else { under.transitions() });
+    if search.cap != 0 || (search.states, search.transitions) != sizes {
+        return Err(format!("{sizes:?} states and transitions, the library has {search:?}"));
     }
     within(program, "the library's certain facts are certain", &certain, &least.certain())?;
     within(program, "certain facts are the library's", &least.certain(), &certain)?;

@@ -192,8 +192,8 @@ impl Session {
     }
 
     /// Returns the search statistics, the time and the memory so far.
-    pub fn statistics(&self, figures: &SearchStatistics) -> Statistics {
-        machine::statistics(figures, self.started, self.meter.peak)
+    pub fn statistics(&self, search: &SearchStatistics) -> Statistics {
+        machine::statistics(search, self.started, self.meter.peak)
     }
 
     /// Prints text for people on standard output. Returns `exit`, or [`Exit::Wrong`] if printing fails.

@@ -225,8 +225,8 @@ pub struct ReductionObject {
 }
 
 impl ReductionObject {
-    fn new(figures: &SearchStatistics) -> Self {
-        let savings = figures.tables.unwrap_or_default();
+    fn new(search: &SearchStatistics) -> Self {
+        let savings = search.tables.unwrap_or_default();
         ReductionObject {
             eager_messages: savings.early,
             states_in_part: [("eager", savings.eager), ("persistent", savings.persistent)].into(),
@@ -253,7 +253,7 @@ impl CheckObject {
     pub fn new(case: &Case<'_>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
         let Case { program, analysis, answer, sources, .. } = *case;
         let findings = &answer.known;
-        let figures = &findings.statistics;
+        let search = &findings.statistics;
         let complete = findings.has_all_facts(program) || matches!(answer.basis, Basis::Theorem(_));
         // If the search is incomplete, an empty list does not mean that there are no such facts.
         let known = |facts: &[_]| (complete || !facts.is_empty()).then(|| shown(program, facts));
@@ -287,11 +287,11 @@ impl CheckObject {
             faults: FaultLimitsObject::new(program),
             models_found: findings.models_found,
             contested_complete: complete,
-            frontier: figures.frontier,
-            copies_cap: figures.cap,
-            fair_components: figures.components,
-            searches: figures.searches,
-            reduction: ReductionObject::new(figures),
+            frontier: search.frontier,
+            copies_cap: search.cap,
+            fair_components: search.components,
+            searches: search.searches,
+            reduction: ReductionObject::new(search),
             theorem: theorem(case),
             edb: classification::edb(program),
             reasons: classification::reasons(program, sources, analysis),

@@ -149,9 +149,9 @@ pub fn next<'a>(commands: Vec<(String, String)>, steps: &[String]) -> Part<'a> {
 }
 
 /// Returns the number of states and transitions, the time, and the memory, in one line.
-pub fn statistics(statistics: &Statistics, figures: Option<&SearchStatistics>) -> String {
+pub fn statistics(statistics: &Statistics, search: Option<&SearchStatistics>) -> String {
     let mut parts = Vec::new();
-    if figures.is_some_and(|figures| figures.searches > 0) {
+    if search.is_some_and(|search| search.searches > 0) {
         parts.push(counted(statistics.states as u64, "state"));
         parts.push(counted(statistics.transitions as u64, "transition"));
     }
@@ -161,15 +161,15 @@ pub fn statistics(statistics: &Statistics, figures: Option<&SearchStatistics>) -
 }
 
 /// Returns the details of a search: its steps, what the reductions left out, and how this was verified.
-pub fn search(statistics: &Statistics, figures: &SearchStatistics) -> Vec<Row> {
-    if figures.searches == 0 {
+pub fn search(statistics: &Statistics, search: &SearchStatistics) -> Vec<Row> {
+    if search.searches == 0 {
         return Vec::new();
     }
     let steps = counted(statistics.local_steps, "local step");
     let duplicates = counted(statistics.duplicates as u64, "transition");
     let mut rows = vec![Row::new("search", format!("{steps}; {duplicates} to known states"))];
     let components = counted(statistics.schedules as u64, "fair component");
-    let loops = match (figures.tables.map(|savings| savings.level), figures.loop_states) {
+    let loops = match (search.tables.map(|savings| savings.level), search.loop_states) {
         (Some(0), _) => None,
         (Some(level), 0) => Some(format!("level {level}: none found that could matter")),
         (Some(level), states) => Some(format!("level {level}: {components} among {}", counted(states as u64, "state"))),
@@ -177,7 +177,7 @@ pub fn search(statistics: &Statistics, figures: &SearchStatistics) -> Vec<Row> {
     };
     rows.extend(loops.map(|loops| Row::new("loops", loops)));
     let mut reductions = Vec::new();
-    if let Some(Savings { covered, dead, symmetric, early, lasting, eager, persistent, .. }) = figures.tables {
+    if let Some(Savings { covered, dead, symmetric, early, lasting, eager, persistent, .. }) = search.tables {
         let counts = [
             (covered, "covered state", ""),
             (dead, "dead message", ""),
@@ -191,8 +191,8 @@ pub fn search(statistics: &Statistics, figures: &SearchStatistics) -> Vec<Row> {
         reductions.extend(used.map(|(count, noun, rest)| counted(count as u64, noun) + rest));
         reductions.extend((symmetric > 0).then(|| format!("{symmetric} symmetric nodes and values")));
     }
-    if figures.cap > 0 {
-        reductions.push(format!("message counts capped at {}", figures.cap));
+    if search.cap > 0 {
+        reductions.push(format!("message counts capped at {}", search.cap));
     }
     if !reductions.is_empty() {
         rows.push(Row::new("reduced by", reductions.join("; ")));

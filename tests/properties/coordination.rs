@@ -74,7 +74,7 @@ fn in_full(model: &Model, tally: &mut Tally) -> Result<(), String> {
     }
     tally.count("P(S) ends with the stratified model");
     tally.count_if(points > 0, "and some rule waits");
-    tally.count_by(found.trial.figures.states as u64, "states of these, all together");
+    tally.count_by(found.trial.search.states as u64, "states of these, all together");
     Ok(())
 }
 

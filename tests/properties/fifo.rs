@@ -76,7 +76,7 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
 
 /// Compares what the library has found with a system that brute force has explored without exceeding a limit.
 fn compare_exactly(program: &Program, found: &Evidence, under: &Explored, tally: &mut Tally) -> Result<(), String> {
-    let figures = &found.statistics;
+    let search = &found.statistics;
     let contested = set(&found.contested);
     let certain = found.certain.as_deref().map(set);
     let least = under.ultimate();
@@ -86,13 +86,13 @@ fn compare_exactly(program: &Program, found: &Evidence, under: &Explored, tally:
     if let Some(certain) = &certain {
         within(program, "the library's certain facts are certain", certain, &least.certain())?;
     }
-    if found.cut.is_some() || figures.cap != 0 {
+    if found.cut.is_some() || search.cap != 0 {
         tally.count("definition: exact, library not");
         return Ok(());
     }
     let sizes = (under.states(), under.transitions());
-    if (figures.states, figures.transitions) != sizes {
-        return Err(format!("{sizes:?} states and transitions, the library has {figures:?}"));
+    if (search.states, search.transitions) != sizes {
+        return Err(format!("{sizes:?} states and transitions, the library has {search:?}"));
     }
     let certain = certain.unwrap_or_default();
     within(program, "certain facts are the library's", &least.certain(), &certain)?;

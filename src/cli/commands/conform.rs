@@ -120,8 +120,8 @@ impl Answer for ConformCase<'_> {
         ConformObject::new(self, diagnostics, statistics)
     }
 
-    fn figures(&self) -> SearchStatistics {
-        self.answer.figures
+    fn search_statistics(&self) -> SearchStatistics {
+        self.answer.search
     }
 }
 

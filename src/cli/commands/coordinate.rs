@@ -189,7 +189,7 @@ impl Answer for Coordinated<'_> {
         Some(view::program(&self.0))
     }
 
-    fn figures(&self) -> SearchStatistics {
+    fn search_statistics(&self) -> SearchStatistics {
         self.0.answered.before.known.statistics
     }
 

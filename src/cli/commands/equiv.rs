@@ -100,9 +100,9 @@ impl Answer for EquivCase {
         EquivObject::new(self, diagnostics, statistics)
     }
 
-    fn figures(&self) -> SearchStatistics {
-        let mut figures = SearchStatistics::default();
-        self.compared.figures.iter().for_each(|one| figures.add(one));
-        figures
+    fn search_statistics(&self) -> SearchStatistics {
+        let mut search = SearchStatistics::default();
+        self.compared.search.iter().for_each(|one| search.add(one));
+        search
     }
 }

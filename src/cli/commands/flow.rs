@@ -86,8 +86,8 @@ impl Answer for Labelled {
         FlowObject::new((&self.described, &self.examined), &self.sources, self.files.clone(), diagnostics, statistics)
     }
 
-    fn figures(&self) -> SearchStatistics {
-        self.examined.figures
+    fn search_statistics(&self) -> SearchStatistics {
+        self.examined.search
     }
 
     fn graph(&self) -> Option<String> {

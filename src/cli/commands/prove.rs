@@ -140,7 +140,7 @@ impl Answer for Proof<'_> {
         Some(self.sources)
     }
 
-    fn figures(&self) -> SearchStatistics {
-        Proof::figures(self)
+    fn search_statistics(&self) -> SearchStatistics {
+        Proof::search_statistics(self)
     }
 }

@@ -56,7 +56,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let limits = arguments.limits.limits()?;
     let files = programs(&arguments.files)?;
     let mut tested = Vec::new();
-    let (mut figures, mut broken) = (SearchStatistics::default(), false);
+    let (mut search, mut broken) = (SearchStatistics::default(), false);
     let directories = arguments.files.iter().map(PathBuf::from).filter(|path| path.is_dir());
     let includes: Vec<Input> = directories.map(Input::Includes).collect();
     for file in &files {
@@ -65,13 +65,13 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         broken |= !examined.broken.is_empty();
         session.report(&examined.sources, &examined.broken);
         session.report(&examined.sources, &examined.warnings);
-        figures.states += examined.figures.map_or(0, |figures| figures.states);
-        figures.transitions += examined.figures.map_or(0, |figures| figures.transitions);
-        figures.local_steps += examined.figures.map_or(0, |figures| figures.local_steps);
+        search.states += examined.search.map_or(0, |search| search.states);
+        search.transitions += examined.search.map_or(0, |search| search.transitions);
+        search.local_steps += examined.search.map_or(0, |search| search.local_steps);
         let interrupted = examined.bound == Some(Bound::Interrupt);
         tested.push(object(&examined));
         if interrupted {
-            return Ok(session.answer(&Tested { names, programs: tested, figures, stopped: Some(Exit::Interrupted) }));
+            return Ok(session.answer(&Tested { names, programs: tested, search, stopped: Some(Exit::Interrupted) }));
         }
     }
     if !broken && tested.iter().all(|program| program.expectations == 0) {
@@ -83,7 +83,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         }
         broken = true;
     }
-    Ok(session.answer(&Tested { names, programs: tested, figures, stopped: broken.then_some(Exit::Wrong) }))
+    Ok(session.answer(&Tested { names, programs: tested, search, stopped: broken.then_some(Exit::Wrong) }))
 }
 
 /// Returns the programs to test. The programs of a directory are sorted by name.
@@ -134,8 +134,8 @@ fn object(examined: &Examined) -> TestedProgram {
         },
         class: examined.class.map(|class| class.name()),
         verdict: (!examined.rounds_only).then(|| examined.verdict.map_or(ProgramVerdict::Error, Into::into)),
-        states: examined.figures.map(|figures| figures.states),
-        transitions: examined.figures.map(|figures| figures.transitions),
+        states: examined.search.map(|search| search.states),
+        transitions: examined.search.map(|search| search.transitions),
         expectations: examined.expectations,
         failures: (examined.failures.iter())
             .map(|failure| FailureObject {
@@ -149,7 +149,7 @@ fn object(examined: &Examined) -> TestedProgram {
 struct Tested {
     names: Vec<String>,
     programs: Vec<TestedProgram>,
-    figures: SearchStatistics,
+    search: SearchStatistics,
     /// The exit code, if not all programs could be tested.
     stopped: Option<Exit>,
 }
@@ -188,8 +188,8 @@ impl Answer for Tested {
         Some(format!("{}\n{}", table(&self.programs, style), report::terminal::headline(&self.headline(), style)))
     }
 
-    fn figures(&self) -> SearchStatistics {
-        self.figures
+    fn search_statistics(&self) -> SearchStatistics {
+        self.search
     }
 
     fn findings(&self) -> Vec<sarif::Finding> {

@@ -166,7 +166,7 @@ impl Answer {
         warnings: &[Diagnostic],
         start: Instant,
     ) -> Self {
-        let statistics = machine::statistics(&proof.figures(), start, || 0);
+        let statistics = machine::statistics(&proof.search_statistics(), start, || 0);
         let document = prove::view::document(proof, &statistics, false);
         let answer = Answer::new(&proof.case(), |goal| proof.goal_status(goal).holds(), warnings, statistics, document);
         // The outcomes of one instance say nothing about the others, which the scope of a proof includes.

@@ -40,7 +40,7 @@ pub trait Answer {
     }
 
     /// Returns the size of the searches.
-    fn figures(&self) -> SearchStatistics {
+    fn search_statistics(&self) -> SearchStatistics {
         SearchStatistics::default()
     }
 
@@ -92,7 +92,7 @@ impl Session {
     /// # Errors
     /// Returns a warning if there is nothing to draw, and an error if `--run` selects a run that does not exist.
     pub fn render(&self, answer: &impl Answer) -> Result<String, Box<Diagnostic>> {
-        let statistics = self.statistics(&answer.figures());
+        let statistics = self.statistics(&answer.search_statistics());
         Ok(match self.request.format {
             Format::Text if self.verbosity == Verbosity::Quiet => terminal::headline(&answer.headline(), self.style()),
             Format::Text => answer.text(self).unwrap_or_else(|| {

@@ -180,8 +180,8 @@ impl Watchdog {
             return Some(*exit);
         }
         let [states, transitions] = progress::latest();
-        let figures = SearchStatistics { states, transitions, searches: (states > 0).into(), ..Default::default() };
-        let statistics = machine::statistics(&figures, self.started, self.meter.peak);
+        let search = SearchStatistics { states, transitions, searches: (states > 0).into(), ..Default::default() };
+        let statistics = machine::statistics(&search, self.started, self.meter.peak);
         let why = advice::meaning(bound);
         let known = headline.as_ref().filter(|_| format == Format::Text);
         let text = match format {
@@ -199,7 +199,7 @@ impl Watchdog {
                 };
                 match self.verbosity {
                     Verbosity::Quiet => headline,
-                    _ => format!("{headline}{}\n", view::statistics(&statistics, Some(&figures))),
+                    _ => format!("{headline}{}\n", view::statistics(&statistics, Some(&search))),
                 }
             }
         };

@@ -134,7 +134,7 @@ fn properties(program: &Program, properties: &[&Property]) -> (String, String) {
 
 /// Returns the answer. `in_full` adds the details of each step, which only a page shows.
 pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> Document<'a> {
-    let figures = &case.answer.known.statistics;
+    let search = &case.answer.known.statistics;
     let mut parts = pictures(case, in_full);
     parts.push(view::rows("answer", rows(case)));
     parts.extend(size::part(case));
@@ -148,8 +148,8 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> 
     if let Some(points) = case.points {
         parts.push(points::part(case, points));
     }
-    let search = view::search(statistics, figures).into_iter().chain(size::obstacles(case)).collect();
-    parts.push(view::rows("search", search).shown(Shown::Verbose));
+    let rows = view::search(statistics, search).into_iter().chain(size::obstacles(case)).collect();
+    parts.push(view::rows("search", rows).shown(Shown::Verbose));
     parts.extend(view::jobs(case.program, &case.answer.jobs));
     let points = case.analysis.points_of_order.iter().filter(|_| is_about_outcome).map(|point| point.span).collect();
     parts.push(Part::new("program", vec![Block::Program(case.sources, points)]).shown(Shown::OnPage));
@@ -158,7 +158,7 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> 
         headline: headline(case),
         summary: summary(case),
         parts,
-        statistics: view::statistics(statistics, Some(figures)),
+        statistics: view::statistics(statistics, Some(search)),
     }
 }
 

@@ -32,7 +32,7 @@ pub struct Answer {
     /// The result.
     pub result: Conformance,
     /// The costs of all searches.
-    pub figures: SearchStatistics,
+    pub search: SearchStatistics,
 }
 
 /// Whether a run explains the log.
@@ -160,7 +160,7 @@ pub fn conform(
         }
     }
     let mut case =
-        Case { program, initial, log, options, budget, figures: SearchStatistics::default(), is_explained: false };
+        Case { program, initial, log, options, budget, search: SearchStatistics::default(), is_explained: false };
     let mut result = case.search_with_caps(update)?;
     let is_accepted = matches!(result, Conformance::Accepted(_));
     if is_accepted && let Some(at_start) = case.violated(0, &Run::default()).transpose() {
@@ -168,7 +168,7 @@ pub fn conform(
     } else if case.is_explained {
         result = case.search_with_caps(update)?;
     }
-    Ok(Answer { result, figures: case.figures })
+    Ok(Answer { result, search: case.search })
 }
 
 /// Takes the run that was accepted for a log without `ordered`. If a short search shows that `ordered` would make the log
@@ -219,7 +219,7 @@ struct Case<'a> {
     log: &'a [LoggedStep],
     options: Options,
     budget: &'a Budget,
-    figures: SearchStatistics,
+    search: SearchStatistics,
     /// Whether a run explains the log, but violates a property. Later searches leave out such runs.
     is_explained: bool,
 }
@@ -254,18 +254,18 @@ impl Case<'_> {
     fn search(&mut self, cap: u32, update: &mut dyn FnMut(Progress)) -> Result<Option<Conformance>, Box<Failure>> {
         // In a complete log, no message arrives without a line, so there is nothing to start over for.
         for &(strategy, limit) in &STRATEGIES[if self.options.complete { 2 } else { 0 }..] {
-            let left = self.budget.search_share().after(self.figures.states, self.figures.transitions);
+            let left = self.budget.search_share().after(self.search.states, self.search.transitions);
             let own = limit.map_or(usize::MAX, |[each, besides]| each * self.log.len() + besides);
             let limited = Budget { max_states: left.max_states.min(own), ..left.clone() };
             let settings = Settings { cap, strategy, keeps_properties: self.is_explained };
             let mut search = Search::new(&self.program, self.log, &self.initial, self.options, settings, &limited);
-            let before = (self.figures.states, self.figures.transitions);
+            let before = (self.search.states, self.search.transitions);
             let found = search.run(&mut |progress| update(progress.after(before.0, before.1)));
             let (states, transitions, local_steps) = search.statistics();
-            self.figures.states += states;
-            self.figures.transitions += transitions;
-            self.figures.local_steps += local_steps;
-            self.figures.searches += 1;
+            self.search.states += states;
+            self.search.transitions += transitions;
+            self.search.local_steps += local_steps;
+            self.search.searches += 1;
             let outcome = match found {
                 Ok(Some(run)) => {
                     drop(search);

@@ -182,7 +182,7 @@ pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Docum
     Document {
         headline: headline(case),
         parts,
-        statistics: view::statistics(statistics, Some(&case.answer.figures)),
+        statistics: view::statistics(statistics, Some(&case.answer.search)),
         ..Document::default()
     }
 }

@@ -257,8 +257,8 @@ pub fn rechecked(trial: &Trial) -> String {
     let class = trial.class.map_or("", |class| class.name());
     match &trial.failure {
         None => {
-            let figures = &trial.figures;
-            let states = counted(figures.states as u64, "state");
+            let search = &trial.search;
+            let states = counted(search.states as u64, "state");
             let small = trial.small.map_or(String::new(), |small| {
                 let erring = if small.erring == 0 {
                     String::new()
@@ -267,7 +267,7 @@ pub fn rechecked(trial: &Trial) -> String {
                 };
                 format!(", also on {} ({}){erring}", counted(small.instances as u64, "small instance"), small.bounds)
             });
-            format!("confluent, {states}, {}, class {class}{small}", counted(figures.transitions as u64, "transition"))
+            format!("confluent, {states}, {}, class {class}{small}", counted(search.transitions as u64, "transition"))
         }
         Some(failure) => failure.to_string(),
     }

@@ -38,7 +38,7 @@ pub fn limits(original: &Program, trial: &Trial, budget: &Budget, options: insta
     if original.faults.allow_any() || original.nodes.len() < 2 {
         return Limits { is_proved, loss: None };
     }
-    let max_states = budget.max_states.min(STATES + 8 * trial.figures.states);
+    let max_states = budget.max_states.min(STATES + 8 * trial.search.states);
     let brief = Budget { max_states, max_transitions: budget.max_transitions.min(32 * max_states), ..budget.half() };
     // With its outputs as choices, a program is confluent if a fault leads to no new outcome.
     let with_loss = |program: &Program| -> Option<Answer> {

@@ -70,7 +70,7 @@ pub struct Trial {
     /// The instances for which the program is confluent, if it is.
     pub scope: Scope,
     /// The search statistics.
-    pub figures: SearchStatistics,
+    pub search: SearchStatistics,
     /// The outcome, if the program is confluent.
     pub model: Option<Shown>,
     /// The small instances on which the plan also works. `None` if they were not requested.
@@ -119,7 +119,7 @@ pub fn attempt(
         rules_added,
         class: None,
         scope: Scope::Bounded,
-        figures: SearchStatistics::default(),
+        search: SearchStatistics::default(),
         model: None,
         small: None,
         measured: None,
@@ -138,7 +138,7 @@ pub fn attempt(
         trial.failure = Some(Failure::Fault);
         return trial;
     };
-    trial.figures = answer.known.statistics;
+    trial.search = answer.known.statistics;
     trial.scope = answer.scope;
     trial.model = (answer.verdict == Verdict::Confluent)
         .then(|| answer.known.models.iter().max_by_key(|model| model.len()).map(|model| shown(&program, model)))

@@ -77,7 +77,7 @@ pub struct Compared {
     /// The number of ultimate models of each program.
     pub models: [usize; 2],
     /// The search statistics for each program.
-    pub figures: [SearchStatistics; 2],
+    pub search: [SearchStatistics; 2],
 }
 
 /// Returns the outputs to compare. If both programs declare outputs, these must be the same. If one program declares
@@ -187,8 +187,8 @@ pub fn compare_by(
     }
     let [first, second] = [0, 1].map(|side: usize| named_models(&sides[side].program, &found[side]));
     let models = [found[0].models_found, found[1].models_found];
-    let figures = [found[0].statistics, found[1].statistics];
-    let compared = |comparison| Compared { comparison, models, figures };
+    let search = [found[0].statistics, found[1].statistics];
+    let compared = |comparison| Compared { comparison, models, search };
     for (side, (own, others)) in [(&first, &second), (&second, &first)].into_iter().enumerate() {
         if side == 0 && demand == Demand::Included {
             continue;

@@ -34,7 +34,7 @@ pub struct Contents {
     /// Whether the contents are the same in every run.
     pub found: Found,
     /// Search statistics.
-    pub figures: SearchStatistics,
+    pub search: SearchStatistics,
 }
 
 /// Whether the contents of a stream are the same in every run.
@@ -120,12 +120,12 @@ pub fn contents(
     watch: &mut dyn FnMut(Progress),
 ) -> Result<Contents, Box<RuntimeFailure>> {
     if let Err(bound) = budget.check() {
-        return Ok(Contents { found: Found::Open(bound), figures: SearchStatistics::default() });
+        return Ok(Contents { found: Found::Open(bound), search: SearchStatistics::default() });
     }
     let relation = asked.relation;
     let mut explore = |explored: &Program, claim: Claim| -> Result<Contents, Box<RuntimeFailure>> {
         let answer = decide(&Problem::new(explored, &analyse(explored)), plan, budget, watch)?;
-        let figures = answer.known.statistics;
+        let search = answer.known.statistics;
         let found = match (answer.verdict, answer.basis) {
             (Verdict::Diffluent, _) => {
                 Found::Different(Box::new(difference(program, (relation, claim), answer, budget)))
@@ -136,21 +136,21 @@ pub fn contents(
                 unreachable!("internal error: an answer without a bound is open")
             }
         };
-        Ok(Contents { found, figures })
+        Ok(Contents { found, search })
     };
     let carried = explore(&recorded(program, relation), Claim::Carried)?;
     if !asked.lasts || matches!(carried.found, Found::Different(_)) {
         return Ok(carried);
     }
     let in_the_end = explore(&watched(program, relation), Claim::Ultimate)?;
-    let mut figures = carried.figures;
-    figures.add(&in_the_end.figures);
+    let mut search = carried.search;
+    search.add(&in_the_end.search);
     let found = match (carried.found, in_the_end.found) {
         (_, different @ Found::Different(_)) => different,
         (open @ Found::Open(_), _) | (_, open @ Found::Open(_)) => open,
         (Found::Same(Basis::Theorem(_)), same) | (same, _) => same,
     };
-    Ok(Contents { found, figures })
+    Ok(Contents { found, search })
 }
 
 /// Replays the two runs of an answer without the record.

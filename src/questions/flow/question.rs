@@ -166,7 +166,7 @@ pub struct Examined {
     /// The evidence for each stream. `None` for a graph from annotations.
     pub evidence: Option<Vec<Evidence>>,
     /// Search statistics.
-    pub figures: SearchStatistics,
+    pub search: SearchStatistics,
 }
 
 /// The verdict about a graph.
@@ -245,15 +245,15 @@ pub fn examine(
     watch: &mut dyn FnMut(Progress),
 ) -> Result<Examined, Box<RuntimeFailure>> {
     let answer = analyse(described.graph());
-    let mut figures = SearchStatistics::default();
-    let Described::Derived(white) = described else { return Ok(Examined { answer, evidence: None, figures }) };
+    let mut search = SearchStatistics::default();
+    let Described::Derived(white) = described else { return Ok(Examined { answer, evidence: None, search }) };
     let WhiteBox { program, derived, analysis, .. } = &**white;
     let mut found = Vec::new();
     for (at, (stream, &relation)) in derived.graph.streams.iter().zip(&derived.carries).enumerate() {
         // If a relation occurs, the label makes no statement about the facts that eventually remain.
         let lasts = derived.lasting[at] && !analysis.polarity.flags(relation).occurs;
         let contents = contents(program, Asked { relation, lasts }, budget, plan, watch)?;
-        figures.add(&contents.figures);
+        search.add(&contents.search);
         let copied = stream.from.iter().find(|port| derived.graph.components[port.component].replicated);
         let apart = match (&contents.found, copied) {
             (Found::Different(difference), Some(port)) => {
@@ -263,5 +263,5 @@ pub fn examine(
         };
         found.push(Evidence { contents, apart, copies: copied.is_some() });
     }
-    Ok(Examined { answer, evidence: Some(found), figures })
+    Ok(Examined { answer, evidence: Some(found), search })
 }

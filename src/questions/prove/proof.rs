@@ -102,7 +102,7 @@ impl<'a> Proof<'a> {
     }
 
     /// Returns the statistics of the search that the answer is about, with all calls of the solver.
-    pub fn figures(&self) -> SearchStatistics {
+    pub fn search_statistics(&self) -> SearchStatistics {
         SearchStatistics {
             solver_calls: self.found.own.known.statistics.solver_calls,
             ..self.found.answer().known.statistics

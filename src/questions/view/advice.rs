@@ -30,15 +30,15 @@ pub fn meaning(bound: Bound) -> &'static str {
 }
 
 /// Returns the same clause, with more details if the search knows them.
-pub fn meaning_of(program: &Program, bound: Bound, figures: &SearchStatistics) -> String {
-    match (bound, figures.fullest_buffer) {
+pub fn meaning_of(program: &Program, bound: Bound, search: &SearchStatistics) -> String {
+    match (bound, search.fullest_buffer) {
         (Bound::Transitions, Some((node, messages))) => {
             let node = program.show_node(node);
             format!("{messages} messages are in flight to `{node}` at once, which allow too many deliveries to list")
         }
         // Sums over several searches have no frontier. The limit also applies to the places in tables.
-        (Bound::States, _) if figures.frontier > 0 && figures.tables.is_none() => {
-            format!("the search reached its limit of {} states", figures.states)
+        (Bound::States, _) if search.frontier > 0 && search.tables.is_none() => {
+            format!("the search reached its limit of {} states", search.states)
         }
         _ => meaning(bound).to_string(),
     }
@@ -86,7 +86,7 @@ fn fewer_variants(program: &Program, profile: &StateProfile) -> Option<String> {
 
 /// Returns what to try after a limit was reached. Each item can follow the word "Try".
 pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, answer: &Answer) -> Vec<String> {
-    let (mut advice, figures) = (Vec::new(), &answer.known.statistics);
+    let (mut advice, search) = (Vec::new(), &answer.known.statistics);
     for Counter { column: (relation, column), extent, .. } in growing_counters(analysis, answer, bound) {
         let (name, column) = (&program.relation(relation).name, column + 1);
         let extent = match extent {
@@ -103,13 +103,13 @@ pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, answer: &Ans
         advice.extend(large_search(answer).and_then(|profile| fewer_variants(program, profile)));
     }
     match bound {
-        Bound::States => advice.push(raise("--max-states", figures.states)),
-        Bound::Transitions => match figures.fullest_buffer {
+        Bound::States => advice.push(raise("--max-states", search.states)),
+        Bound::Transitions => match search.fullest_buffer {
             Some((node, messages)) => {
                 let node = program.show_node(node);
                 advice.push(format!("fewer than {messages} messages in flight to `{node}` at the same time"));
             }
-            None => advice.push(raise("--max-transitions", figures.transitions)),
+            None => advice.push(raise("--max-transitions", search.transitions)),
         },
         Bound::Facts => advice.push("a larger `--max-facts`, if the step derives finitely many facts".to_string()),
         Bound::Memory => advice.push("a larger `--max-memory`".to_string()),

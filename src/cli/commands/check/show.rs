@@ -111,7 +111,7 @@ fn conclude(asking: &Asking<'_>, case: &Case<'_>, session: &mut Session) -> Resu
     let exit = if is_written { case.exit() } else { Exit::Wrong };
     session.output().headline = Some((terminal::headline(&case.headline(), session.style()), exit));
     if asking.question.is_served {
-        let statistics = session.statistics(&case.figures());
+        let statistics = session.statistics(&case.search_statistics());
         let page = session.render(case)?;
         let text = crate::commands::serve::answer::verdict(case, &statistics, &page, session);
         return Ok(session.print_exactly(&text, exit));
@@ -141,7 +141,7 @@ impl Answer for Case<'_> {
         view::headline(self)
     }
 
-    fn figures(&self) -> SearchStatistics {
+    fn search_statistics(&self) -> SearchStatistics {
         self.answer.known.statistics
     }
 

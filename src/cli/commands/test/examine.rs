@@ -39,7 +39,7 @@ pub struct Examined {
     /// The limit that was reached, if the verdict is inconclusive.
     pub bound: Option<Bound>,
     /// The search statistics, if there was a search.
-    pub figures: Option<SearchStatistics>,
+    pub search: Option<SearchStatistics>,
     /// The number of expectations.
     pub expectations: usize,
     /// The expectations that failed.
@@ -113,14 +113,14 @@ pub fn examine(
     }
     failures.extend(unexpected(&own.sources, &own.diagnostics, &expectations));
     let warnings = unexpected_warnings(&own, &others, &expectations);
-    let searched = own.answer.as_ref().map(|answer| answer.known.statistics).filter(|figures| figures.searches > 0);
+    let searched = own.answer.as_ref().map(|answer| answer.known.statistics).filter(|search| search.searches > 0);
     Examined {
         file: path.display().to_string(),
         class: own.class(),
         verdict: own.answer.as_ref().map(|answer| answer.verdict),
         rounds_only,
         bound: own.bound(),
-        figures: own.counted.or(searched),
+        search: own.counted.or(searched),
         expectations: expectations.len(),
         failures,
         broken,
