@@ -107,6 +107,8 @@ pub struct Program {
     pub outputs: Vec<RelationId>,
     /// Whether `outputs` was declared in the program or on the command line.
     pub outputs_declared: bool,
+    /// Whether the text declares a property, apart from promises. This stays true in a copy without that property.
+    pub properties_declared: bool,
     /// The relations declared with `choice`, without duplicates and in order of declaration. A race may decide them.
     pub choices: Vec<RelationId>,
     /// The properties declared with `never` and `finally`, without duplicates and in order of declaration.

@@ -6,7 +6,7 @@ use crate::problem::{Goal, Goals, Problem};
 use crate::statistics::SearchStatistics;
 use analysis::Theorem;
 use analysis::faultless::is_faultless;
-use dedalus::program::{LocatedFact, Program, PropertyKind, RelationId};
+use dedalus::program::{LocatedFact, Program, Property, PropertyKind, RelationId};
 use dedalus::schedule::Schedule;
 pub use engine::fair::Ending;
 pub use engine::system::asynchronous::profile::StateProfile;
@@ -179,7 +179,7 @@ pub enum ErrorFree {
     None,
     /// The rules that nodes evaluate.
     Nodes,
-    /// The observer rules too, which only a property across nodes evaluates.
+    /// The observer rules too, on every snapshot.
     Observers,
 }
 
@@ -187,7 +187,7 @@ impl ErrorFree {
     /// Returns what jobs must show before the goals can hold, given what the form of the rules already shows.
     pub(crate) fn required(problem: &Problem<'_>) -> Self {
         let Problem { program, goals, .. } = problem;
-        let is_observed = goals.properties.iter().any(|&index| program.is_global(&program.properties[index]));
+        let is_observed = goals.properties.iter().any(|&index| sees_all_snapshots(program, &program.properties[index]));
         if is_faultless(program) {
             ErrorFree::None
         } else if is_observed && program.observers.iter().any(|rule| rule.can_err) {
@@ -199,9 +199,15 @@ impl ErrorFree {
 
     /// Returns what a complete search of a program shows. No simplification or reduction leaves out a rule that may fail.
     pub(crate) fn after_search(program: &Program) -> Self {
-        let is_observed = program.properties.iter().any(|property| program.is_global(property));
+        let is_observed = program.properties.iter().any(|property| sees_all_snapshots(program, property));
         if is_observed { ErrorFree::Observers } else { ErrorFree::Nodes }
     }
+}
+
+/// Returns whether a search for a property evaluates the observers on every snapshot. If nodes can crash, `finally` has snapshots of
+/// its own, without these nodes. Errors in those need no record, because only a search for that property can make it hold.
+fn sees_all_snapshots(program: &Program, property: &Property) -> bool {
+    program.is_global(property) && !(property.kind.is_eventual() && program.faults.crashes > 0)
 }
 
 /// The confirmed evidence about a problem. It dereferences to [`Evidence`] for reading.
@@ -341,11 +347,6 @@ impl Evidence {
                 }
                 (_, status) => status,
             };
-        }
-        // Without its properties, a program asks for confluence, so a search may have put differences down to the inputs.
-        if program.choices.is_empty() && !program.compares_inputs() {
-            self.contested.append(&mut self.chosen);
-            self.contested.sort();
         }
         Evidence { properties, ..if goals.outcome { self } else { self.without_outcome() } }
     }

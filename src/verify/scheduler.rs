@@ -4,7 +4,7 @@
 //! the next tick of the clock. When it has nothing left to search, the other jobs get one last round.
 
 use crate::agenda::Agenda;
-use crate::answer::{Answer, JobSummary, RuntimeFailure};
+use crate::answer::{Answer, JobSummary, RuntimeFailure, Verdict};
 use crate::confirm::{Replays, cross_examined};
 use crate::elsewhere::OtherInstances;
 use crate::knowledge::{Evidence, Knowledge, Status, StopReason};
@@ -79,7 +79,7 @@ pub fn decide_by_rules(problem: &Problem<'_>, plan: Plan, clock: Clock, budget: 
     scheduler.clock = clock;
     scheduler.round();
     let (answer, _) = scheduler.finish().ok()?;
-    problem.goals.iter().all(|goal| answer.known.status(goal).holds()).then_some(answer)
+    matches!(answer.verdict, Verdict::Confluent | Verdict::Holds).then_some(answer)
 }
 
 /// Returns what the searches of a plan find, without replaying it. With `task`, they work on that instead of the goals.

@@ -104,6 +104,7 @@ pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
         facts: Vec::new(),
         outputs: Vec::new(),
         outputs_declared: false,
+        properties_declared: false,
         choices: Vec::new(),
         properties: Vec::new(),
         keys: Vec::new(),

@@ -140,6 +140,6 @@ impl Program {
     /// Returns whether the program asks if its outcome depends on when messages arrive. It does if it declares an
     /// output, or if it declares no property. Promises do not count.
     pub fn asks_for_outcome(&self) -> bool {
-        self.outputs_declared || self.properties.iter().all(|property| property.promise.is_some())
+        self.outputs_declared || !self.properties_declared
     }
 }

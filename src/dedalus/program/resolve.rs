@@ -211,6 +211,7 @@ fn checked(
         facts,
         outputs: declared.outputs,
         outputs_declared: declared.outputs_declared,
+        properties_declared: declared.properties.iter().any(|property| property.promise.is_none()),
         choices: declared.choices,
         properties: declared.properties,
         premises: Premises { facts: written, seen, ..Premises::default() },

@@ -8,6 +8,7 @@ use dedalus::program::{Program, RelationId};
 use engine::driver::{Driver, Storage};
 use engine::fair::{Comparison, FAILURE, FairSearch, Findings, Options};
 use engine::tables::{End, Search as _};
+use semantics::budget::Bound;
 
 /// Starts the search for a task, or returns `None` if it is switched off or does not support the program.
 pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Option<Driver<FairSearch<'d>>> {
@@ -41,7 +42,7 @@ pub fn evidence(program: &Program, search: FairSearch<'_>, end: End) -> Evidence
     }
     for (goal, run) in violations {
         match goal {
-            FAILURE => known.cut = StopReason::of_failing(program, run),
+            FAILURE => known.cut = StopReason::of_failing(program, run).or(Some(StopReason::Bound(Bound::Copies))),
             _ => known.properties[goal as usize] = Status::Fails(run),
         }
     }

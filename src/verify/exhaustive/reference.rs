@@ -117,14 +117,15 @@ impl<'d> Reference<'d> {
                 self.counting.pumped.extend(messages.iter().map(|&key| system.sent_message(key)));
             }
             // The exactly counted part of a cut search consists of real runs. All that the complete search with a smaller
-            // cap has found stays valid, so the answer does not mention the cut.
+            // cap has found stays valid, so the answer does not mention a limit.
             (Some(stopped), Some(best)) => {
                 if let (Storage::File(checkpoints), Stopped::At { .. }) = (storage, stopped) {
                     checkpoints.note_cut();
                 }
                 let statistics = SearchStatistics { searches: self.statistics.searches, ..best.statistics };
                 let more = Judge { task: &self.task, budget: &self.task.budget, system, found, statistics }.evidence();
-                best.merge(Evidence { cut: None, ..more });
+                let error = more.cut.filter(|cut| matches!(cut, StopReason::RuntimeError { .. }));
+                best.merge(Evidence { cut: error, ..more });
                 best.statistics = statistics;
                 self.is_finished = true;
             }

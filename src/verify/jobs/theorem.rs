@@ -68,7 +68,9 @@ pub(super) fn consequences(theorem: Theorem, request: &Request<'_, '_>) -> Optio
             _ => None,
         },
     };
-    let holds = Evidence { error_free: ErrorFree::Nodes, ..holds };
+    // The Datalog model leaves out the hidden rules, which nodes evaluate for observers.
+    let may_fail = program.rules.iter().any(|rule| rule.can_err && program.is_hidden(rule.head.relation));
+    let holds = Evidence { error_free: if may_fail { ErrorFree::None } else { ErrorFree::Nodes }, ..holds };
     let Some(model) = model else { return Some(holds) };
     let certain = Some(model.iter().cloned().collect());
     Some(Evidence { certain, models: vec![model], models_found: 1, models_complete: true, ..holds })
