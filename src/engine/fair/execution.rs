@@ -73,6 +73,11 @@ impl<'t, 'p> Execution<'t, 'p> {
     fn take(&mut self, node: NodeId, mut received: Vec<MessageId>, variant: Variant) -> Result<(), Bound> {
         for &message in &received {
             for ahead in self.ahead_of(message).into_iter().filter(|ahead| !received.contains(ahead)) {
+                // These steps can send more than they receive, so a short plan can take exponentially many of them. We finish
+                // a short run even after a limit, because it may be the answer.
+                if self.steps.len() > MAX_SPARE_STEPS {
+                    self.tables.steps.budget.check()?;
+                }
                 self.step(node, &[ahead], Variant::default())?;
             }
         }
