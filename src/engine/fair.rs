@@ -20,8 +20,8 @@
 //! is shorter. So we end at a state from which silent paths lead to the loop.
 //!
 //! Several reductions guess from the steps that are known so far. A search counts only after it has confirmed all guesses without
-//! finding another step, and then the known steps include those of all runs (`partial_order`). Judging the loops may find
-//! further steps and drop further messages. But no run takes those steps, so these drops need no confirmation.
+//! finding another step, and then the known steps include those of all runs (`partial_order`). The graph of loops must
+//! not find another step either, because it needs dead messages and cyclic steps to follow from the same table.
 //!
 //! **Levels.** Lasting messages add runs, so a counterexample counts only if it replays. If it does not, the search is repeated
 //! with more [`Precision`], and after that the caller falls back on the reference search, which counts copies.
@@ -274,7 +274,7 @@ impl<'p> FairSearch<'p> {
     fn analyze(&mut self) -> Result<(), Bound> {
         let tables = &mut self.stems.tables;
         tables.learn_images(&mut self.control.renamed_steps)?;
-        if tables.learned.cycles.analyzed < tables.steps.table.known.len() {
+        if tables.has_new_steps() {
             tables.learned.cycles = Cycles::of(&mut tables.steps);
         }
         tables.learned.cycles.is_unique.clear();
@@ -362,7 +362,7 @@ impl<'p> FairSearch<'p> {
         tables.max_work = tables.learned.work + allowance;
         match self.findings.judge(tables, Paths { cover: &self.cover, store }, &self.options, false) {
             Err(Bound::States | Bound::Transitions | Bound::Copies) => Ok(()),
-            other => other,
+            other => other.map(drop),
         }
     }
 
@@ -426,7 +426,7 @@ impl<'p> FairSearch<'p> {
         }
         self.confirm_reductions(store)?;
         let tables = &mut self.stems.tables;
-        if !self.cover.is_complete() || tables.learned.cycles.analyzed < tables.steps.table.known.len() {
+        if !self.cover.is_complete() || tables.has_new_steps() {
             return Ok(None);
         }
         // Outputs that flicker can make the loops far larger than the stems, so other jobs can work in between.
@@ -437,8 +437,9 @@ impl<'p> FairSearch<'p> {
                 self.control.is_judging = true;
                 return Ok(None);
             }
+            Ok(false) => return Ok(None),
             judged => judged?,
-        }
+        };
         let Findings { violations, proved, comparison, .. } = &self.findings;
         let mut goals = 0..tables.steps.program.properties.len() as u32;
         let is_decided = goals.all(|goal| violations.contains_key(&goal) || proved.contains(&goal));

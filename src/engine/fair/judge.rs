@@ -51,18 +51,22 @@ fn graph(tables: &mut Tables<'_>, paths: &mut Paths<'_>) -> Result<Loops, Bound>
 }
 
 impl Findings {
-    /// Adds what the loops show. With `is_final`, the search for stems must be complete, and all its guesses confirmed.
+    /// Adds what the loops show. With `is_final`, the search for stems must be complete, and all its guesses confirmed. If
+    /// the loops then have a new step, this adds nothing and returns `false`, because the guesses need another confirmation.
     pub(super) fn judge(
         &mut self,
         tables: &mut Tables<'_>,
         mut paths: Paths<'_>,
         options: &Options,
         is_final: bool,
-    ) -> Result<(), Bound> {
+    ) -> Result<bool, Bound> {
         let program = tables.steps.program;
         let budget = tables.steps.budget.clone();
         let observes = program.has(Feature::Finally) || program.has(Feature::GlobalNever) && !tables.tests_snapshots;
         let loops = if observes || !program.outputs.is_empty() { graph(tables, &mut paths)? } else { Loops::default() };
+        if is_final && tables.has_new_steps() {
+            return Ok(false);
+        }
         let components = loops.fair_components(tables, &loops.edges)?;
         self.loop_states = loops.origins.len();
         self.components = components.len();
@@ -107,6 +111,6 @@ impl Findings {
             self.comparison = comparison;
             self.is_final = is_final;
         }
-        Ok(())
+        Ok(true)
     }
 }

@@ -178,6 +178,11 @@ impl<'p> Tables<'p> {
         if self.learned.work.is_multiple_of(256) { self.steps.budget.check_growth(self.next_growth()) } else { Ok(()) }
     }
 
+    /// Returns whether steps have become known since their cycles were analyzed.
+    pub fn has_new_steps(&self) -> bool {
+        self.learned.cycles.analyzed < self.steps.table.known.len()
+    }
+
     /// Fails if the work has reached its limit.
     pub fn check_work(&self) -> Result<(), Bound> {
         if self.learned.work > self.max_work { Err(Bound::Transitions) } else { Ok(()) }
