@@ -201,9 +201,9 @@ impl Answer {
         let mut witness = None;
         match divergence.map(|divergence| replay_divergence(program, divergence, budget)) {
             Some(Ok(replayed)) => witness = Some(replayed),
-            Some(Err(bound)) => {
+            Some(Err(reason)) => {
                 known.outcome = Status::Open;
-                known.cut = Some(StopReason::Bound(bound));
+                known.cut = Some(reason);
             }
             None => {}
         }
@@ -347,21 +347,23 @@ fn theorem(problem: &Problem<'_>, known: &Evidence) -> Option<Theorem> {
 /// Shortens and replays a run that violates the property with this index, or shows it if it is `reachable`.
 ///
 /// # Errors
-/// Returns the limit that ended the replay.
+/// Returns the limit or the runtime error that ended the replay.
 pub(crate) fn replay_violation(
     program: &Program,
     index: usize,
     schedule: &Schedule,
     budget: &Budget,
-) -> Result<ReplayedViolation, Bound> {
+) -> Result<ReplayedViolation, StopReason> {
     let property = program.properties[index].as_searched();
     let schedule = shrink_loop(program, schedule, &Claim::Violation(property), &budget.half());
     let replay = |()| check_violation(program, &schedule, &property, &budget.with_grace_period());
-    let violation = check_faults(program, &schedule).and_then(replay).map_err(|error| limit_of(program, &error))?;
+    let violation = check_faults(program, &schedule)
+        .and_then(replay)
+        .map_err(|error| stop_reason(program, &[&schedule], &error))?;
     Ok(ReplayedViolation { property: program.properties[index], schedule, violation })
 }
 
-fn replay_divergence(program: &Program, divergence: &Divergence, budget: &Budget) -> Result<Witness, Bound> {
+fn replay_divergence(program: &Program, divergence: &Divergence, budget: &Budget) -> Result<Witness, StopReason> {
     let Divergence { fact, holds, lacks } = divergence;
     let holds = &settle_history(program, holds, budget)?;
     let lacks = &settle_history(program, lacks, budget)?;
@@ -386,12 +388,12 @@ fn replay_divergence(program: &Program, divergence: &Divergence, budget: &Budget
         check_divergence(program, fact, [&holding, &lacking])?;
         Ok(Witness { fact: fact.clone(), schedules: [holds, lacks], runs: [holding, lacking] })
     };
-    checked().map_err(|error| limit_of(program, &error))
+    checked().map_err(|error| stop_reason(program, &[holds, lacks], &error))
 }
 
 /// Moves iterations of a loop to the steps before it, until the loop adds nothing to the history. The run stays the
 /// same. A search for outcomes ignores the history, because no output depends on it.
-fn settle_history(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<Schedule, Bound> {
+fn settle_history(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<Schedule, StopReason> {
     const MAX_ITERATIONS: usize = 100;
     let mut schedule = schedule.clone();
     for _ in 0..MAX_ITERATIONS {
@@ -405,16 +407,17 @@ fn settle_history(program: &Program, schedule: &Schedule, budget: &Budget) -> Re
         }
         schedule.stem.extend(schedule.cycle.iter().map(|step| step.clone().with_waiting_loops(Vec::new())));
     }
-    Err(Bound::Facts)
+    Err(StopReason::Bound(Bound::Facts))
 }
 
-/// Returns the limit that ended a replay. A search of a part of the program may not have reached it. If a join breaks
-/// its laws, a run depends on the order of evaluation, and need not replay.
+/// Returns why the replay of one of some runs has ended early. A search leaves out what its goals do not read, such as the history, so
+/// the replay can be the first to meet a limit or a runtime error. And if a join breaks its laws, a run need not replay at all.
 ///
 /// # Panics
-/// Panics if no limit did. Then a job has found a run that does not exist, or that refutes nothing.
-fn limit_of(program: &Program, error: &ClaimError) -> Bound {
-    let law = program.broken_law().map(|_| Bound::Law);
-    law.or(error.bound())
-        .unwrap_or_else(|| panic!("internal error: evidence does not replay: {}", error.describe(program)))
+/// Panics if there is no such reason. Then a job has found a run that does not exist, or that refutes nothing.
+fn stop_reason(program: &Program, runs: &[&Schedule], error: &ClaimError) -> StopReason {
+    let bound = program.broken_law().map(|_| Bound::Law).or(error.bound());
+    let mut finite = runs.iter().map(|run| Schedule { stem: run.steps().cloned().collect(), cycle: Vec::new() });
+    let reason = bound.map(StopReason::Bound).or_else(|| finite.find_map(|run| StopReason::of_failing(program, run)));
+    reason.unwrap_or_else(|| panic!("internal error: evidence does not replay: {}", error.describe(program)))
 }

@@ -1,7 +1,7 @@
 //! Checks the evidence of a job before it becomes knowledge: runs are replayed, and proofs are cross-examined.
 
 use crate::answer::{ReplayedViolation, replay_violation};
-use crate::knowledge::{Evidence, Reason, Status};
+use crate::knowledge::{Evidence, Reason, Status, StopReason};
 use crate::problem::Problem;
 use dedalus::program::{Program, PropertyKind};
 use logic::runs::Task;
@@ -18,8 +18,8 @@ pub(crate) struct Replays {
 }
 
 impl Replays {
-    /// Replays the new runs of `found`, and takes those out of it that a limit keeps from being replayed. Returns whether a further
-    /// property is violated.
+    /// Replays the new runs of `found`, and takes those out of it whose replay ends at a limit or an error. Returns whether a
+    /// further property is violated.
     pub fn confirm(&mut self, found: &mut Evidence, program: &Program, budget: &Budget) -> bool {
         let known_violations = self.violations.len();
         for (index, property) in program.properties.iter().enumerate().take(found.properties.len()) {
@@ -39,7 +39,7 @@ impl Replays {
                     replayed.push(replay);
                     continue;
                 }
-                Some(Err(bound)) => found.stop_at(bound),
+                Some(Err(reason)) => found.cut = StopReason::worse(found.cut.take(), Some(reason)),
                 None => {}
             }
             found.properties[index] = Status::Open;

@@ -291,15 +291,19 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
 
     fn finish(self) -> Result<(Answer, OtherInstances), Box<RuntimeFailure>> {
         let mut known = self.known.into_evidence();
-        if let Some(StopReason::RuntimeError { error, schedule }) = known.cut {
-            return Err(Box::new(RuntimeFailure { error, schedule }));
-        }
+        without_error(&known)?;
         known.limit_models(self.plan.search.max_models);
         let Replays { violations, mut examples } = self.replays.unwrap_or_default();
         examples.sort_by_key(|example| example.property.span);
-        Ok((
-            Answer { examples, jobs: self.summaries, ..Answer::new(self.problem, known, violations, self.budget) },
-            self.elsewhere,
-        ))
+        let answer = Answer::new(self.problem, known, violations, self.budget);
+        // A divergence was replayed only now.
+        without_error(&answer.known)?;
+        Ok((Answer { examples, jobs: self.summaries, ..answer }, self.elsewhere))
     }
+}
+
+/// Fails if some run has ended with a runtime error.
+fn without_error(known: &Evidence) -> Result<(), Box<RuntimeFailure>> {
+    let Some(StopReason::RuntimeError { error, schedule }) = known.cut.clone() else { return Ok(()) };
+    Err(Box::new(RuntimeFailure { error, schedule }))
 }
