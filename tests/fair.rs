@@ -232,10 +232,12 @@ fn every_deliberate_bug_of_the_search_is_listed() {
 /// - `// faults: restarts 1` allows faults.
 /// - `// reduce: persistent` switches the other reductions off, because they would hide a mistake.
 /// - `// search: large` starts with the random runs and the symmetry of a large search.
+/// - `// level: 3` allows the reference search to take over, which would otherwise hide that the tables have lost an answer.
 struct Case {
     program: Program,
     options: Options,
     bugs: Vec<Mutation>,
+    may_fall_back: bool,
 }
 
 impl Case {
@@ -266,15 +268,16 @@ impl Case {
             ..Options::DEFAULT
         };
         let bug = |name| BUGS.into_iter().find(|bug| format!("{bug:?}") == name).ok_or(format!("unknown bug `{name}`"));
-        Ok(Case { program, options, bugs: header("// bug: ").map(bug).collect::<Result<_, _>>()? })
+        let may_fall_back = header("// level: ").any(|level| level == "3");
+        Ok(Case { program, options, may_fall_back, bugs: header("// bug: ").map(bug).collect::<Result<_, _>>()? })
     }
 
     /// Checks that the search is right, and that each of the bugs makes it wrong. Returns these bugs.
     fn run(self) -> Result<Vec<Mutation>, String> {
-        let Case { program, options, bugs } = self;
+        let Case { program, options, bugs, may_fall_back } = self;
         let right = reference(&program);
         let decided = check(&program, right.as_ref(), options)?;
-        if decided.starts_with("open") {
+        if decided.starts_with("open") || decided == "level 3" && !may_fall_back {
             return Err(decided.to_string());
         }
         check_snapshots(&program, options)?;
