@@ -98,6 +98,7 @@ fn the_corpus_agrees_with_check_and_with_random_runs() {
                     let asked = Program {
                         properties: vec![never],
                         outputs_declared: false,
+                        properties_declared: true,
                         choices: Vec::new(),
                         ..program.clone()
                     };
