@@ -35,7 +35,7 @@ pub(crate) struct Agenda<'d> {
     is_closed: bool,
 }
 
-/// What a task is for.
+/// The goals of a task, kept to detect when it is outdated or would repeat the previous search.
 #[derive(Clone, PartialEq, Eq)]
 struct Purpose {
     /// The goals that were wanted when it started.
@@ -105,10 +105,9 @@ impl<'d> Agenda<'d> {
         (open.count() > 0 || self.wants_errors(known, clock)).then_some(open)
     }
 
-    /// Returns whether the verdict still waits for a search to rule out runtime errors, which a counterexample does not.
+    /// Returns whether a search must still rule out runtime errors, which is unnecessary once a goal is refuted.
     ///
-    /// Neither does a theorem for all inputs, because it leaves out those with errors. But that would mislead if the user's own input
-    /// were among them, so we then look until the first tick.
+    /// A theorem for all inputs excludes those with errors, but we search until the first tick in case the user's own input has one.
     fn wants_errors(&self, known: &Knowledge, clock: Clock) -> bool {
         let is_refuted = self.problem.goals.iter().any(|goal| known.status(goal).fails());
         let is_too_late = known.bound().is_some() || self.problem.inputs == Inputs::Any && clock.work > 0;

@@ -298,7 +298,7 @@ pub(crate) fn judge(problem: &Problem<'_>, known: &Evidence, budget: &Budget) ->
     let verdict = if goals.outcome { Verdict::Confluent } else { Verdict::Holds };
     let inconclusive = |bound| (Verdict::Inconclusive, Scope::Bounded, Basis::Bound(bound));
     let is_any = problem.inputs == Inputs::Any;
-    // A program with a runtime error has no answer. A theorem for all inputs says so in its assumptions.
+    // Goals hold only once runtime errors are ruled out, except that a theorem for all inputs assumes their absence.
     let may_fail = known.error_free < ErrorFree::required(problem);
     let is_open = statuses().any(|status| status.is_open()) || may_fail && (!is_any || known.bound().is_some());
     let theorem = theorem(problem, known).filter(|_| is_any || !may_fail);
@@ -357,9 +357,8 @@ pub(crate) fn replay_violation(
     let property = program.properties[index].as_searched();
     let schedule = shrink_loop(program, schedule, &Claim::Violation(property), &budget.half());
     let replay = |()| check_violation(program, &schedule, &property, &budget.with_grace_period());
-    let violation = check_faults(program, &schedule)
-        .and_then(replay)
-        .map_err(|error| stop_reason(program, &[&schedule], &error))?;
+    let violation =
+        check_faults(program, &schedule).and_then(replay).map_err(|error| stop_reason(program, &schedule, &error))?;
     Ok(ReplayedViolation { property: program.properties[index], schedule, violation })
 }
 
@@ -368,8 +367,8 @@ fn replay_divergence(program: &Program, divergence: &Divergence, budget: &Budget
     let holds = &settle_history(program, holds, budget)?;
     let lacks = &settle_history(program, lacks, budget)?;
     let replay = |schedule: &Schedule, holds| {
-        check_faults(program, schedule)?;
-        check_claim(program, schedule, fact, holds, &budget.with_grace_period())
+        let check = |()| check_claim(program, schedule, fact, holds, &budget.with_grace_period());
+        check_faults(program, schedule).and_then(check).map_err(|error| stop_reason(program, schedule, &error))
     };
     let shorten = |schedule: &Schedule, holds| {
         let claim = if program.choices.is_empty() {
@@ -382,13 +381,10 @@ fn replay_divergence(program: &Program, divergence: &Divergence, budget: &Budget
         let schedule = shrink_loop(program, schedule, &claim, &budget.half());
         replay(&schedule, holds).map(|run| (schedule, run))
     };
-    let checked = || {
-        let (holds, holding) = shorten(holds, true)?;
-        let (lacks, lacking) = shorten(lacks, false)?;
-        check_divergence(program, fact, [&holding, &lacking])?;
-        Ok(Witness { fact: fact.clone(), schedules: [holds, lacks], runs: [holding, lacking] })
-    };
-    checked().map_err(|error| stop_reason(program, &[holds, lacks], &error))
+    let (holds, holding) = shorten(holds, true)?;
+    let (lacks, lacking) = shorten(lacks, false)?;
+    check_divergence(program, fact, [&holding, &lacking]).map_err(|error| stop_reason(program, &holds, &error))?;
+    Ok(Witness { fact: fact.clone(), schedules: [holds, lacks], runs: [holding, lacking] })
 }
 
 /// Moves iterations of a loop to the steps before it, until the loop adds nothing to the history. The run stays the
@@ -410,14 +406,13 @@ fn settle_history(program: &Program, schedule: &Schedule, budget: &Budget) -> Re
     Err(StopReason::Bound(Bound::Facts))
 }
 
-/// Returns why the replay of one of some runs has ended early. A search leaves out what its goals do not read, such as the history, so
-/// the replay can be the first to meet a limit or a runtime error. And if a join breaks its laws, a run need not replay at all.
+/// Returns the limit or the runtime error that stopped the replay of a run. If a join breaks its laws, a run depends on the order of
+/// evaluation, and need not replay.
 ///
 /// # Panics
 /// Panics if there is no such reason. Then a job has found a run that does not exist, or that refutes nothing.
-fn stop_reason(program: &Program, runs: &[&Schedule], error: &ClaimError) -> StopReason {
-    let bound = program.broken_law().map(|_| Bound::Law).or(error.bound());
-    let mut finite = runs.iter().map(|run| Schedule { stem: run.steps().cloned().collect(), cycle: Vec::new() });
-    let reason = bound.map(StopReason::Bound).or_else(|| finite.find_map(|run| StopReason::of_failing(program, run)));
+fn stop_reason(program: &Program, run: &Schedule, error: &ClaimError) -> StopReason {
+    let law = program.broken_law().map(|_| StopReason::Bound(Bound::Law));
+    let reason = law.or_else(|| StopReason::of_replay(run, error.impossible()?));
     reason.unwrap_or_else(|| panic!("internal error: evidence does not replay: {}", error.describe(program)))
 }

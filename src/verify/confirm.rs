@@ -1,7 +1,7 @@
 //! Checks the evidence of a job before it becomes knowledge: runs are replayed, and proofs are cross-examined.
 
 use crate::answer::{ReplayedViolation, replay_violation};
-use crate::knowledge::{Evidence, Reason, Status, StopReason};
+use crate::knowledge::{Evidence, Reason, Status};
 use crate::problem::Problem;
 use dedalus::program::{Program, PropertyKind};
 use logic::runs::Task;
@@ -18,8 +18,7 @@ pub(crate) struct Replays {
 }
 
 impl Replays {
-    /// Replays the new runs of `found`, and takes those out of it whose replay ends at a limit or an error. Returns whether a
-    /// further property is violated.
+    /// Replays the new runs in `found`, discarding any that hit a limit or a runtime error. Returns whether a new violation was confirmed.
     pub fn confirm(&mut self, found: &mut Evidence, program: &Program, budget: &Budget) -> bool {
         let known_violations = self.violations.len();
         for (index, property) in program.properties.iter().enumerate().take(found.properties.len()) {
@@ -39,7 +38,7 @@ impl Replays {
                     replayed.push(replay);
                     continue;
                 }
-                Some(Err(reason)) => found.cut = StopReason::worse(found.cut.take(), Some(reason)),
+                Some(Err(reason)) => found.stop(reason),
                 None => {}
             }
             found.properties[index] = Status::Open;

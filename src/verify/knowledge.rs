@@ -14,6 +14,7 @@ use engine::tables::End;
 use logic::semantic::Semantic;
 use search::system::Stop;
 use semantics::budget::Bound;
+use semantics::replay::ImpossibleStep;
 use semantics::simulate::Impossible;
 use semantics::violation::failing_step;
 use std::collections::{BTreeMap, BTreeSet};
@@ -152,11 +153,20 @@ impl StopReason {
     }
 
     /// Returns the runtime error of a finite run, if the reference evaluator finds one.
-    pub(crate) fn of_failing(program: &Program, mut schedule: Schedule) -> Option<StopReason> {
-        let step = failing_step(program, &schedule).filter(|step| step.why.bound().is_none())?;
-        let (Impossible::Eval(error) | Impossible::Observe(error)) = step.why else { return None };
-        schedule.stem.truncate(step.index + 1);
-        Some(StopReason::RuntimeError { error: error.into(), schedule })
+    pub(crate) fn of_failing(program: &Program, run: &Schedule) -> Option<StopReason> {
+        StopReason::of_replay(run, &failing_step(program, run).filter(|step| step.why.bound().is_none())?)
+    }
+
+    /// Returns the limit or the runtime error that stopped the replay of a run at this step. `None` means that there is no such run.
+    ///
+    /// A replay can be the first to meet either, because searches leave out rules and snapshots that their goals do not need.
+    pub(crate) fn of_replay(run: &Schedule, step: &ImpossibleStep) -> Option<StopReason> {
+        let (Impossible::Eval(error) | Impossible::Observe(error)) = step.why else {
+            return step.why.bound().map(StopReason::Bound);
+        };
+        let stem = run.stem.iter().chain(run.cycle.iter().cycle()).take(step.index + 1).cloned().collect();
+        let failure = StopReason::RuntimeError { error: error.into(), schedule: Schedule { stem, cycle: Vec::new() } };
+        Some(step.why.bound().map_or(failure, StopReason::Bound))
     }
 
     /// Returns the cut that matters more for an answer. Of two limits, that is the first one.
@@ -332,7 +342,12 @@ impl Evidence {
 
     /// Records a limit, unless an earlier one or an error is recorded.
     pub(crate) fn stop_at(&mut self, bound: Bound) {
-        self.cut = StopReason::worse(self.cut.take(), Some(StopReason::Bound(bound)));
+        self.stop(StopReason::Bound(bound));
+    }
+
+    /// Records why a search or a replay has stopped, unless a [worse](StopReason::worse) reason is recorded.
+    pub(crate) fn stop(&mut self, reason: StopReason) {
+        self.cut = StopReason::worse(self.cut.take(), Some(reason));
     }
 
     /// Turns evidence about [`Goals::program`] into evidence about `program`. For `reachable`, a violation becomes an example.

@@ -42,7 +42,7 @@ pub fn evidence(program: &Program, search: FairSearch<'_>, end: End) -> Evidence
     }
     for (goal, run) in violations {
         match goal {
-            FAILURE => known.cut = StopReason::of_failing(program, run).or(Some(StopReason::Bound(Bound::Copies))),
+            FAILURE => known.cut = StopReason::of_failing(program, &run).or(Some(StopReason::Bound(Bound::Copies))),
             _ => known.properties[goal as usize] = Status::Fails(run),
         }
     }

@@ -13,7 +13,7 @@ use semantics::snapshot::contradicts;
 /// Returns the evidence that makes a search of the task unnecessary, if there is any. This asks the reference evaluator.
 pub fn evidence(task: &Task<'_>) -> Option<Evidence> {
     let program = task.goals.map(|_| task.program)?;
-    program.properties.iter().find(|property| program.relation(property.relation).observer)?;
+    program.properties.iter().find(|property| program.is_global(property))?;
     let mut known = Evidence::open(program);
     known.statistics.states = 1;
     known.statistics.searches = 1;

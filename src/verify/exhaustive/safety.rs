@@ -8,7 +8,6 @@ use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use engine::tables::{End, Search as _, TableSearch};
 use search::system::Stop;
 use semantics::budget::{Bound, Budget};
-use semantics::replay::ImpossibleStep;
 use semantics::simulate::{Impossible, Simulation};
 use semantics::violation::violating_part;
 
@@ -30,10 +29,10 @@ pub fn evidence(task: &Task<'_>, mut search: TableSearch<'_>, end: End) -> Optio
             (Ok(None), _) => {}
             (Ok(Some(run)), Some(index)) if !program.has(Feature::Fifo) => known.properties[index] = Status::Fails(run),
             (Ok(Some(run)), Some(index)) => match violating_part(program, &run, &program.properties[index], budget) {
-                Err(ImpossibleStep { why, .. }) => known.stop_at(why.bound()?),
+                Err(step) => known.stop(StopReason::of_replay(&run, &step)?),
                 Ok(part) => known.properties[index] = Status::Fails(part?),
             },
-            (Ok(Some(run)), None) => known.cut = Some(StopReason::of_failing(program, run)?),
+            (Ok(Some(run)), None) => known.cut = Some(StopReason::of_failing(program, &run)?),
         }
     }
     if known.is_too_large() && !known.has_violation() {
