@@ -7,7 +7,7 @@ use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
-use verify::instances::{Bounds, FamilyAnswer, search};
+use verify::instances::{Bounds, FamilyAnswer, NotSearched, search};
 use verify::read::bare::Bare;
 use verify::read::read_bare;
 use verify::{Plan, Problem, Verdict, decide};
@@ -248,4 +248,37 @@ fn relations_that_nothing_reads_are_there_without_facts() {
         let outcome = searched(text, Bounds { nodes: 1, values: 1, facts: 1, steps: 1 });
         assert!(outcome.searched.expect("no theorem is used").instances > 1, "{text}");
     }
+}
+
+/// Returns the verdict for all instances with at most two nodes and this many facts.
+fn verdict_up_to(text: &str, facts: usize) -> Result<Verdict, NotSearched> {
+    let input = Input::Text { name: "test.ded".to_string(), text: format!("never bad; {text}") };
+    let (read, bare) = read_bare(&[input], &resolve::Options::default());
+    let ((program, analysis), bare) = read.program.zip(bare).expect("a valid program");
+    let bounds = Bounds { nodes: 2, values: 2, facts, steps: 1 };
+    let found = search(&Problem::new(&program, &analysis), &bare, bounds, Plan::CHECK, &Budget::default(), &mut |_| ());
+    found.map(|found| found.answer.verdict)
+}
+
+#[test]
+fn small_instances_include_one_like_that_of_the_program() {
+    for text in [
+        "nodes a; s(#a, x); ok(#a, x); assume never s(#N, X), notin ok(#N, X); bad() :- s(_);",
+        "nodes a, b; e(#b, a)@1; assume never e(#N, M), N <= M; bad(#M)@async :- e(#N, M);",
+        "nodes a; s(#a, a); assume never s(#N, X), notin node(X); bad() :- s(_);",
+        "nodes a; after(#a, a); assume ring after; s(#a); bad() :- s();",
+        "nodes a; s(#a); bad() :- s(#N), N == a;",
+        "nodes a; s(#a, 1); s(#a, 2)@1; old(X)@next :- s(X); bad() :- old(X), s(X);",
+        "nodes a; r(#a, 1)@1; keep r; assume shared r; bad() :- r(_);",
+    ] {
+        assert_eq!(verdict_up_to(text, 2), Ok(Verdict::Violated), "{text}");
+    }
+}
+
+#[test]
+fn instances_that_break_an_assumption_decide_nothing() {
+    let keyed = "nodes a; r(#a, 1)@1; keep r; key r(_); bad() :- r(X), r(Y), X != Y;";
+    assert_eq!(verdict_up_to(keyed, 2), Ok(Verdict::Holds));
+    let ring = "nodes a; after(#a, a); assume ring after; bad() :- after(_);";
+    assert_eq!(verdict_up_to(ring, 0), Err(NotSearched::Excluded));
 }

@@ -40,6 +40,9 @@ pub enum NotSearched {
     /// No instance has a verdict.
     #[error("in every instance, a rule fails with a runtime error; `check` without this option shows such a run")]
     Failing,
+    /// No instance counts.
+    #[error("every instance within these bounds breaks an assumption; raise the bounds")]
+    Excluded,
 }
 
 /// Decides a problem for all instances of its program within bounds. `bare` is the program without its instance.
@@ -97,8 +100,8 @@ pub(crate) fn search_briefly(
         }
         if family.is_over() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     })?;
-    if searched.erring > 0 && searched.erring == searched.instances && cut.is_none() && !is_spent {
-        return Err(NotSearched::Failing);
+    if searched.erring == searched.instances && cut.is_none() && !is_spent {
+        return Err(if searched.instances == 0 { NotSearched::Excluded } else { NotSearched::Failing });
     }
     let cut = cut.or(is_spent.then_some(Bound::Transitions));
     let bound = cut.or(family.bound());

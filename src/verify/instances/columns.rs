@@ -6,7 +6,8 @@
 //! **Values that can be exchanged.** Consider a class whose values no rule orders or computes with. Take its values
 //! that neither a rule nor a remaining fact names. Rules use such values only in joins, `==` and `!=`. A permutation of
 //! them preserves the results of all of these. So it maps the runs of an instance, step by step, to the runs of its
-//! image, and both instances have the same verdict. The same is true of nodes that are not named.
+//! image, and both instances have the same verdict. The same is true of nodes that are not named. Assumptions count as rules
+//! here, so that they allow both instances or neither.
 //!
 //! **Tuples, sets and maps.** Their parts have a class of their own. If values are ordered, their parts are ordered, too.
 
@@ -14,7 +15,8 @@ use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::{Behavior, Comparator, Pattern};
 use dedalus::program::{
-    Condition, Constant, Destination, Expr, HeadTerm, NegatedTerm, Program, RelationId, Rule, Term, Value, VariableId,
+    Condition, Constant, Destination, Expr, HeadTerm, NegatedTerm, Premise, Program, RelationId, Rule, Term, Value,
+    VariableId,
 };
 use petgraph::unionfind::UnionFind;
 use std::collections::BTreeSet;
@@ -46,7 +48,7 @@ pub struct Columns {
 }
 
 impl Columns {
-    /// Finds the classes. Reads the operational rules, and the facts of derived relations.
+    /// Finds the classes. Reads the operational rules, the assumptions, and the facts of derived relations.
     pub fn of(program: &Program) -> Self {
         let mut columns = Columns { first: Vec::new(), places: UnionFind::new(1), classes: vec![Class::default()] };
         for relation in &program.relations {
@@ -180,7 +182,15 @@ impl Reader<'_> {
             }
         }
         for rule in &program.rules {
-            self.read(rule);
+            let variables = self.read_body(rule);
+            self.read_head(rule, &variables);
+        }
+        for (premise, _) in &program.premises.assumptions {
+            match premise {
+                Premise::Never(rule) => drop(self.read_body(rule)),
+                Premise::Ring(relation) => self.columns.join(LOCATION, self.place(*relation, 0)),
+                Premise::Shared(_) | Premise::Once(_) | Premise::Node(_) => {}
+            }
         }
     }
 
@@ -192,7 +202,14 @@ impl Reader<'_> {
         self.columns.name(place, self.program.constant(value));
     }
 
-    fn read(&mut self, rule: &Rule) {
+    /// Returns the place of a term in an atom with `count` terms. In an assumption, the location comes before the columns.
+    fn place_of_term(&self, relation: RelationId, index: usize, count: usize) -> usize {
+        let column = index.checked_sub(count - self.program.relation(relation).arity);
+        column.map_or(LOCATION, |column| self.place(relation, column))
+    }
+
+    /// Reads the body of a rule, and returns the places of its variables.
+    fn read_body(&mut self, rule: &Rule) -> Vec<usize> {
         // Each variable gets a number, which is joined with the columns in which it occurs.
         let variables: Vec<usize> = rule.variables.iter().map(|_| self.columns.new_place()).collect();
         let of = |variable: VariableId| variables[variable.0 as usize];
@@ -203,7 +220,7 @@ impl Reader<'_> {
         }
         for atom in &rule.positive {
             for (column, term) in atom.terms.iter().enumerate() {
-                let place = self.place(atom.relation, column);
+                let place = self.place_of_term(atom.relation, column, atom.terms.len());
                 match *term {
                     Term::Variable(variable) => self.columns.join(place, of(variable)),
                     Term::Constant(value) => self.name(place, value),
@@ -215,7 +232,7 @@ impl Reader<'_> {
             // An existential variable that occurs twice in its atom joins the columns.
             let mut existential: Vec<(u32, usize)> = Vec::new();
             for (column, term) in atom.terms.iter().enumerate() {
-                let place = self.place(atom.relation, column);
+                let place = self.place_of_term(atom.relation, column, atom.terms.len());
                 match term {
                     NegatedTerm::Expr(expr) => self.meet(place, expr, &variables),
                     NegatedTerm::Existential(number) => {
@@ -246,7 +263,7 @@ impl Reader<'_> {
                 Condition::Bind { variable, value, .. } => self.meet(of(*variable), value, &variables),
             }
         }
-        self.read_head(rule, &variables);
+        variables
     }
 
     fn read_head(&mut self, rule: &Rule, variables: &[usize]) {

@@ -1,6 +1,6 @@
 //! Lists the possible facts of small instances, for each number of nodes.
 //!
-//! Relations that no rule reads stay empty, because nothing depends on them. If rules use the values of a column as
+//! Relations that nothing reads stay empty, because nothing depends on them. If rules use the values of a column as
 //! locations, the column contains nodes. Otherwise, it contains the constants that rules name there, and as many other
 //! values as the bounds allow. These are new symbols, or 1, 2, … if rules compute with them.
 
@@ -8,8 +8,9 @@ use crate::instances::columns::{Class, Columns};
 use crate::instances::enumerate::permutations;
 use crate::instances::{Bounds, NotSearched};
 use dedalus::lattice::Lattice;
-use dedalus::program::{Constant, Kind, Program, RelationId, Spelling};
+use dedalus::program::{Constant, Kind, Premise, Program, RelationId, Spelling, Value};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 /// The maximum number of permutations under which instances are compared. If a class of values would exceed it, its
 /// values are not exchanged.
@@ -56,7 +57,8 @@ type Numbers = (usize, usize, Vec<usize>, usize);
 struct Given<'a> {
     name: &'a str,
     arity: usize,
-    event: bool,
+    /// The steps that its facts can have, as in [`Numbers`].
+    steps: RangeInclusive<usize>,
     id: RelationId,
 }
 
@@ -68,15 +70,25 @@ pub fn universes(program: &Program, named: &BTreeSet<String>, bounds: Bounds) ->
     if !program.observers.is_empty() || !program.synchronous.is_empty() {
         return Err(NotSearched::Observers);
     }
+    let columns = Columns::of(program);
+    // A comparison or an assumption can name a node too.
+    let is_named = |node: &&Value| columns.location().1.constants.contains(&program.constant(**node));
+    let compared = program.nodes.iter().filter(is_named).map(|&node| program.show_value(node));
+    let named: &BTreeSet<String> = &compared.chain(named.iter().cloned()).collect();
     if named.len() > bounds.nodes {
         return Err(NotSearched::Nodes(named.len()));
     }
-    let columns = Columns::of(program);
     let mut given: Vec<Given<'_>> = Vec::new();
     for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
         if relation.is_edb() && !relation.builtin && !program.is_built_in(id) && reads(program, id) {
-            let event = relation.kind == Kind::Event;
-            given.push(Given { name: &relation.name, arity: relation.arity, event, id });
+            let steps = match relation.kind {
+                Kind::Event if program.premises.lasting.contains(&id) => 0..=bounds.steps,
+                Kind::Event => 1..=bounds.steps,
+                // Without `@1`, its persistence rule would make it a derived relation.
+                _ if relation.normalised => 1..=1,
+                _ => 0..=0,
+            };
+            given.push(Given { name: &relation.name, arity: relation.arity, steps, id });
         }
     }
     let is_plain = |relation: &&Given<'_>| {
@@ -93,9 +105,15 @@ pub fn universes(program: &Program, named: &BTreeSet<String>, bounds: Bounds) ->
         .collect()
 }
 
-/// Whether a rule or a property of a program reads a relation.
+/// Returns whether a rule or a property reads a relation, or an assumption may need facts of it.
 fn reads(program: &Program, id: RelationId) -> bool {
-    program.properties.iter().any(|property| property.relation == id)
+    let is_assumed = program.premises.assumptions.iter().any(|(premise, _)| match premise {
+        Premise::Never(rule) => rule.reads().any(|read| read == id),
+        Premise::Ring(relation) => *relation == id,
+        Premise::Shared(_) | Premise::Once(_) | Premise::Node(_) => false,
+    });
+    is_assumed
+        || program.properties.iter().any(|property| property.relation == id)
         || program.rules.iter().any(|rule| rule.reads().any(|read| read == id))
 }
 
@@ -138,7 +156,7 @@ fn universe(
         }
     }
     let size = |relation, column| values[&class_of(relation, column).0].names.len();
-    let facts = possible_facts(given, nodes, bounds, size)?;
+    let facts = possible_facts(given, nodes, size)?;
     let images = images(&facts, &values, location, |relation, column| class_of(relation, column).0);
     let network = format!("nodes {};", values[&location].names.join(", "));
     let shown = facts.iter().map(|(node, relation, tuple, step)| {
@@ -156,7 +174,6 @@ fn universe(
 fn possible_facts(
     given: &[Given<'_>],
     nodes: usize,
-    bounds: Bounds,
     size: impl Fn(usize, usize) -> usize,
 ) -> Result<Vec<Numbers>, NotSearched> {
     let mut facts: Vec<Numbers> = Vec::new();
@@ -172,7 +189,7 @@ fn possible_facts(
                     .flat_map(|tuple: &Vec<usize>| (0..count).map(|value| [tuple.as_slice(), &[value]].concat()))
                     .collect();
             }
-            let steps = if relation.event { 1..=bounds.steps } else { 0..=0 };
+            let steps = relation.steps.clone();
             facts.extend(steps.flat_map(|step| tuples.iter().map(move |tuple| (node, index, tuple.clone(), step))));
             if facts.len() > MAX_FACTS {
                 return Err(NotSearched::Facts(facts.len()));
