@@ -261,18 +261,25 @@ fn verdict_up_to(text: &str, facts: usize) -> Result<Verdict, NotSearched> {
 }
 
 #[test]
-fn small_instances_include_one_like_that_of_the_program() {
+fn small_instances_follow_assumptions_and_the_kinds_of_inputs() {
     for text in [
         "nodes a; s(#a, x); ok(#a, x); assume never s(#N, X), notin ok(#N, X); bad() :- s(_);",
         "nodes a, b; e(#b, a)@1; assume never e(#N, M), N <= M; bad(#M)@async :- e(#N, M);",
-        "nodes a; s(#a, a); assume never s(#N, X), notin node(X); bad() :- s(_);",
+        "nodes a; s(#a, x); assume never s(#N, X), node(X); bad() :- s(_);",
         "nodes a; after(#a, a); assume ring after; s(#a); bad() :- s();",
-        "nodes a; s(#a); bad() :- s(#N), N == a;",
         "nodes a; s(#a, 1); s(#a, 2)@1; old(X)@next :- s(X); bad() :- old(X), s(X);",
         "nodes a; r(#a, 1)@1; keep r; assume shared r; bad() :- r(_);",
     ] {
-        assert_eq!(verdict_up_to(text, 2), Ok(Verdict::Violated), "{text}");
+        // A late event puts the program's own instance out of bounds.
+        assert_eq!(verdict_up_to(&format!("{text} unread(#a)@9;"), 2), Ok(Verdict::Violated), "{text}");
     }
+}
+
+#[test]
+fn the_instance_of_the_program_counts_if_it_is_small() {
+    let sentinel = "nodes a; leader(#a, none)@1; ping(#M)@async :- leader(#N, M), M != none; bad() :- leader(none);";
+    assert_eq!(verdict_up_to(sentinel, 1), Ok(Verdict::Violated));
+    assert_eq!(verdict_up_to(sentinel, 0), Ok(Verdict::Holds));
 }
 
 #[test]

@@ -13,6 +13,7 @@ pub use crate::elsewhere::{Bounds, FamilyAnswer, Searched};
 use crate::family::{Family, Watcher, readable};
 use crate::plan::{Clock, Plan};
 use crate::problem::{Inputs, Problem};
+use crate::read::Read;
 use crate::read::bare::Bare;
 use crate::scheduler::decide_by_rules;
 use dedalus::program::Program;
@@ -20,7 +21,7 @@ use enumerate::next_level;
 use semantics::assumptions::is_excluded;
 use semantics::budget::{Bound, Budget};
 use std::ops::ControlFlow;
-use universe::universes;
+use universe::{own_instance, universes};
 
 /// Why small instances cannot be searched.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -100,6 +101,12 @@ pub(crate) fn search_briefly(
         }
         if family.is_over() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     })?;
+    if problem.inputs == Inputs::Given
+        && !family.has_counterexample()
+        && let Some(text) = own_instance(&problem.program, bounds)
+    {
+        searched.instances += usize::from(add_if_refuting(&mut family, &text, bare.with(&text), budget, watcher));
+    }
     if searched.erring == searched.instances && cut.is_none() && !is_spent {
         return Err(if searched.instances == 0 { NotSearched::Excluded } else { NotSearched::Failing });
     }
@@ -115,6 +122,24 @@ pub(crate) fn search_briefly(
         answer.scope = Scope::Bounded;
     }
     Ok(FamilyAnswer { answer, found, searched: Some(searched), bound })
+}
+
+/// Adds the program's own instance if it refutes a goal, and returns whether it does. The enumeration may have none like it, because it
+/// picks only a few values for each column, and misses a sentinel among nodes, for example.
+fn add_if_refuting(
+    family: &mut Family<'_>,
+    text: &str,
+    read: Read,
+    budget: &Budget,
+    watcher: &mut dyn Watcher,
+) -> bool {
+    if read.program.as_ref().is_some_and(|(program, _)| !is_excluded(program))
+        && let Ok(answer) = family.decide(text, &read, budget, watcher)
+        && matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated)
+    {
+        family.add(text, read, answer, None);
+    }
+    family.has_counterexample()
 }
 
 /// Calls `judge` with the text of each instance of `program`, until it breaks. `bare` is the program without its

@@ -6,8 +6,7 @@
 //! **Values that can be exchanged.** Consider a class whose values no rule orders or computes with. Take its values
 //! that neither a rule nor a remaining fact names. Rules use such values only in joins, `==` and `!=`. A permutation of
 //! them preserves the results of all of these. So it maps the runs of an instance, step by step, to the runs of its
-//! image, and both instances have the same verdict. The same is true of nodes that are not named. Assumptions count as rules
-//! here, so that they allow both instances or neither.
+//! image, and both instances have the same verdict. The same is true of nodes that are not named.
 //!
 //! **Tuples, sets and maps.** Their parts have a class of their own. If values are ordered, their parts are ordered, too.
 
@@ -61,6 +60,14 @@ impl Columns {
         for rule in &program.environment.cancellations {
             for (own, &column) in rule.columns.iter().enumerate() {
                 columns.join(columns.place(rule.helper, own), columns.place(rule.timer, column));
+            }
+        }
+        for (premise, _) in &program.premises.assumptions {
+            match premise {
+                // It may allow an instance but not its image. Joining its columns instead would take values away from them.
+                Premise::Never(_) => (0..columns.classes.len()).for_each(|place| columns.mark(place, false)),
+                Premise::Ring(relation) => columns.join(LOCATION, columns.place(*relation, 0)),
+                Premise::Shared(_) | Premise::Once(_) | Premise::Node(_) => {}
             }
         }
         columns.order_parts();
@@ -182,15 +189,7 @@ impl Reader<'_> {
             }
         }
         for rule in &program.rules {
-            let variables = self.read_body(rule);
-            self.read_head(rule, &variables);
-        }
-        for (premise, _) in &program.premises.assumptions {
-            match premise {
-                Premise::Never(rule) => drop(self.read_body(rule)),
-                Premise::Ring(relation) => self.columns.join(LOCATION, self.place(*relation, 0)),
-                Premise::Shared(_) | Premise::Once(_) | Premise::Node(_) => {}
-            }
+            self.read(rule);
         }
     }
 
@@ -202,14 +201,7 @@ impl Reader<'_> {
         self.columns.name(place, self.program.constant(value));
     }
 
-    /// Returns the place of a term in an atom with `count` terms. In an assumption, the location comes before the columns.
-    fn place_of_term(&self, relation: RelationId, index: usize, count: usize) -> usize {
-        let column = index.checked_sub(count - self.program.relation(relation).arity);
-        column.map_or(LOCATION, |column| self.place(relation, column))
-    }
-
-    /// Reads the body of a rule, and returns the places of its variables.
-    fn read_body(&mut self, rule: &Rule) -> Vec<usize> {
+    fn read(&mut self, rule: &Rule) {
         // Each variable gets a number, which is joined with the columns in which it occurs.
         let variables: Vec<usize> = rule.variables.iter().map(|_| self.columns.new_place()).collect();
         let of = |variable: VariableId| variables[variable.0 as usize];
@@ -220,7 +212,7 @@ impl Reader<'_> {
         }
         for atom in &rule.positive {
             for (column, term) in atom.terms.iter().enumerate() {
-                let place = self.place_of_term(atom.relation, column, atom.terms.len());
+                let place = self.place(atom.relation, column);
                 match *term {
                     Term::Variable(variable) => self.columns.join(place, of(variable)),
                     Term::Constant(value) => self.name(place, value),
@@ -232,7 +224,7 @@ impl Reader<'_> {
             // An existential variable that occurs twice in its atom joins the columns.
             let mut existential: Vec<(u32, usize)> = Vec::new();
             for (column, term) in atom.terms.iter().enumerate() {
-                let place = self.place_of_term(atom.relation, column, atom.terms.len());
+                let place = self.place(atom.relation, column);
                 match term {
                     NegatedTerm::Expr(expr) => self.meet(place, expr, &variables),
                     NegatedTerm::Existential(number) => {
@@ -263,7 +255,7 @@ impl Reader<'_> {
                 Condition::Bind { variable, value, .. } => self.meet(of(*variable), value, &variables),
             }
         }
-        variables
+        self.read_head(rule, &variables);
     }
 
     fn read_head(&mut self, rule: &Rule, variables: &[usize]) {

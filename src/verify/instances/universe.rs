@@ -8,7 +8,7 @@ use crate::instances::columns::{Class, Columns};
 use crate::instances::enumerate::permutations;
 use crate::instances::{Bounds, NotSearched};
 use dedalus::lattice::Lattice;
-use dedalus::program::{Constant, Kind, Premise, Program, RelationId, Spelling, Value};
+use dedalus::program::{Constant, Kind, Premise, Program, RelationId, Spelling, When};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
@@ -70,14 +70,10 @@ pub fn universes(program: &Program, named: &BTreeSet<String>, bounds: Bounds) ->
     if !program.observers.is_empty() || !program.synchronous.is_empty() {
         return Err(NotSearched::Observers);
     }
-    let columns = Columns::of(program);
-    // A comparison or an assumption can name a node too.
-    let is_named = |node: &&Value| columns.location().1.constants.contains(&program.constant(**node));
-    let compared = program.nodes.iter().filter(is_named).map(|&node| program.show_value(node));
-    let named: &BTreeSet<String> = &compared.chain(named.iter().cloned()).collect();
     if named.len() > bounds.nodes {
         return Err(NotSearched::Nodes(named.len()));
     }
+    let columns = Columns::of(program);
     let mut given: Vec<Given<'_>> = Vec::new();
     for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
         if relation.is_edb() && !relation.builtin && !program.is_built_in(id) && reads(program, id) {
@@ -105,10 +101,32 @@ pub fn universes(program: &Program, named: &BTreeSet<String>, bounds: Bounds) ->
         .collect()
 }
 
+/// Returns the text of the program's own instance, if that is within the bounds.
+pub fn own_instance(program: &Program, bounds: Bounds) -> Option<String> {
+    let inputs = Vec::from_iter(program.facts.iter().filter(|given| program.relation(given.fact.relation).is_edb()));
+    let names: Vec<String> = program.nodes.iter().map(|&node| program.show_value(node)).collect();
+    let mut text = format!("nodes {};", names.join(", "));
+    let mut values: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for given in &inputs {
+        let step = match given.when {
+            When::Step(step) if step > bounds.steps as u64 => return None,
+            When::Step(step) => format!("@{step}"),
+            When::Always if program.relation(given.fact.relation).normalised => "@1".to_string(),
+            When::Always => String::new(),
+        };
+        text.push_str(&format!(" {}{step};", program.show_fact(given.node, &given.fact)));
+        for (column, value) in given.fact.values.iter().enumerate() {
+            values.entry((given.fact.relation, column)).or_default().insert(value);
+        }
+    }
+    let is_small = (1..=bounds.nodes).contains(&names.len()) && inputs.len() <= bounds.facts;
+    (is_small && values.values().all(|column| column.len() <= bounds.values)).then_some(text)
+}
+
 /// Returns whether a rule or a property reads a relation, or an assumption may need facts of it.
 fn reads(program: &Program, id: RelationId) -> bool {
     let is_assumed = program.premises.assumptions.iter().any(|(premise, _)| match premise {
-        Premise::Never(rule) => rule.reads().any(|read| read == id),
+        Premise::Never(rule) => rule.negative.iter().any(|atom| atom.relation == id),
         Premise::Ring(relation) => *relation == id,
         Premise::Shared(_) | Premise::Once(_) | Premise::Node(_) => false,
     });
