@@ -164,8 +164,7 @@ fn checked(
     let context = body::Context { constants: &constants, functions: &own.functions, spelling: drafts.spelling };
     own.define(&context, diagnostics);
     let mut rules = rules(&mut drafts, &places, &roles, &context, diagnostics);
-    let normalised = persistence::normalised(&drafts, &rules.operational);
-    rules.operational.retain(|rule| !normalised[rule.head.relation.0 as usize]);
+    let normalised = normalise(&drafts, &mut rules.operational);
     let relations = relations(&drafts, &roles, &normalised, environment.restarted);
 
     let integers = IntegerColumns::infer(&relations, &rules);
@@ -224,6 +223,13 @@ fn checked(
     premises::read(&mut program, &drafts, (generated, &definitions.roles), &constants, diagnostics);
     check_whole(&program, &drafts, options, diagnostics);
     program
+}
+
+/// Removes the persistence rules of the relations that count as static, and returns for each relation whether it does.
+fn normalise(drafts: &Drafts<'_>, rules: &mut Vec<Rule>) -> Vec<bool> {
+    let normalised = persistence::normalised(drafts, rules);
+    rules.retain(|rule| !normalised[rule.head.relation.0 as usize]);
+    normalised
 }
 
 /// Numbers the symbols of the program, of the nodes that an option gives, and of [`Options::symbols`].
