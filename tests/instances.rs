@@ -266,7 +266,7 @@ fn small_instances_follow_assumptions_and_the_kinds_of_inputs() {
         "nodes a; s(#a, x); ok(#a, x); assume never s(#N, X), notin ok(#N, X); bad() :- s(_);",
         "nodes a, b; e(#b, a)@1; assume never e(#N, M), N <= M; bad(#M)@async :- e(#N, M);",
         "nodes a; s(#a, x); assume never s(#N, X), node(X); bad() :- s(_);",
-        "nodes a; after(#a, a); assume ring after; s(#a); bad() :- s();",
+        "nodes a; r(#a, a); assume ring r; input s(x); q(X) :- r(X); q(X) :- s(X); q(a) :- s(#a, _); bad() :- s(go);",
         "nodes a; s(#a, 1); s(#a, 2)@1; old(X)@next :- s(X); bad() :- old(X), s(X);",
         "nodes a; r(#a, 1)@1; keep r; assume shared r; bad() :- r(_);",
     ] {
@@ -287,5 +287,7 @@ fn instances_that_break_an_assumption_decide_nothing() {
     let keyed = "nodes a; r(#a, 1)@1; keep r; key r(_); bad() :- r(X), r(Y), X != Y;";
     assert_eq!(verdict_up_to(keyed, 2), Ok(Verdict::Holds));
     let ring = "nodes a; after(#a, a); assume ring after; bad() :- after(_);";
+    // No rule uses the column as a location, so the enumeration has no ring. It must refuse, and not say `holds`.
+    assert_eq!(verdict_up_to(&format!("{ring} unread(#a)@9;"), 2), Err(NotSearched::Excluded));
     assert_eq!(verdict_up_to(ring, 0), Err(NotSearched::Excluded));
 }

@@ -42,7 +42,7 @@ pub enum NotSearched {
     #[error("in every instance, a rule fails with a runtime error; `check` without this option shows such a run")]
     Failing,
     /// No instance counts.
-    #[error("every instance within these bounds breaks an assumption; raise the bounds")]
+    #[error("every instance that was tried breaks an assumption; raise the bounds, or give one with `--instance`")]
     Excluded,
 }
 

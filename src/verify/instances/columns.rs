@@ -66,8 +66,7 @@ impl Columns {
             match premise {
                 // It may allow an instance but not its image. Joining its columns instead would take values away from them.
                 Premise::Never(_) => (0..columns.classes.len()).for_each(|place| columns.mark(place, false)),
-                Premise::Ring(relation) => columns.join(LOCATION, columns.place(*relation, 0)),
-                Premise::Shared(_) | Premise::Once(_) | Premise::Node(_) => {}
+                Premise::Ring(_) | Premise::Shared(_) | Premise::Once(_) | Premise::Node(_) => {}
             }
         }
         columns.order_parts();

@@ -127,8 +127,7 @@ pub fn own_instance(program: &Program, bounds: Bounds) -> Option<String> {
 fn reads(program: &Program, id: RelationId) -> bool {
     let is_assumed = program.premises.assumptions.iter().any(|(premise, _)| match premise {
         Premise::Never(rule) => rule.negative.iter().any(|atom| atom.relation == id),
-        Premise::Ring(relation) => *relation == id,
-        Premise::Shared(_) | Premise::Once(_) | Premise::Node(_) => false,
+        Premise::Ring(_) | Premise::Shared(_) | Premise::Once(_) | Premise::Node(_) => false,
     });
     is_assumed
         || program.properties.iter().any(|property| property.relation == id)
