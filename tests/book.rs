@@ -19,8 +19,8 @@ use std::path::{Path, PathBuf};
 
 use commands::{Block, Piece};
 
-/// The chapter whose commands `make test` does not run, because its proofs take longer than the rest of the book.
-const SLOW: &str = "proofs.md";
+/// The chapters whose commands `make test` does not run, because their proofs take longer than the rest of the book.
+const SLOW: [&str; 2] = ["proofs.md", "replicas.md"];
 
 fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
@@ -60,8 +60,10 @@ fn chapters_show_what_their_commands_print() {
         (chapter, written, printed, commands)
     };
     let mut chosen = chapters();
-    assert!(chosen.iter().any(|chapter| chapter.ends_with(SLOW)), "there is no chapter {SLOW}");
-    chosen.retain(|chapter| is_full() || !chapter.ends_with(SLOW));
+    for slow in SLOW {
+        assert!(chosen.iter().any(|chapter| chapter.ends_with(slow)), "there is no chapter {slow}");
+        chosen.retain(|chapter| is_full() || !chapter.ends_with(slow));
+    }
     let (mut differences, mut commands) = (Vec::new(), 0);
     for (chapter, written, printed, run) in chosen.into_par_iter().map(run).collect::<Vec<_>>() {
         let silent = printed

@@ -12,7 +12,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The files that `make test` leaves out, because each takes seconds. Together they take longer than all the others.
-const SLOW: [&str; 14] = [
+const SLOW: [&str; 15] = [
     "answers/cap-is-a-symbol.out",
     "answers/dead-rule-in-large-search.out",
     "answers/facts-without-network.out",
@@ -22,6 +22,7 @@ const SLOW: [&str; 14] = [
     "commands/coordinate-breaks-retry.out",
     "environment/prove.out",
     "proofs/bottom-is-no-fact.out",
+    "proofs/map-copies-counter.out",
     "proofs/too-large.out",
     "side-conditions/cell-grows-forever.out",
     "side-conditions/history-counter.out",

@@ -5,8 +5,10 @@
 
 mod certificates;
 mod examination;
+mod obligations;
 mod odd;
 mod programs;
+mod replicas;
 mod snapshots;
 mod values;
 
@@ -29,6 +31,10 @@ const INSTANCES: usize = 8;
 /// The work of the solver for a run, and for a random program.
 const RUN_WORK: u64 = 400_000;
 const PROOF_WORK: u64 = 300_000;
+
+/// Parts of the reasons that the rule of commuting updates gives.
+const REASONS: [&str; 6] =
+    ["is kept", "every replica gets", "come to rest", "in every run", "applied once", "`fifo` orders"];
 
 /// Mistakes in the axioms: a part of the theory, what replaces it, and a program that it makes wrong.
 const MISTAKES: [(&str, &str, &str); 8] = [
@@ -74,8 +80,8 @@ fn is_refuted(program: &Program, analysis: &Analysis, goal: Goal) -> bool {
 
 /// Tries to prove the goals of a program, and searches instances for each proof, some with the faults that it covers. Returns
 /// the kinds of the proofs, or what is wrong.
-fn compare(sample: &Sample, theory: &str, work: u64) -> Result<Vec<&'static str>, String> {
-    let limits = Limits { work, query: work, guesses: sample.guesses, simulates: false, certifies: true };
+fn compare(sample: &Sample, theory: &str, limits: Limits) -> Result<Vec<&'static str>, String> {
+    let limits = Limits { guesses: sample.guesses, ..limits };
     let (findings, generator) =
         (prove(task(sample, theory), limits, &Budget::default()), Generator::new(&sample.program));
     let goals = findings.properties.iter().map(|(index, finding)| (Goal::Property(*index), finding));
@@ -119,12 +125,14 @@ fn compare(sample: &Sample, theory: &str, work: u64) -> Result<Vec<&'static str>
             "confluence"
         });
         kinds.extend((!proof.invariants.is_empty()).then_some("by an invariant"));
+        kinds.extend((!proof.reasons.is_empty()).then_some("by commuting updates"));
+        kinds.extend(REASONS.into_iter().filter(|words| proof.reasons.iter().any(|reason| reason.contains(words))));
         kinds.extend(proof.coverage.restarts.then_some("with restarts"));
     }
     // No search ends on an endless counter, but the examination sees it grow. It must also accept each proof that is right.
     if !kinds.is_empty() && theory == RUNS {
         let task = Task { properties: &proved.properties, outcome: proved.outcome, ..task(sample, theory) };
-        let examined = audit::cross_examine(task, &sample.analysis.polarity, true, &Budget::default());
+        let examined = audit::cross_examine(task, true, &Budget::default());
         let count = examined.map_err(|contradiction| format!("{contradiction}\n{}", sample.text))?;
         kinds.extend((count < 20).then_some("examined on fewer than 20 instances"));
         kinds.extend(sample.program.nodes.is_empty().then_some("without a network"));
@@ -135,6 +143,10 @@ fn compare(sample: &Sample, theory: &str, work: u64) -> Result<Vec<&'static str>
     }
     kinds.extend((!kinds.is_empty()).then_some("programs with a proof"));
     Ok(kinds)
+}
+
+fn limits(work: u64) -> Limits {
+    Limits { work, query: work, commuting: work, simulates: false, ..Limits::FIRST }
 }
 
 fn parallel_seeds(default: u64) -> impl ParallelIterator<Item = u64> {
@@ -155,8 +167,9 @@ fn no_axiom_contradicts_a_run() {
 
 #[test]
 fn no_search_refutes_what_is_proved() {
-    let check =
-        |seed| Some(compare(&sample(seed)?, RUNS, PROOF_WORK).map_err(|wrong| println!("seed {seed}: {wrong}")));
+    let check = |seed| {
+        Some(compare(&sample(seed)?, RUNS, limits(PROOF_WORK)).map_err(|wrong| println!("seed {seed}: {wrong}")))
+    };
     let (results, mut counts): (Vec<_>, _) =
         (parallel_seeds(seeds::size(60, 300)).filter_map(check).collect(), BTreeMap::new());
     results.iter().flatten().flatten().for_each(|&kind| *counts.entry(kind).or_insert(0) += 1);
@@ -173,6 +186,24 @@ fn no_search_refutes_what_is_proved() {
     assert!(results.len() < seeds::size(50, 100) || wanted.iter().all(|kind| counts.contains_key(kind)));
 }
 
+/// With `WATERSHED_WITHOUT=swap` or the name of another obligation, this should fail.
+#[test]
+fn no_search_refutes_what_is_proved_of_replicas() {
+    let without = std::env::var("WATERSHED_WITHOUT").ok().map(|name| &*name.leak());
+    let check = |seed| {
+        let sample = replicas::sample(seed);
+        let work = if sample.guesses { 8_000_000 } else { 1_000_000 };
+        compare(&sample, RUNS, Limits { work: work / 10, query: work / 10, without, ..limits(work) })
+            .map_err(|wrong| format!("seed {seed}: {wrong}"))
+    };
+    let results: Result<Vec<_>, String> = parallel_seeds(seeds::size(48, 400)).map(check).collect();
+    let results = results.unwrap_or_else(|wrong| panic!("{wrong}"));
+    let mut counts = BTreeMap::new();
+    results.iter().flatten().for_each(|&kind| *counts.entry(kind).or_insert(0) += 1);
+    println!("{} programs: {counts:?}", results.len());
+    assert!(results.len() < 40 || counts["by commuting updates"] * 8 >= results.len());
+}
+
 #[test]
 fn both_tests_detect_mistakes_in_the_axioms() {
     MISTAKES.par_iter().for_each(|&(right, wrong, text)| {
@@ -187,7 +218,7 @@ fn both_tests_detect_mistakes_in_the_axioms() {
         // The true axioms must at least allow the run that shows the mistake.
         let mut allowed = seeds::size(shown..shown + 1, 0..24);
         assert!(!allowed.any(|seed| contradicts(RUNS, seed)), "a run contradicts {right}");
-        let is_wrong = |theory: &str| compare(&sample, theory, 10 * PROOF_WORK).is_err();
+        let is_wrong = |theory: &str| compare(&sample, theory, limits(10 * PROOF_WORK)).is_err();
         assert!(is_wrong(&theory) && !is_wrong(RUNS), "searches do not show {wrong}");
     });
 }

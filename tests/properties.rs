@@ -20,7 +20,6 @@ mod guarded;
 mod instances;
 mod library;
 mod logs;
-#[cfg(feature = "z3")]
 mod meaning;
 mod merging;
 pub mod model;
@@ -472,7 +471,7 @@ fn what_temporal_polarity_accepts_is_confluent() {
 fn what_is_proved_by_meaning_is_confluent() {
     let tally = campaign(seeds::size(100, 200), overwriting::program, meaning::what_is_proved_is_confluent);
     let all = tally.programs();
-    assert!(tally.of("joining-deliveries") * 20 >= all, "too few programs are proved by joining deliveries");
+    assert!(tally.of("commuting updates") * 20 >= all, "too few programs are proved from commuting updates");
     assert!(tally.of("not proved, and diffluent") * 7 >= all, "too few programs are diffluent");
 }
 
@@ -482,14 +481,6 @@ fn what_is_proved_by_meaning_is_confluent() {
 fn what_is_proved_of_guarded_programs_is_confluent() {
     let tally = campaign(200, guarded::program, meaning::what_is_proved_is_confluent);
     assert!(tally.of("proved, explored to the end") > 0, "none is proved");
-}
-
-#[cfg(feature = "z3")]
-#[test]
-fn a_planted_mistake_in_the_proofs_is_caught() {
-    for mutation in logic::prover::Mutation::ALL {
-        assert!(meaning::is_caught(mutation), "{mutation:?} is not caught");
-    }
 }
 
 #[test]

@@ -251,7 +251,9 @@
 (define-sort Result () Int)
 (declare-fun member (Key Element Time) Bool)
 (declare-fun result (Key Result Time) Bool)
-(declare-fun is-as-good (Result Element) Bool)  ; `<=` for `min`, and `>=` for `max`.
+(declare-fun is-as-good (Result Element) Bool)  ; `<=` for `min`, `>=` for `max`, and the order of any other lattice.
+(declare-fun is-fact (Result) Bool)             ; The value is not the least one of the lattice.
+(declare-fun as-element (Result) Element)
 (declare-fun is-element (Key Result Time) Bool) ; The same as `member`.
 (declare-fun group (Key Time) Set)
 (declare-fun value (Key Time) Result)           ; The best element, or the size or the sum of the group, or the group itself.
@@ -273,6 +275,13 @@
 
 (assert (! (forall ((k Key) (v Result) (e Element) (t Time)) (! (=> (and (result k v t) (member k e t)) (is-as-good v e))
   :pattern ((result k v t) (member k e t)))) :named the-best-is-a-bound))
+(assert (! (forall ((k Key) (v Result) (t Time)) (! (=> (result k v t) (and (= v (value k t)) (is-fact v) (is-as-good v (as-element v))))
+  :pattern ((asked (result k v t))))) :named joins-are-facts))
+(assert (! (forall ((v Result) (w Result)) (! (=> (and (is-as-good v (as-element w)) (is-as-good w (as-element v))) (= v w))
+  :pattern ((is-as-good v (as-element w)) (is-as-good w (as-element v))))) :named joins-are-ordered))
+(assert (! (forall ((k Key) (v Result) (w Result) (t Time))
+  (! (=> (result k v t) (or (is-as-good w (as-element v)) (exists ((e Element)) (and (ask (member k e t)) (not (is-as-good w e))))))
+  :pattern ((result k v t) (is-as-good w (as-element w))) :weight 8)) :named joins-are-least))
 
 (assert (! (forall ((k Key) (v Result) (t Time)) (! (=> (result k v t) (and (= v (value k t)) (>= (size (group k t)) 1)))
   :pattern ((asked (result k v t))))) :named results-come-from-groups))
@@ -327,6 +336,20 @@
   (! (=> (> (+ (size a) (size b)) (size u))
          (exists ((e Element)) (or (and (ask (in e a)) (ask (in e b))) (and (or (ask (in e a)) (ask (in e b))) (not (in e u))))))
   :pattern ((is-varying a) (is-varying b) (is-fixed u) (matters a) (matters b) (size u) (in-one-order a b)) :weight 1)) :named quorums-intersect))
+; If they exceed u by more than the size of f, they even intersect outside of f. This gives Byzantine quorums.
+(assert (! (forall ((a Set) (b Set) (u Set) (f Set))
+  (! (=> (> (+ (size a) (size b)) (+ (size u) (size f)))
+         (exists ((e Element)) (or (and (ask (in e a)) (ask (in e b)) (not (in e f)))
+                                   (and (or (ask (in e a)) (ask (in e b))) (not (in e u))))))
+  :pattern ((is-varying a) (is-varying b) (is-fixed u) (is-fixed f) (matters a) (matters b) (in-one-order a b)) :weight 2))
+  :named three-sets-leave-out-faults))
+; Three subsets of u that are together more than twice as large as u intersect. This gives fast quorums.
+(assert (! (forall ((a Set) (b Set) (c Set) (u Set))
+  (! (=> (> (+ (size a) (+ (size b) (size c))) (+ (size u) (size u)))
+         (exists ((e Element)) (or (and (ask (in e a)) (ask (in e b)) (ask (in e c)))
+                                   (and (or (ask (in e a)) (ask (in e b)) (ask (in e c))) (not (in e u))))))
+  :pattern ((is-varying a) (is-varying b) (is-varying c) (is-fixed u) (matters a) (matters b) (matters c) (in-one-order a b))
+  :weight 3)) :named three-sets-intersect))
 
 (assert (! (forall ((a Set) (b Set))
   (! (=> (> (size a) (size b)) (exists ((e Element)) (and (ask (in e a)) (not (in e b)))))
@@ -341,6 +364,14 @@
   (! (=> (not (= (sum a) (sum b)))
          (exists ((e Element)) (or (and (ask (in e a)) (not (in e b))) (and (ask (in e b)) (not (in e a))))))
   :pattern ((matters a) (sum a) (sum b)) :weight 4)) :named equal-sets-have-equal-sums))
+
+; For a column of the type `set`. Other values may have the same elements, such as a map with these keys.
+(declare-fun is-set (Set) Bool)
+(assert (! (forall ((k Key) (t Time)) (! (=> true (derive (is-set (group k t)))) :pattern ((group k t)))) :named unions-are-sets))
+(assert (! (forall ((a Set) (b Set))
+  (! (=> (and (is-set a) (is-set b) (not (= a b)))
+         (exists ((e Element)) (or (and (ask (in e a)) (not (in e b))) (and (ask (in e b)) (not (in e a))))))
+  :pattern ((is-set a) (is-set b) (in-one-order a b)) :weight 12)) :named equal-sets-are-equal))
 
 ; ---- A ring. `between` says that the ring leads from a to b before c, and all three differ.
 

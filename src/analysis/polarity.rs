@@ -158,14 +158,7 @@
 //!
 //! # Granted properties
 //!
-//! The meaning of rules can imply more than the flags of their literals ([`Granted`]). Several rules of one relation
-//! and kind may be up or down together. A relation may have additional flags. And the facts that its inductive rules
-//! carry may be *joined*: from some step on, they are the same set in all fair runs. `prove` shows such properties with
-//! a solver, and has a separate argument for each.
-//!
-//! The lemma stays valid if several rules are taken together, because it only uses what R derives as a whole. Joined
-//! relations settle like those of the third kind. Their inductive rules need not be checked, because the facts that
-//! they carry are known.
+//! `flow` judges a component under the assumption that its inputs have certain flags, and passes these as [`Granted`].
 //!
 //! # Related work
 //!
@@ -363,7 +356,7 @@ impl Polarity {
     ) -> Self {
         let typed = fixpoint::types(program, dependencies, granted, mutation);
         let counting = Counting { dependencies, recurrence, counters };
-        let standing = settled::standings(program, counting, &typed, &granted.joined, mutation);
+        let standing = settled::standings(program, counting, &typed, mutation);
         let infinite = counters.iter().find(|counter| counter.extent == super::infinite::Extent::OneStep);
         Polarity {
             flags: typed.relations,

@@ -6,6 +6,7 @@
 
 pub mod binding;
 pub mod clauses;
+pub mod cube;
 mod delivery;
 pub mod environment;
 mod fact;

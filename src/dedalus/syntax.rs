@@ -1,6 +1,7 @@
 //! Syntax: lexer, parser, loader for included files, and printer. Nothing here depends on what a program means.
 
 mod allow;
+pub mod aspect;
 pub mod ast;
 pub mod expand;
 pub mod lexer;

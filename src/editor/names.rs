@@ -162,6 +162,10 @@ impl Names<'_> {
             Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body) => {
                 body.iter().for_each(|literal| self.literal(literal));
             }
+            Declaration::Hint(body) => {
+                body.iter().for_each(|(_, literal, _)| self.literal(literal));
+                body.iter().flat_map(|(.., stamp)| stamp).flatten().for_each(|term| self.term(term, Used));
+            }
             Declaration::Premise(Premise::Ring(ring)) => self.add(Kind::Relation, Used, ring.span),
             Declaration::Converge(relations, role) => {
                 self.all(Kind::Relation, Used, &[relations, role.as_slice()].concat())

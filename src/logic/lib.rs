@@ -3,14 +3,11 @@
 //! Only [`solver`] calls Z3. No proof rests on a search or on a simulated run, so proofs and searches can check each other. Nor
 //! may it rest on the network and the facts that the file happens to have, which `clippy.toml` enforces.
 
-mod apparent;
-mod formula;
-pub mod joining;
 pub mod laws;
-pub mod prover;
+
 mod refute;
 pub mod runs;
-pub mod semantic;
+
 pub mod solver;
 pub mod symbolic;
 pub mod terms;

@@ -33,6 +33,13 @@ pub struct Effort {
     pub depth: u32,
 }
 
+impl Effort {
+    /// Whether only the work is limited. Such a query is about a few steps, and its last model should be a real counterexample.
+    fn is_exact(self) -> bool {
+        self.depth == u32::MAX
+    }
+}
+
 /// How an attempt ends.
 #[derive(Debug)]
 pub enum Refuted {

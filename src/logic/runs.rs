@@ -13,22 +13,29 @@
 //! | `safety` | `never` and lemmas, by induction on the position in the run |
 //! | `confluence` | two runs agree, relation by relation |
 //! | `guess`, `samples`, [`instances`] | lemmas that no simulated run refutes. Runs only discard guesses. |
-//! | `states` | inductive invariants over states, for locks and tokens |
+//! | `encoding`, `system` | a few steps as static clauses, and the program as a transition system |
+//! | `induction`, `generalize`, `cubes` | inductive invariants over states, read off counterexamples |
+//! | `commute` | convergence and confluence from updates that commute |
 //! | `story`, `report` | why a proof fails, and what it rests on |
 //! | [`certificate`] | the queries of a proof, and the check that they are about a program |
 //! | [`audit`] | the check of a finished proof against real runs |
 //!
 //! **Faults.** The axioms for `never` do not say that messages arrive or that nodes go on. So such a proof covers lost
 //! messages and crashes. It covers duplications unless it uses the one axiom against them, and restarts if the program
-//! has them. `finally` and confluence are proved for fair runs without faults. `fifo` and `drift` only remove runs, and are
-//! not used.
+//! has them. The axioms about fair runs allow no faults, whereas `commute` says which ones it covers. `drift` and `timely` only
+//! remove runs, and are not used. `fifo` is used by `system` and `commute` alone.
 
 pub mod audit;
 mod axioms;
 pub mod certificate;
 mod claims;
+mod commute;
 mod confluence;
+mod cubes;
+mod encoding;
+mod generalize;
 mod guess;
+mod induction;
 pub mod instances;
 mod parts;
 mod report;
@@ -37,8 +44,8 @@ mod safety;
 mod samples;
 mod snapshots;
 mod sorts;
-mod states;
 mod story;
+mod system;
 mod trace;
 mod translate;
 
@@ -74,7 +81,7 @@ pub fn supports(feature: Feature) -> bool {
     match feature {
         Serial | Fifo | Drift | Timers | Inputs | History | Lattices => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable => true,
-        // With these, only `never` is proved ([`covers_fair_runs`]).
+        // With these, confluence is not proved ([`covers_fair_runs`]).
         Omissions | Crashes | SeenCrashes | Restarts | Duplications | Timely | Must => true,
     }
 }
@@ -89,8 +96,10 @@ pub fn covers_fair_runs(program: &Program) -> bool {
 /// The limits of an attempt. About two million units of work take a second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
-    /// The maximum work in all.
+    /// The maximum work in all, apart from that for the rule of commuting updates.
     pub work: u64,
+    /// The maximum work for that rule.
+    pub commuting: u64,
     /// The maximum work for one query about a goal. Other queries get a part of it.
     pub query: u64,
     /// Whether to guess lemmas and invariants.
@@ -99,16 +108,32 @@ pub struct Limits {
     pub simulates: bool,
     /// Whether to find out exactly what each proof rests on, and to write its certificate.
     pub certifies: bool,
+    /// An obligation of commuting updates that a test leaves out, to show that it is needed. Release builds ignore this.
+    pub without: Option<&'static str>,
 }
 
 impl Limits {
     /// The limits for a first attempt of `prove`.
-    pub const FIRST: Limits =
-        Limits { work: 5_000_000, query: 2_000_000, guesses: false, simulates: true, certifies: true };
+    pub const FIRST: Limits = Limits {
+        work: 5_000_000,
+        commuting: 5_000_000,
+        query: 2_000_000,
+        guesses: false,
+        simulates: true,
+        certifies: true,
+        without: None,
+    };
 
     /// The limits for the last attempt of `prove`.
-    pub const LAST: Limits =
-        Limits { work: 100_000_000, query: 24_000_000, guesses: true, simulates: true, certifies: true };
+    pub const LAST: Limits = Limits {
+        work: 100_000_000,
+        commuting: 60_000_000,
+        query: 24_000_000,
+        guesses: true,
+        simulates: true,
+        certifies: true,
+        without: None,
+    };
 }
 
 /// What to prove.
@@ -143,6 +168,12 @@ impl Finding {
 }
 
 impl Findings {
+    /// Returns whether confluence is the only goal, and is proved without any assumption.
+    pub fn is_unconditional(&self) -> bool {
+        self.properties.is_empty()
+            && self.of(None).and_then(Finding::proof).is_some_and(|proof| proof.assumptions.is_empty())
+    }
+
     /// Returns the result for a property, or with `None` for confluence.
     pub fn of(&self, property: Option<usize>) -> Option<&Finding> {
         property.map_or(self.outcome.as_ref(), |index| Some(&self.properties.iter().find(|found| found.0 == index)?.1))
@@ -154,6 +185,8 @@ impl Findings {
 pub struct Findings {
     /// The result for each property of the task, with its index.
     pub properties: Vec<(usize, Finding)>,
+    /// The result for each of [`dedalus::program::Premises::hints`]. The story of a false one says that it is reached.
+    pub hints: Vec<Finding>,
     /// The result for confluence, if the task asks for it.
     pub outcome: Option<Finding>,
     /// Without a proof of confluence: the first relation on which runs may differ.
@@ -188,15 +221,34 @@ pub fn prove(task: Task<'_>, limits: Limits, budget: &Budget) -> Findings {
     afresh(|| {
         let theory = Theory::read(task.theory);
         let mut prover = Prover::new(task, &theory, limits, budget);
-        let goals: Vec<usize> = task.properties.iter().filter_map(|&index| prover.claim_of(index)).collect();
+        let hints = (0..prover.entries.len()).filter(|&claim| prover.entries[claim].hint.is_some());
+        let goals: Vec<usize> =
+            task.properties.iter().filter_map(|&index| prover.claim_of(index)).chain(hints).collect();
         prover.prove_safety(&goals);
         let outcome = task.outcome && covers_fair_runs(program);
         let mut agreement = prover.prove_fair(&goals, outcome);
-        let is_open = |prover: &Prover<'_>| goals.iter().any(|&goal| !prover.is_proved(goal));
+        let is_open =
+            |prover: &Prover<'_>| goals.iter().any(|&goal| !prover.is_proved(goal) && !prover.converges_in_place(goal));
         if limits.guesses && (is_open(&prover) || matches!(agreement, Some(Err(_)))) {
             prover.guess(&goals, matches!(agreement, Some(Err(_))));
             agreement = prover.prove_fair(&goals, outcome);
         }
         prover.findings(agreement)
+    })
+}
+
+/// Explains a refutation of confluence or convergence by a state and some updates that do not commute. It is returned only if a
+/// simulated run reaches it, because the first obligation to fail need not be the reason.
+pub fn explain(task: Task<'_>, budget: &Budget) -> Option<Story> {
+    (IS_AVAILABLE && (task.outcome || !task.properties.is_empty()) && is_provable(task)).then_some(())?;
+    afresh(|| {
+        let theory = Theory::read(task.theory);
+        let mut prover = Prover::new(task, &theory, Limits { work: 3_000_000, ..Limits::FIRST }, budget);
+        let mut claims: Vec<usize> = task.properties.iter().filter_map(|&index| prover.claim_of(index)).collect();
+        claims.extend(task.outcome.then(|| prover.output_claims()).into_iter().flatten());
+        let claim =
+            claims.into_iter().find(|&claim| prover.entries[claim].claim.is_fair() && prover.is_in_place(claim))?;
+        prover.prove_commuting(claim, Limits::FIRST.query);
+        prover.entries[claim].story.take().filter(|story| story.is_reached == Some(true))
     })
 }

@@ -80,10 +80,6 @@ pub enum Head {
     Operator(Operator),
     /// The last part is true for some values of the others, which are variables.
     Exists,
-    /// The last part is true for all values of the others. Axioms have free variables instead.
-    ForAll,
-    /// Means the same as its first part. A solver instantiates the quantifier around it for terms that match the second part.
-    Pattern,
 }
 
 /// A term or a formula. Clones share their parts.
@@ -207,22 +203,12 @@ impl Term {
 
     /// Returns the formula that this one is true for some values of the variables.
     #[must_use]
-    pub fn for_some(self, variables: Vec<Term>) -> Term {
-        self.quantified(Head::Exists, variables)
-    }
-
-    /// Returns the formula that this one is true for all values of the variables.
-    #[must_use]
-    pub fn for_all(self, variables: &[Term]) -> Term {
-        self.quantified(Head::ForAll, variables.to_vec())
-    }
-
-    fn quantified(self, head: Head, mut variables: Vec<Term>) -> Term {
+    pub fn for_some(self, mut variables: Vec<Term>) -> Term {
         if variables.is_empty() {
             return self;
         }
         variables.push(self);
-        Term::new(head, variables)
+        Term::new(Head::Exists, variables)
     }
 
     /// Returns the sort.
@@ -232,9 +218,7 @@ impl Term {
             Head::Variable(_, sort) => sort.clone(),
             Head::Function(function) => function.result.clone(),
             Head::Integer(_) | Head::Operator(Add | Subtract | Multiply | Divide | IfThenElse) => Sort::Int,
-            Head::Exists | Head::ForAll | Head::Pattern | Head::Operator(And | Or | Not | Equal | AtMost | Ask(_)) => {
-                Sort::Bool
-            }
+            Head::Exists | Head::Operator(And | Or | Not | Equal | AtMost | Ask(_)) => Sort::Bool,
         }
     }
 
@@ -251,7 +235,7 @@ impl Term {
 
     /// Appends the free variables that are not in the list yet.
     pub fn add_variables(&self, variables: &mut Vec<Term>) {
-        if let (Head::Exists | Head::ForAll, [bound @ .., body]) = (self.head(), self.parts()) {
+        if let (Head::Exists, [bound @ .., body]) = (self.head(), self.parts()) {
             let start = variables.len();
             variables.extend_from_slice(bound);
             body.add_variables(variables);
@@ -316,15 +300,13 @@ impl fmt::Display for Term {
             (Head::Integer(value), _) => return write!(f, "{value}"),
             (Head::Operator(operator), []) => return write!(f, "{}", *operator == Operator::And),
             (Head::Exists, [bound @ .., body]) => return write!(f, "(exists {} {body})", binders(bound)),
-            (Head::ForAll, [bound @ .., body]) => return write!(f, "(forall {} {body})", binders(bound)),
-            (Head::Pattern, parts) => return write!(f, "(! {} :pattern ({}))", parts[0], parts[1]),
             (Head::Variable(name, _), _) => name,
             (Head::Function(function), _) => function.name.as_str(),
             (Head::Operator(operator), parts) => match operator.name() {
                 Some(name) => name,
                 None => return parts[0].fmt(f),
             },
-            (Head::Exists | Head::ForAll, []) => unreachable!("internal error: a quantifier without a formula"),
+            (Head::Exists, []) => unreachable!("internal error: a quantifier without a formula"),
         };
         if self.parts().is_empty() {
             return f.write_str(name);

@@ -23,7 +23,7 @@ mod reproduce;
 mod run_why;
 mod runs;
 pub mod schema;
-mod semantic;
+
 mod tests_run;
 mod valuations;
 mod why;

@@ -89,8 +89,6 @@ keywords! {
         Output = "output", Static = "static", OwnRule = "own-rule", Seal = "seal", Aggregated = "aggregated",
         Negated = "negated", Channel = "channel", Transient = "transient", Join = "join", Returns = "returns",
     }
-    /// The answer of the solver to a claim in a proof.
-    SolverAnswer { Holds = "holds", Fails = "fails", Unknown = "unknown" }
     /// The verdict of `flow`.
     FlowVerdict from crate::flow::question::Verdict {
         NoAnomaly = "no-anomaly", Anomaly = "anomaly", Inconclusive = "inconclusive",

@@ -59,10 +59,9 @@ pub(crate) fn cross_examined(found: Evidence, problem: &Problem<'_>, budget: &Bu
     }
     let Problem { program, analysis, .. } = problem;
     let task = Task { program, analysis, properties: &properties, outcome: of_outcome.is_some(), theory: RUNS };
-    let polarity = found.attempt.as_ref().map_or(&analysis.polarity, |attempt| &attempt.polarity);
     let uses_axioms = !properties.is_empty() || of_outcome == Some(logic::runs::THEOREM);
     let budget = budget.with_grace_period();
-    match (cross_examine(task, polarity, uses_axioms, &budget), budget.check()) {
+    match (cross_examine(task, uses_axioms, &budget), budget.check()) {
         (Ok(_), Ok(())) => found,
         (examined, _) => Evidence { withdrawn: examined.err(), statistics: found.statistics, ..Evidence::default() },
     }

@@ -4,7 +4,7 @@
 //! here. A job never decides a verdict: it returns evidence, whose runs the scheduler replays and whose proofs it examines.
 
 mod other_instances;
-mod proof;
+
 mod random_runs;
 mod run_axioms;
 mod searches;
@@ -15,9 +15,9 @@ use crate::plan::{Kind, Method, Plan, Share, Until};
 use crate::task::{Detail, Options};
 pub use other_instances::SMALL;
 use other_instances::{RANDOM_INSTANCES, SMALL_INSTANCES};
-use proof::PROOF;
+
 use random_runs::RANDOM_RUNS;
-use run_axioms::{GUESSED_LEMMAS, RUN_AXIOMS};
+use run_axioms::{GUESSED_LEMMAS, PROOF, RUN_AXIOMS};
 use searches::{REFERENCE_SEARCH, RELAXED_SEARCH, SEARCH};
 use theorem::THEOREM;
 
@@ -63,7 +63,6 @@ const EXPLORE: &[(Kind, Share)] = with_searches![
 const PROVE: &[(Kind, Share)] = with_searches![
     (THEOREM, Once { at: 0, work: ITS_OWN }),
     (RANDOM_RUNS, Once { at: 8 * K, work: 256 * K }),
-    (PROOF, Once { at: 8 * K, work: ITS_OWN }),
     (RUN_AXIOMS, Once { at: 8 * K, work: ITS_OWN }),
     (RANDOM_RUNS, Steady { from: 8 * K, to: usize::MAX, percent: 120 }),
     (RANDOM_INSTANCES, Once { at: 128 * K, work: 512 * K }),
@@ -98,7 +97,7 @@ impl Plan {
     pub const RECHECK: Plan = Plan {
         shares: with_searches![
             (THEOREM, Once { at: 0, work: ITS_OWN }),
-            (PROOF, Once { at: 0, work: ITS_OWN }),
+            (PROOF, Once { at: 0, work: M }),
             (RANDOM_RUNS, Once { at: 8 * K, work: 256 * K }),
             (RANDOM_RUNS, Steady { from: 8 * K, to: usize::MAX, percent: 120 }),
         ],

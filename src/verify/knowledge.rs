@@ -11,7 +11,7 @@ use dedalus::schedule::Schedule;
 pub use engine::fair::Ending;
 pub use engine::system::asynchronous::profile::StateProfile;
 use engine::tables::End;
-use logic::semantic::Semantic;
+
 use search::system::Stop;
 use semantics::budget::Bound;
 use semantics::replay::ImpossibleStep;
@@ -292,8 +292,6 @@ pub struct Evidence {
     pub busy: BTreeSet<RelationId>,
     /// A run with the requested ultimate model ([`crate::instance::run_with_model`]).
     pub run: Option<Schedule>,
-    /// The latest attempt at a proof, whether or not it succeeded.
-    pub attempt: Option<Box<Semantic>>,
     /// The attempts at proofs from the axioms about runs, in their order.
     pub findings: Vec<logic::runs::Findings>,
     /// What contradicts the first proof that was withdrawn. That is a bug in Watershed.
@@ -443,7 +441,6 @@ impl Evidence {
         self.examples.append(&mut other.examples);
         self.busy.append(&mut other.busy);
         self.run = self.run.take().or(other.run);
-        self.attempt = other.attempt.or(self.attempt.take());
         self.findings.append(&mut other.findings);
         self.withdrawn = self.withdrawn.take().or(other.withdrawn);
         self.profile = other.profile.or(self.profile.take());

@@ -11,11 +11,9 @@ use std::process::{Child, Stdio};
 use std::time::Duration;
 use wait4::Wait4 as _;
 
-/// A program whose proof obligations keep Z3 busy.
+/// A correct program whose proof takes seconds.
 #[cfg(feature = "z3")]
-const HARD_TO_PROVE: &str = "output v; nodes a, b; put(#a, 3, 4)@1; msg(#b, X, Y)@async :- put(#a, X, Y);
-    v(0, 0)@1; v(X, Y)@next :- v(X, Y), notin msg(_, _);
-    v(A * X * X + Y, B * Y - X * A)@next :- v(A, B), msg(X, Y), A * B * X != Y * Y;";
+const HARD_TO_PROVE: &str = include_str!("../../benchmarks/proofs/map-reduce.ded");
 
 fn many_facts(count: usize) -> String {
     let facts: String = (0..count).map(|value| format!("r(#a, {value});\n")).collect();

@@ -96,27 +96,22 @@ fn rules_need_no_network_and_wrong_input_is_refused() {
 
 #[cfg(feature = "z3")]
 #[test]
-fn state_that_is_overwritten_is_proved_if_deliveries_join() {
+fn state_that_is_overwritten_is_proved_if_updates_commute() {
     let file = corpus("crdt/two-phase-set-in-place.ded");
     let json = watershed(&["prove", &file, "--format", "json"]).json();
     assert_eq!((&json["verdict"], &json["scope"]), (&"confluent".into(), &"all-instances".into()));
-    assert_eq!(json["basis"], "proof:joining-deliveries");
-    let cells = json["proof"]["cells"].as_array().expect("cells");
-    let last = cells.last().expect("a cell");
-    assert_eq!(last["joins"], true);
-    let obligations = last["obligations"].as_array().expect("obligations");
-    assert!(json["statistics"]["solver_calls"].as_u64() >= Some(obligations.len() as u64));
-    assert!(!obligations.is_empty() && obligations.iter().all(|one| one["shown"] == "holds"), "{obligations:?}");
-    let element = json["polarity"].as_array().expect("rows").iter().find(|row| row["relation"] == "element");
-    assert_eq!(element.expect("a row")["standing"], "settles");
+    assert_eq!(json["basis"], "proof:run-axioms");
+    assert!(
+        json["goals"][0]["reasons"][0].as_str().is_some_and(|text| text.contains("`add`, `remove` commute")),
+        "{json}"
+    );
     // `check` gives the same answer from the proof, and a search confirms it.
     let check = watershed(&["check", &file, "--format", "json"]).json();
     assert_eq!((&check["basis"], &check["scope"]), (&json["basis"], &json["scope"]));
     let explored = watershed(&["check", &file, "--no-theorems", "--format", "json"]).json();
     assert_eq!((&explored["basis"], &explored["certain"]), (&"explored".into(), &check["certain"]));
     let apparent = watershed(&["prove", &corpus("crdt/split-by-case.ded"), "--format", "json"]).json();
-    assert_eq!(apparent["basis"], "proof:apparent-negation");
-    assert_eq!(apparent["proof"]["apparent"][0]["relation"], "filed");
+    assert_eq!(apparent["basis"], "proof:run-axioms");
 }
 
 #[cfg(feature = "z3")]
@@ -127,26 +122,31 @@ fn an_obligation_that_fails_is_shown_with_a_state_and_messages() {
     assert_eq!(output.code, Some(1));
     let json = output.json();
     assert_eq!(json["verdict"], "diffluent");
-    let cell = &json["proof"]["cells"][0];
-    assert_eq!(cell["joins"], false);
-    let failed = cell["obligations"].as_array().and_then(|all| all.last()).expect("obligations");
-    assert_eq!(failed["shown"], "fails");
-    let shown = &cell["counterexample"];
-    assert!(shown["differs"].as_str().is_some_and(|text| text.contains("is carried on only if")), "{shown}");
-    assert!(
-        shown["then"].as_str().is_some_and(|text| text.starts_with("add(") || text.starts_with("remove(")),
-        "{shown}"
-    );
     let text = watershed(&["prove", &file]).stdout;
-    assert!(text.contains("not known to be order-insensitive") && text.contains("differs"), "{text}");
+    assert!(
+        ["A likely cause", "update 1", "update 2", "A simulated run reaches"].iter().all(|words| text.contains(words)),
+        "{text}"
+    );
 }
 
 #[cfg(feature = "z3")]
 #[test]
-fn unsupported_programs_are_named() {
-    let text = "nodes a, r; output s; event e; e(#a, 1)@1; m(#r, X)@async :- e(#A, X);
-        n(count<X>) :- m(X); s(N)@next :- n(N), notin s(_); s(N)@next :- s(N);";
-    let json = with_input(&["prove", "-", "--format", "json"], text).json();
-    let refused = json["proof"]["cells"][0]["refused"].as_str().unwrap_or_default();
-    assert!(refused.contains("counts and sums"), "{json}");
+fn a_printed_invariant_can_be_pasted_and_a_false_lemma_is_not_used() {
+    let text = "nodes a, b; serial; fifo; never falls; table n(-> value); n(#a, 0)@1; may 2 tick();
+        n(N + 1)@next :- tick(#a), n(N); m(#b, N)@async :- tick(#a), n(N);
+        keep seen; seen(N)@next :- m(N); falls() :- m(N), seen(M), N < M;";
+    let first = with_input(&["prove", "-", "--format", "json"], text).json();
+    let parts = first["goals"][0]["invariant"].as_array().expect("an invariant");
+    assert!(parts.iter().any(|part| part.to_string().contains(" at ")), "{parts:?}");
+    assert!(!first["goals"][0]["covers"].to_string().contains("omissions"), "{first}");
+    let lemmas: String = parts.iter().filter_map(|part| Some(format!("\nlemma {};", part.as_str()?))).collect();
+    let pasted = format!("{text}{lemmas}\nlemma never flying m(#_, N), N > 0;");
+    let second = with_input(&["prove", "-"], &pasted).stdout;
+    assert!(
+        second.starts_with("proved") && !second.contains("invariant") && !second.contains("not proved"),
+        "{second}"
+    );
+    assert_eq!(second.matches("false in a simulated run").count(), 1, "{second}");
+    assert!(with_input(&["check", "-"], &pasted).stdout.contains("only `prove` reads it"));
+    assert_eq!(with_input(&["prove", "-", "--network", "any"], &pasted).code, Some(1));
 }

@@ -9,12 +9,14 @@ const REGISTER: &str = "nodes a, s; event put; output value; put(#a, 1)@1;
     value(V)@next :- write(V);
     value(V)@next :- value(V), notin write(_);";
 
-/// A write above 1 is stored one step after it arrives. So an idle step changes the state of the node.
+/// A write above 1 is stored three steps after it arrives, which is later than the prover looks.
 #[cfg(feature = "z3")]
 const LATE: &str = "nodes a, s; event put; output big; put(#a, 1)@1;
     write(#s, V)@async :- put(#a, V);
     late(V)@next :- write(V), V > 1;
-    big(V)@next :- late(V);
+    later(V)@next :- late(V);
+    last(V)@next :- later(V);
+    big(V)@next :- last(V);
     big(V)@next :- big(V), notin write(V);";
 
 #[test]
@@ -86,20 +88,12 @@ fn the_programs_own_instance_can_refute_it() {
 #[cfg(feature = "z3")]
 #[test]
 fn an_obligation_that_fails_refutes_nothing() {
-    let output = with_input(&["prove", "-", "--format", "json"], &crate::cli::proofs::failing_sooner(LATE));
+    let output = with_input(&["prove", "-", "--format", "json"], LATE);
     let json = output.json();
     assert_eq!((output.code, &json["instance_confluent"], &json["instance"]), (Some(3), &true.into(), &Value::Null));
     assert!(json["instances"]["checked"].as_u64() > Some(20), "{}", json["instances"]);
-    let cell = json["proof"]["cells"].as_array().and_then(|cells| cells.last()).expect("a cell");
-    let failed = cell["obligations"].as_array().and_then(|all| all.last()).expect("an obligation");
-    assert_eq!(
-        (&failed["claim"], &failed["shown"]),
-        (&"an idle step keeps what `late` carries".into(), &"fails".into())
-    );
-    assert_eq!(
-        (&cell["counterexample"]["then"], &cell["counterexample"]["differs"]),
-        (&Value::Null, &"late(V1) is carried on only if before it".into())
-    );
+    let goal = &json["goals"][0];
+    assert!(goal["obligation"].is_string() && goal["story"].to_string().contains("write("), "{goal}");
     // `proofs.rs` checks the same text for a cheaper program.
     if crate::seeds::is_full() {
         let shown = with_input(&["prove", "-"], LATE).stdout;

@@ -188,5 +188,12 @@ fn a_certificate_belongs_to_one_program() {
     let rules = of_mutant.lines().filter(|line| line.starts_with("; rule: "));
     let forged: Vec<&str> = rules.chain(text.lines().filter(|line| !line.starts_with("; rule: "))).collect();
     assert_eq!(recheck(mutant, &forged.join("\n"))["verdict"], "refused");
-    assert_refused("chain.ded --restarts 1", &certificate("chain.ded"), "does not define");
+    assert_refused("chain.ded --restarts 1", &certificate("chain.ded"), "the program has no such claim");
+    assert_refused(
+        "replicas/presence.ded --network any",
+        &certificate("replicas/presence.ded"),
+        "cannot have this proof",
+    );
+    let register = "replicas/latched-register.ded";
+    assert_refused(&format!("{register} --delivery any"), &certificate(register), "does not define");
 }

@@ -58,10 +58,7 @@ fn a_run_that_violates_a_goal_contradicts_its_proof() {
         last(X)@next :- last(X), notin m(_);";
     for goal in ["output last;", "never last;", "finally never last;", "finally m;"] {
         let sample = read(&format!("{start} {goal}"));
-        assert!(
-            cross_examine(task(&sample, RUNS), &sample.analysis.polarity, true, &Budget::default()).is_err(),
-            "{goal}"
-        );
+        assert!(cross_examine(task(&sample, RUNS), true, &Budget::default()).is_err(), "{goal}");
     }
 }
 
@@ -79,10 +76,6 @@ fn counters_with_a_bound_pass_on_twenty_instances() {
     for rules in counters {
         let sample = read(&format!("nodes a; up(#a); output all; keep all; {rules}"));
         assert!(sample.analysis.counters.is_empty() && sample.analysis.theorem.is_some());
-        assert_eq!(
-            cross_examine(task(&sample, RUNS), &sample.analysis.polarity, true, &Budget::default()),
-            Ok(20),
-            "{rules}"
-        );
+        assert_eq!(cross_examine(task(&sample, RUNS), true, &Budget::default()), Ok(20), "{rules}");
     }
 }

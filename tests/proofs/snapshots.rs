@@ -93,7 +93,9 @@ fn has_sound_proof(sample: &Sample, seed: u64) -> bool {
     if let Some(Err(script)) = check_run(task(sample, RUNS), seed, RUN_WORK) {
         panic!("seed {seed}: a run contradicts the axioms\n{}\n{script}", sample.text);
     }
-    !compare(sample, RUNS, 4 * PROOF_WORK).unwrap_or_else(|wrong| panic!("seed {seed}: {wrong}")).is_empty()
+    !compare(sample, RUNS, super::limits(4 * PROOF_WORK))
+        .unwrap_or_else(|wrong| panic!("seed {seed}: {wrong}"))
+        .is_empty()
 }
 
 #[test]

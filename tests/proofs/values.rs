@@ -99,7 +99,7 @@ fn the_solver_allows_each_result_of_the_evaluator() {
             let sample = read(&format!("{text} never right; right() :- up(){all};")).expect("a program");
             assert!(!is_proved(&sample), "the solver excludes what the evaluator derives:\n{}", sample.text);
             let unproved = logic::runs::Task { properties: &[], ..task(&sample, RUNS) };
-            let examined = audit::cross_examine(unproved, &sample.analysis.polarity, true, &Budget::default());
+            let examined = audit::cross_examine(unproved, true, &Budget::default());
             assert!(examined.is_ok(), "{examined:?}\n{}", sample.text);
             compared += results.len();
         }

@@ -6,8 +6,6 @@ use super::model::Model;
 use dedalus::program::rule::{AggregateFunction, Comparator};
 use dedalus::program::{Condition, HeadTerm, Kind, Program, Rule, Spelling, resolve};
 use dedalus::syntax::load::Input;
-use logic::prover::ProofLimits;
-use logic::semantic;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -52,17 +50,13 @@ fn facts(program: &Program, nodes: &[&str], rng: &mut ChaCha8Rng) -> Vec<String>
     facts
 }
 
-/// The limits for a proof about a random program.
-pub const LIMITS: ProofLimits =
-    ProofLimits { work: 150_000, questions: 400, unanswered: 3, lost: 10_000_000, text: 10_000_000, explains: false };
-
 /// A program that is proved confluent must not have a small instance that is diffluent.
 pub fn what_is_proved_holds_in_small_instances(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let input = Input::Text { name: "p.ded".to_string(), text: model.text() };
     let (read, bare) = read_bare(&[input], &resolve::Options::default());
     let (Some((program, analysis)), Some(bare)) = (read.program, bare) else { return Ok(()) };
     let budget = library::budget();
-    let by_meaning = || semantic::prove(&program, &analysis, LIMITS, &budget).proof.is_some();
+    let by_meaning = || super::meaning::proof(&program, &analysis).is_some();
     let is_proved = analysis.theorem.is_some() || by_meaning();
     let options = Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested);
     let Ok(outcome) =

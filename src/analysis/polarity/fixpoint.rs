@@ -82,7 +82,7 @@ pub fn types(program: &Program, dependencies: &Dependencies, granted: &Granted, 
             of_literal(literal, typed.relations[at], typed.groups[at], mutation)
         };
         let body = of_body(typed.literals[rule].iter().map(of), mutation);
-        let mut derived = of_derived(&program.rules[rule], body, mutation).or(granted.rules[rule]);
+        let mut derived = of_derived(&program.rules[rule], body, mutation);
         if !derived.occurs && !granted.all_literals && typed.literals[rule].iter().any(|literal| literal.late) {
             let rest = typed.literals[rule].iter().filter(|literal| !literal.late);
             derived.occurs = of_body(rest.map(of), mutation).occurs;

@@ -87,11 +87,11 @@ pub fn standings(
     program: &Program,
     counting: Counting<'_>,
     typed: &Typed,
-    joined: &[bool],
+
     mutation: Option<Mutation>,
 ) -> Vec<Standing> {
     let Counting { dependencies, recurrence, counters } = counting;
-    let mut search = SettlingSearch { program, typed, joined, standing: Vec::new(), open: Vec::new() };
+    let mut search = SettlingSearch { program, typed, standing: Vec::new(), open: Vec::new() };
     for (index, relation) in program.relations.iter().enumerate() {
         let flags = typed.relations[index];
         search.standing.push(if relation.observer {
@@ -116,7 +116,7 @@ pub fn standings(
 struct SettlingSearch<'a> {
     program: &'a Program,
     typed: &'a Typed,
-    joined: &'a [bool],
+
     standing: Vec<Standing>,
     /// Relations that do not settle and whose readers are not processed yet.
     open: Vec<RelationId>,
@@ -131,21 +131,11 @@ impl SettlingSearch<'_> {
         }
     }
 
-    /// Whether the facts that the rule carries are known to be the same in all fair runs.
-    fn is_joined(&self, rule: RuleId) -> bool {
-        let rule = &self.program.rules[rule.0 as usize];
-        rule.kind == RuleKind::Inductive && self.joined[rule.head.relation.0 as usize]
-    }
-
-    /// Returns the recurrent rules of relations that have no flag and do not end, in order. Exact persistences and
-    /// rules of joined relations are omitted.
+    /// Returns the recurrent rules of relations that have no flag and do not end, in order. Exact persistences are omitted.
     fn loose_rules(&self, recurrence: &Recurrence) -> Vec<RuleId> {
         let loose = |rule: RuleId| {
             let head = self.program.rules[rule.0 as usize].head.relation.0 as usize;
-            self.standing[head] == Standing::Settles
-                && recurrence.rule(rule)
-                && !self.typed.persists[rule.0 as usize]
-                && !self.is_joined(rule)
+            self.standing[head] == Standing::Settles && recurrence.rule(rule) && !self.typed.persists[rule.0 as usize]
         };
         (0..self.program.rules.len() as u32).map(RuleId).filter(|&rule| loose(rule)).collect()
     }
@@ -177,8 +167,7 @@ impl SettlingSearch<'_> {
             return;
         }
         let loose: Vec<bool> = self.standing.iter().map(|standing| *standing == Standing::Settles).collect();
-        let kept =
-            |head: RelationId, rule: RuleId| loose[head.0 as usize] && recurrence.rule(rule) && !self.is_joined(rule);
+        let kept = |head: RelationId, rule: RuleId| loose[head.0 as usize] && recurrence.rule(rule);
         let components = dependencies.components_where(|head, dependency| kept(head, dependency.rule));
         let mut component = vec![0; self.program.relations.len()];
         for (index, members) in components.iter().enumerate() {

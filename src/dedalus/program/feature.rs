@@ -117,7 +117,7 @@ impl Program {
     }
 
     /// Returns whether a shortcut supports all features of the program.
-    pub fn is_within(&self, supports: Supports) -> bool {
+    pub fn is_within(&self, supports: impl Fn(Feature) -> bool) -> bool {
         Feature::ALL.iter().all(|&feature| supports(feature) || !self.has(feature))
     }
 }

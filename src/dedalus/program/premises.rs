@@ -49,6 +49,8 @@ pub struct Premises {
     pub seen: Vec<(RelationId, RelationId)>,
     /// The observer relation `between` of the first ring, if a lemma reads it.
     pub between: Option<RelationId>,
+    /// The lemmas with a word such as `kept` or `earlier`. They are no properties, and only proofs read them.
+    pub hints: Vec<(super::cube::Cube, Span)>,
 }
 
 impl Program {

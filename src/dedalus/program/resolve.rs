@@ -27,6 +27,7 @@ mod environment;
 mod facts;
 pub mod forall;
 mod head;
+mod hints;
 mod integers;
 mod lattices;
 mod laws;
@@ -56,7 +57,7 @@ use crate::diagnostic::{Diagnostic, any_error, codes};
 use crate::lattice::Lattice;
 use crate::program::gap::{self, Gap};
 use crate::source::SourceMap;
-use crate::syntax::ast::{Ast, TermKind};
+use crate::syntax::ast::{self, Ast, TermKind};
 use crate::syntax::expand::Definitions;
 use crate::syntax::expand::environment::{Helper, with_helpers};
 use crate::syntax::expand::premises::{Generated, generate};
@@ -117,22 +118,18 @@ pub struct Faults {
 ///
 /// Returns no program if there is an error. Diagnostics are sorted by position; those without a position come first.
 pub fn resolve(sources: &SourceMap, trees: &[Ast], options: &Options) -> (Option<Program>, Vec<Diagnostic>) {
-    let mut diagnostics = Vec::new();
-    let promises = Promises::read(trees, &mut diagnostics);
-    let generated = generate(trees, &mut diagnostics);
-    let added: Vec<Ast> =
-        promises.checks().into_iter().chain(generated.as_ref().map(|made| made.tree.clone())).collect();
-    let with_checks = (!added.is_empty()).then(|| [trees, &added].concat());
-    let (trees, implied) = (with_checks.as_deref().unwrap_or(trees), (&promises, generated.as_ref()));
-    let mut program = match with_helpers(trees) {
-        Some((trees, helpers)) => checked(sources, (&trees, &helpers), implied, options, &mut diagnostics),
-        None => checked(sources, (trees, &[]), implied, options, &mut diagnostics),
-    };
+    // A lemma remembers the facts of nodes, but reads observers directly. A first pass finds out which relations those are.
+    let is_lemma = |item: &ast::Item| matches!(item.kind, ast::ItemKind::Declaration(ast::Declaration::Lemma(_)));
+    let has_lemmas = trees.iter().flat_map(|tree| &tree.items).any(is_lemma);
+    let first = has_lemmas.then(|| with_generated_rules(sources, trees, &|_| true, options).0.relations);
+    let is_observer = |name: &str| first.iter().flatten().any(|relation| relation.observer && relation.name == name);
+    let (mut program, mut diagnostics) = with_generated_rules(sources, trees, &is_observer, options);
     program.environment.events = program.find_events();
     // Lemmas are about the steps that a run has taken, and a crashed node never takes its next one.
     program.environment.events.extend(program.premises.seen.iter().map(|&(helper, _)| helper));
     if !options.synchronous && !any_error(&diagnostics) {
         diagnostics.extend(environment::impossible_inputs(&program));
+        hints::read(&mut program, trees, &mut diagnostics);
         moments::align(&mut program, &mut diagnostics);
         diagnostics.extend(crashes::vacuous_premises(&program));
     }
@@ -140,6 +137,27 @@ pub fn resolve(sources: &SourceMap, trees: &[Ast], options: &Options) -> (Option
     // Shorthands repeat literals, and with them their mistakes.
     diagnostics.dedup();
     let program = if any_error(&diagnostics) { None } else { Some(program) };
+    (program, diagnostics)
+}
+
+/// Adds the rules that declarations stand for, and resolves the result.
+fn with_generated_rules(
+    sources: &SourceMap,
+    trees: &[Ast],
+    is_observer: &dyn Fn(&str) -> bool,
+    options: &Options,
+) -> (Program, Vec<Diagnostic>) {
+    let mut diagnostics = Vec::new();
+    let promises = Promises::read(trees, &mut diagnostics);
+    let generated = generate(trees, is_observer, &mut diagnostics);
+    let added: Vec<Ast> =
+        promises.checks().into_iter().chain(generated.as_ref().map(|made| made.tree.clone())).collect();
+    let with_checks = (!added.is_empty()).then(|| [trees, &added].concat());
+    let (trees, implied) = (with_checks.as_deref().unwrap_or(trees), (&promises, generated.as_ref()));
+    let program = match with_helpers(trees) {
+        Some((trees, helpers)) => checked(sources, (&trees, &helpers), implied, options, &mut diagnostics),
+        None => checked(sources, (trees, &[]), implied, options, &mut diagnostics),
+    };
     (program, diagnostics)
 }
 

@@ -151,6 +151,8 @@ pub enum Declaration {
     Premise(Premise),
     /// `lemma never p(#A, X), q(#B, X);`: no run has a match, where each atom means "in some step".
     Lemma(Vec<Literal>),
+    /// `lemma never kept p(#A), flying m(#A) from S at T;`: each literal has its word, and the terms after `from` and `at`.
+    Hint(Vec<(super::aspect::Aspect, Literal, [Option<Term>; 2])>),
     /// `key r(K, _);`: facts of r that agree in the named columns are equal.
     Key(Vec<Atom>),
     /// `seal r(E, _) :- closed(E);`: while the right side holds, no new facts of the left side come.

@@ -37,6 +37,15 @@ struct Page {
     text: String,
 }
 
+fn hinted((aspect, literal, stamp): &(super::aspect::Aspect, Literal, [Option<Term>; 2])) -> String {
+    let text = match &literal.kind {
+        LiteralKind::Negative(atom) => format!("notin {}{atom}", aspect.prefix()),
+        other => format!("{}{other}", aspect.prefix()),
+    };
+    let written = ["from", "at"].into_iter().zip(stamp).filter_map(|(word, term)| Some((word, term.as_ref()?)));
+    written.fold(text, |text, (word, term)| format!("{text} {word} {term}"))
+}
+
 impl Page {
     fn line(&mut self, place: Place, indent: &str) {
         if !self.text.is_empty() {
@@ -163,6 +172,7 @@ impl Display for Declaration {
             Declaration::Premise(Premise::Ring(name)) => write!(f, "assume ring {name}"),
             Declaration::Premise(Premise::Nodes(nodes)) => declared(f, "assume nodes", nodes),
             Declaration::Lemma(body) => declared(f, "lemma never", &kinds(body)),
+            Declaration::Hint(body) => declared(f, "lemma never", &Vec::from_iter(body.iter().map(hinted))),
             Declaration::Key(atoms) => declared(f, "key", atoms),
             Declaration::Seal(left, right) => write!(f, "seal {left} :- {right}"),
             Declaration::Const(list) => {

@@ -112,6 +112,13 @@ macro_rules! traversal {
                         | Declaration::Serial(nodes)
                         | Declaration::Premise(Premise::Nodes(nodes)) => self.each(nodes, Self::term),
                         Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body) => self.literals(body),
+                        Declaration::Hint(body) => {
+                            for (_, Literal { kind, span, .. }, [sender, position]) in body {
+                                self.literal(kind);
+                                self.span(span);
+                                self.each(IntoIterator::into_iter(sender).chain(position), Self::term);
+                            }
+                        }
                         Declaration::Premise(Premise::Ring(relation)) => self.relation(relation),
                         Declaration::Roles(members) => self.each(members, Self::member),
                         Declaration::Drift(steps) => self.term(steps),

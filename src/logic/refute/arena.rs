@@ -79,7 +79,7 @@ impl Arena {
                 assert!(self.function(number) == function, "internal error: two functions are named {}", function.name);
                 Op::Function(number)
             }
-            Head::Exists | Head::ForAll | Head::Pattern => unreachable!("internal error: a quantifier in a premise"),
+            Head::Exists => unreachable!("internal error: a quantifier in a premise"),
         };
         let parts = term.parts().iter().map(|part| self.add(part, slots)).collect();
         self.intern(op, parts)

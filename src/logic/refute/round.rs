@@ -9,6 +9,7 @@
 
 use super::arena::{Id, Op};
 use super::compile::{Argument, Kind, Pattern};
+
 use super::{Effort, Instances};
 use crate::solver::ground::GroundSolver;
 use crate::terms::{Function, Operator};
@@ -384,10 +385,13 @@ impl<'r> Round<'r> {
         let (Op::Operator(Operator::And), parts) = self.instances.arena.node(premise) else { return };
         let failing: Vec<Id> =
             Vec::from(parts).into_iter().filter(|&part| self.noted(part, binding, false) == Some(0)).collect();
-        if let [literal] = failing[..]
-            && let (Op::Operator(Operator::Not), &[negated]) = self.instances.arena.node(literal)
-            && let (Op::Operator(Operator::Ask(cost)), &[atom]) = self.instances.arena.node(negated)
-        {
+        let obstacle = |literal: Id| {
+            let (Op::Operator(Operator::Not), &[negated]) = self.instances.arena.node(literal) else { return None };
+            let (Op::Operator(Operator::Ask(cost)), &[atom]) = self.instances.arena.node(negated) else { return None };
+            Some((atom, cost))
+        };
+        let obstacles: Vec<(Id, u8)> = failing.into_iter().map(obstacle).collect::<Option<_>>().unwrap_or_default();
+        if let Some(&(atom, cost)) = obstacles.first().filter(|_| obstacles.len() == 1 || self.effort.is_exact()) {
             self.ask(atom, binding, cost + OBSTACLE);
         }
     }
@@ -403,16 +407,23 @@ impl<'r> Round<'r> {
             }
             return;
         }
+        let premise = compiled.premise;
         let (lazy, terms) =
             (compiled.is_lazy.then_some([compiled.premise, compiled.conclusion]), instance.terms.clone());
         match (self.noted(formula, &[], false), lazy) {
-            (Some(1), _) => return self.ask_in(formula),
+            (Some(1), _) => {
+                if self.effort.is_exact() {
+                    let premise = self.instances.arena.substitute(premise, &terms);
+                    self.ask_for_obstacle(premise, &[]);
+                }
+                return self.ask_in(formula);
+            }
             (None, Some(sides)) => {
                 let [premise, conclusion] = sides.map(|side| self.instances.arena.substitute(side, &terms));
                 let (op, parts) = self.instances.arena.node(conclusion);
                 let arguments: Option<Vec<i64>> =
                     Vec::from(parts).into_iter().map(|part| self.noted(part, &[], false)).collect();
-                match (self.noted(premise, &[], true), op, arguments) {
+                match (self.noted(premise, &[], !self.effort.is_exact()), op, arguments) {
                     (Some(0), ..) => return,
                     (Some(_), Op::Function(function), Some(arguments)) if self.fact(function, &arguments).is_none() => {
                         let origin = Origin { term: conclusion, support: Some((number, triggers)), asked_at: u32::MAX };

@@ -18,7 +18,7 @@ use super::instances::Generator;
 use super::trace::{MAX_ROUNDS, Trace, agree, facts_of};
 use super::{Limits, Task};
 use crate::terms::Theory;
-use analysis::Polarity;
+
 use analysis::polarity::Standing;
 use dedalus::program::rule::BinaryOperator;
 use dedalus::program::{Expr, Fact, InitialFact, Order, Program, Property, RelationId, Value, When};
@@ -50,16 +50,16 @@ enum Condition {
     Finite,
 }
 
-/// Examines the proof of the goals in `task`. `polarity` has the flags that the proof relies on, and `uses_axioms` says whether
+/// Examines the proof of the goals in `task`. `uses_axioms` says whether
 /// it comes from the axioms about runs. Returns the number of instances on which nothing contradicts it, which is 20 unless the
 /// budget ends or nearly all instances raise runtime errors.
 ///
 /// # Errors
 /// Returns a sentence about the first contradiction, which includes the instance.
-pub fn cross_examine(task: Task<'_>, polarity: &Polarity, uses_axioms: bool, budget: &Budget) -> Result<usize, String> {
+pub fn cross_examine(task: Task<'_>, uses_axioms: bool, budget: &Budget) -> Result<usize, String> {
     let theory = uses_axioms.then(|| Theory::read(task.theory));
     let prover = theory.as_ref().map(|theory| Prover::new(task, theory, Limits::FIRST, budget));
-    let mut conditions = analyzed_conditions(task, polarity);
+    let mut conditions = analyzed_conditions(task);
     conditions.extend(prover.iter().flat_map(structural_conditions));
     // No proof of `never` needs a relation to be finite.
     if !task.outcome && task.properties.iter().all(|&index| !task.program.properties[index].kind.is_eventual()) {
@@ -75,9 +75,9 @@ pub fn cross_examine(task: Task<'_>, polarity: &Polarity, uses_axioms: bool, bud
         if examined == INSTANCES || budget.check().is_err() {
             break;
         }
-        // No proof relies on ordered channels, and only the axioms know `serial`.
-        instance.program.order = Order::Any;
+        // Only the axioms know `fifo` and `serial`.
         if !uses_axioms {
+            instance.program.order = Order::Any;
             instance.program.delivery.serial.fill(false);
         }
         let Some(traces) = examination.simulate(&instance.program, seed) else { continue };
@@ -90,8 +90,9 @@ pub fn cross_examine(task: Task<'_>, polarity: &Polarity, uses_axioms: bool, bud
 }
 
 /// Returns what the analysis of the rules claims, and that the outputs settle if the outcome is among the goals.
-fn analyzed_conditions(task: Task<'_>, polarity: &Polarity) -> BTreeSet<(RelationId, Condition)> {
+fn analyzed_conditions(task: Task<'_>) -> BTreeSet<(RelationId, Condition)> {
     let Task { program, analysis, .. } = task;
+    let polarity = &analysis.polarity;
     let counting = analysis.counters.iter().map(|counter| program.rules[counter.rule.0 as usize].head.relation);
     let is_endless = analysis.dependencies.depending_on(counting);
     let has_flags = super::confluence::trusts_polarity(program, polarity);

@@ -294,6 +294,7 @@ impl<'s> Run<'s> {
                 self.function("sends", head, [&clause.head.arguments[..], &[sender.clone(), time]].concat(), Sort::Bool)
             }
             (RuleKind::Async, _) => return None,
+            _ if rules.predicates[head].role == Role::Subset => return None,
             _ => self.holds(&clause.head, &time),
         };
         let is_dear = |literal: &Literal| match literal {
@@ -358,12 +359,21 @@ impl<'s> Run<'s> {
         let is_static = self.setting.rules.predicates[predicate].time == Time::Static;
         match summary {
             _ if !self.mark.is_empty() && self.setting.structure.is_common[predicate] => Vec::new(),
+            Summary::Join(_) => vec![
+                "groups-have-values",
+                "joins-are-facts",
+                "groups-are-not-empty",
+                "the-best-is-a-bound",
+                "joins-are-ordered",
+                "joins-are-least",
+            ],
             Summary::Least | Summary::Greatest => {
                 vec!["groups-have-values", "the-best-is-a-member", "the-best-is-a-bound"]
             }
             _ => {
                 let mut laws = vec!["results-come-from-groups", "causes-matter", "groups-are-not-empty"];
                 laws.extend(["members-are-in-groups", "groups-have-only-members"]);
+                laws.extend((summary == Summary::Collection && is_static).then_some("unions-are-sets"));
                 laws.extend(if is_static {
                     ["groups-have-values", "static-groups-are-fixed"]
                 } else {
@@ -424,7 +434,7 @@ impl<'s> Run<'s> {
                 };
                 cone.iter().filter(arrives).flat_map(law).collect()
             }
-            Statement::Shared(_) => Vec::new(),
+            Statement::Shared(_) | Statement::Fifo => Vec::new(),
             _ if !self.mark.is_empty() => Vec::new(),
             Statement::Never(body) => self.read_ever(body).implying(name, Term::truth(false)).into_iter().collect(),
             Statement::Some(body) => vec![Axiom::fact(name, self.read_ever(body).matched())],

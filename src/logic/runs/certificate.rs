@@ -10,11 +10,14 @@
 //! Nothing in a certificate is trusted: it may choose any lemma or invariant, because it has to prove what it chooses.
 
 use super::claims::{Claim, Evidence, Extent, Lemma, Prover};
-use super::guess::Guess;
-use super::rules::{Assumption, Role, Time};
+use super::commute::is_role;
+use super::cubes;
+use super::induction::Outline;
+use super::rules::{Assumption, Time};
 use super::{Limits, Task, covers_fair_runs, is_provable};
 use crate::refute::definitions;
 use crate::terms::{Axiom, Source, Theory};
+use dedalus::program::cube::Cube;
 use petgraph::algo::has_path_connecting;
 use petgraph::graphmap::DiGraphMap;
 use semantics::budget::Budget;
@@ -51,7 +54,8 @@ enum Origin {
     Property,
     /// One of the lemmas of [`Prover::stronger`]: its arguments, and the index in its result.
     Stronger(usize, bool, usize),
-    Guess(Guess),
+    Guess(Cube),
+    Spreads(usize, Option<usize>),
     Ever(usize),
     Late(usize),
     Stays(usize),
@@ -65,8 +69,8 @@ enum Method {
     Query,
     /// No query, but an argument from these claims.
     Argument(Vec<usize>),
-    /// An invariant with these numbered parts. The claim and then each part have a query for the start and one for a step.
-    Invariant(Vec<(usize, Guess)>),
+    /// Obligations about steps, whose queries follow from this outline.
+    Steps(Outline),
 }
 
 impl Prover<'_> {
@@ -79,6 +83,7 @@ impl Prover<'_> {
             let states = match (&entry.claim, &entry.guess, entry.stronger) {
                 (_, Some(guess), _) => Origin::Guess(guess.clone()),
                 (_, _, Some((goal, is_exact, index))) => Origin::Stronger(goal, is_exact, index),
+                (Claim::Never(Lemma { spreads: Some((at, role)), .. }), ..) => Origin::Spreads(*at, *role),
                 (Claim::Never(_) | Claim::Snapshots(..), ..) => Origin::Property,
                 (Claim::Ever(at), ..) => Origin::Ever(*at),
                 (Claim::Late(at), ..) => Origin::Late(*at),
@@ -88,12 +93,12 @@ impl Prover<'_> {
             let (by, body) = match entry.evidence.as_ref().expect("internal error: a claim without a proof") {
                 Evidence::Query(refutation) => (Method::Query, format!("{}(reset)\n", refutation.script())),
                 Evidence::Argument(why, needs) => (Method::Argument(needs.clone()), format!("; No query: {why}.\n")),
-                Evidence::Invariant { parts, queries, .. } => {
+                Evidence::Steps(outline, queries) => {
                     let mut body = String::new();
                     for (title, refutation) in queries {
                         let _ = writeln!(body, "; ---- {}\n{}(reset)", one_line(title), refutation.script());
                     }
-                    (Method::Invariant(parts.clone()), body)
+                    (Method::Steps(outline.clone()), body)
                 }
             };
             let _ = writeln!(text, "\n; ==== Claim {number}: {}", one_line(&self.describe(number)));
@@ -243,23 +248,23 @@ impl Checker<'_> {
         let prover = &mut self.prover;
         let predicate = |at: usize| prover.rules.predicates.get(at);
         let local = |at: usize| predicate(at).filter(|own| own.time == Time::Local).map(|_| at);
-        let has_first_step = |at| predicate(at).is_some_and(|own| own.role == Role::Derived && own.has_first_step());
         let claim = match *origin {
             Origin::Property if number < stated => prover.entries[number].claim.clone(),
             _ if number < stated => return None,
             Origin::Stronger(goal, is_exact, index) if goal < stated => {
                 Claim::Never(prover.stronger(goal, is_exact).into_iter().nth(index)?)
             }
-            Origin::Guess(ref guess) if guess.fits(&prover.rules, &has_first_step) => {
-                Claim::Never(guess.lemma(&prover.rules))
+            Origin::Guess(ref guess) => Claim::Never(cubes::lemma(guess, &prover.rules)?),
+            Origin::Spreads(at, role) if role.is_none_or(|role| is_role(&prover.rules, role)) => {
+                Claim::Never(Lemma::spreading(&prover.rules, local(at)?, role))
             }
             Origin::Ever(at) => Claim::Ever(local(at)?),
             Origin::Late(at) => Claim::Late(local(at)?),
             Origin::Stays(at) => Claim::Stays(local(at)?),
             Origin::Complete(at) => Claim::Complete(local(at)?),
-            Origin::Property | Origin::Stronger(..) | Origin::Guess(_) => return None,
+            Origin::Property | Origin::Stronger(..) | Origin::Spreads(..) => return None,
         };
-        (!claim.is_fair() || covers_fair_runs(prover.task.program)).then_some(())?;
+
         while prover.entries.len() <= number {
             // The numbers that the certificate skips get a claim that nothing can use, because it is never assumed.
             prover.add(Claim::Never(Lemma::new(&prover.rules, Vec::new())));
@@ -285,20 +290,25 @@ impl Checker<'_> {
     ) -> Result<Vec<Vec<Axiom>>, Flaw> {
         self.prover.budget.check().map_err(|bound| Flaw::at(line, format!("the limit `{bound}` was reached")))?;
         let flaw = |what: &str| Flaw::at(line, format!("claim {claim} {what}"));
+        if let Method::Argument(needs) | Method::Steps(Outline { needs, .. }) = by {
+            if let Some(missing) = needs.iter().find(|need| !claims.contains(need)) {
+                return Err(flaw(&format!("rests on claim {missing}, which is missing")));
+            }
+            self.uses.extend(needs.iter().map(|&need| (claim, need, false, line)));
+            self.assume(needs);
+        }
         match by {
+            Method::Steps(outline) => {
+                self.prover.outlined_queries(claim, outline).ok_or_else(|| flaw("cannot have this proof"))
+            }
+            _ if self.prover.entries[claim].claim.is_fair() && !covers_fair_runs(self.prover.task.program) => {
+                Err(flaw("needs fair runs without faults"))
+            }
             Method::Query => {
                 self.assume(claims);
                 Ok(vec![self.prover.query(claim, claims, Extent::All)])
             }
-            Method::Invariant(parts) => {
-                self.prover.invariant_queries(claim, parts).ok_or_else(|| flaw("cannot have this invariant"))
-            }
-            Method::Argument(needs) => {
-                if let Some(missing) = needs.iter().find(|need| !claims.contains(need)) {
-                    return Err(flaw(&format!("rests on claim {missing}, which is missing")));
-                }
-                self.uses.extend(needs.iter().map(|&need| (claim, need, false, line)));
-                self.assume(needs);
+            Method::Argument(_) => {
                 let argument = self.prover.argue_again(claim).ok_or_else(|| flaw("does not follow without a query"))?;
                 self.contents.unchecked.push(format!("{}: {argument}", self.prover.describe(claim)));
                 Ok(Vec::new())
@@ -326,8 +336,7 @@ impl Checker<'_> {
                 ["define-fun", name] if is_abbreviation(name, command) && is_simple(command) => {}
                 ["assert", name] if sources.contains_key(name) && is_simple(command) => {
                     query.assertions += 1;
-                    // The parts of an invariant may use each other, and have numbers beyond those of claims.
-                    if let (Source::Claim(used), false) = (sources[name], name.starts_with("invariant.")) {
+                    if let Source::Claim(used) = sources[name] {
                         self.uses.push((claim, used, name.starts_with("hypothesis."), line));
                     }
                 }

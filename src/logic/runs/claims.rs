@@ -3,16 +3,19 @@
 //! A query has the axioms about one or two runs, the claims that were proved before, and a counterexample to its own claim.
 
 use super::axioms::{NEGATED, Reading, Run, Setting, integer, late, now};
-use super::guess::Guess;
+use super::cubes::{self, Facts};
+use super::induction::Outline;
 use super::rules::{Atom, Literal, Role, Rules, Statement, Structure, Time};
-use super::samples::Doubts;
+use super::samples::{self, Doubts};
 use super::translate::translate;
 use super::{Limits, Task};
 use crate::refute::{Effort, Picture, Refutation, Refuted, refute};
 use crate::terms::{Axiom, Sort, Source, Term, Theory, Trigger};
-use dedalus::program::{Feature, PropertyKind};
+use dedalus::program::cube::Cube;
+use dedalus::program::{Feature, Promise, PropertyKind};
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
+use std::rc::Rc;
 
 /// The statement that a body has no match in any run.
 #[derive(Debug, Clone)]
@@ -25,6 +28,8 @@ pub struct Lemma {
     pub body: Vec<Literal>,
     /// Whether negated local atoms only need to be false until the subject holds. The lemma then says more.
     pub looks_back: bool,
+    /// If it is about fair runs only: the arguments of [`Lemma::spreading`].
+    pub spreads: Option<(usize, Option<usize>)>,
 }
 
 impl Lemma {
@@ -32,7 +37,22 @@ impl Lemma {
     pub fn new(rules: &Rules, mut body: Vec<Literal>) -> Lemma {
         let changes = |one: &Literal| matches!(one, Literal::Positive(atom) if rules.predicates[atom.predicate].time != Time::Static);
         let subject = body.iter().position(changes).and_then(|at| body.remove(at).atom().cloned());
-        Lemma { subject, earlier: Vec::new(), body, looks_back: false }
+        Lemma { subject, earlier: Vec::new(), body, looks_back: false, spreads: None }
+    }
+
+    /// Returns the lemma that, in a fair run, a fact of a local predicate at one node of a role also holds at the others at some time.
+    pub fn spreading(rules: &Rules, predicate: usize, role: Option<usize>) -> Lemma {
+        let [own, mut other] = [predicate; 2].map(|at| rules.general(at, "X_"));
+        other.arguments[0] = Term::variable("Other_", rules.node_sort());
+        let mut body = Vec::new();
+        for predicate in role.into_iter().chain([rules.node]) {
+            body.extend(
+                [&own, &other]
+                    .map(|atom| Literal::Positive(Atom { predicate, arguments: atom.arguments[..1].to_vec() })),
+            );
+        }
+        body.extend([Literal::Positive(own), Literal::Negative(other)]);
+        Lemma { spreads: Some((predicate, role)), ..Lemma::new(rules, body) }
     }
 }
 
@@ -68,7 +88,7 @@ impl Claim {
     }
 
     pub fn is_fair(&self) -> bool {
-        !matches!(self, Claim::Never(_) | Claim::Snapshots(PropertyKind::Never, _))
+        !matches!(self, Claim::Never(Lemma { spreads: None, .. }) | Claim::Snapshots(PropertyKind::Never, _))
     }
 }
 
@@ -88,8 +108,8 @@ pub enum Evidence {
     Query(Box<Refutation>),
     /// An argument without a query, and the claims that it rests on.
     Argument(&'static str, Vec<usize>),
-    /// An inductive invariant over states: its numbered parts, their texts, and a title and a refuted query for each obligation.
-    Invariant { parts: Vec<(usize, Guess)>, texts: Vec<String>, queries: Vec<(String, Refutation)> },
+    /// A proof from obligations about a few steps, with a title and a refuted query for each of them.
+    Steps(Outline, Vec<(String, Refutation)>),
 }
 
 #[derive(Debug)]
@@ -101,11 +121,19 @@ pub struct Entry {
     /// Lemmas that say about the same. The claim is tried only after they are proved.
     pub instead: Vec<usize>,
     /// The guess that it is.
-    pub guess: Option<Guess>,
+    pub guess: Option<Cube>,
+    /// The index of the hint that it is.
+    pub hint: Option<usize>,
+    /// Why it follows from commuting updates, in words.
+    pub reason: Option<String>,
+    /// Whether that rule is still worth trying.
+    pub may_commute: bool,
+    /// The counterexample to an obligation about steps, if a proof has ended with one.
+    pub story: Option<super::Story>,
     /// If it comes from [`Prover::stronger`]: the arguments, and its index in the result.
     pub stronger: Option<(usize, bool, usize)>,
-    /// The last model of the latest failed query, and whether it violates no instance that was tried.
-    pub picture: Option<(Picture, bool)>,
+    /// The last model of the latest failed query.
+    pub picture: Option<Picture>,
     /// The work that this query was given, and the number of proved claims at that time.
     pub tried: (u64, usize),
 }
@@ -118,8 +146,8 @@ pub struct Prover<'p> {
     pub rules: Rules,
     pub structure: Structure,
     pub entries: Vec<Entry>,
-    /// A state and a step after which a goal fails, if the search for an invariant has ended with them.
-    pub stuck: Vec<(usize, super::Story)>,
+    /// Simulated states, as soon as they are needed.
+    pub states: Option<Rc<[Facts]>>,
     /// What simulated fair runs say, as soon as that is needed.
     pub doubts: Option<Doubts>,
     pub queries: u64,
@@ -129,15 +157,22 @@ pub struct Prover<'p> {
 impl<'p> Prover<'p> {
     pub fn new(task: Task<'p>, theory: &'p Theory, limits: Limits, budget: &'p Budget) -> Self {
         let (program, mut rules) = (task.program, translate(task.program));
-        for counter in &task.analysis.counters {
-            let head = program.rules[counter.rule.0 as usize].head.relation.0 as usize;
+        // A rule with a brief atom applies finitely often, so it cannot count forever.
+        let brief = super::commute::brief(&rules);
+        let counters = task.analysis.counters.iter().map(|counter| &program.rules[counter.rule.0 as usize]);
+        for rule in
+            counters.filter(|rule| !rule.positive.iter().any(|atom| brief.contains(&(atom.relation.0 as usize))))
+        {
+            let head = rule.head.relation.0 as usize;
             let parts = if let Role::Aggregate(_, parts) = rules.predicates[head].role { parts } else { head };
             [head, parts].into_iter().for_each(|predicate| rules.predicates[predicate].is_endless = true);
         }
+        rules.add_histories();
         if task.outcome {
             rules.separate_latches();
+            rules.choices = program.choices.iter().map(|choice| choice.0 as usize).collect();
         }
-        let (structure, entries, stuck) = (Structure::of(&rules), Vec::new(), Vec::new());
+        let structure = Structure::of(&rules);
         let mut prover = Prover {
             task,
             theory,
@@ -145,8 +180,8 @@ impl<'p> Prover<'p> {
             budget,
             rules,
             structure,
-            entries,
-            stuck,
+            entries: Vec::new(),
+            states: None,
             doubts: None,
             queries: 0,
             work: 0,
@@ -165,7 +200,28 @@ impl<'p> Prover<'p> {
             let number = prover.add(claim);
             prover.entries[number].property = Some(index);
         }
+        for (index, cube) in prover.rules.hints.clone().into_iter().enumerate() {
+            let Some(lemma) = cubes::lemma(&cube, &prover.rules) else { continue };
+            let number = prover.add(Claim::Never(lemma));
+            prover.entries[number].hint = Some(index);
+        }
         prover
+    }
+
+    /// Whether a claim is a lemma of the program.
+    pub fn is_lemma(&self, claim: usize) -> bool {
+        let Entry { hint, property, .. } = self.entries[claim];
+        hint.is_some()
+            || property.is_some_and(|index| self.task.program.properties[index].promise == Some(Promise::Lemma))
+    }
+
+    pub fn sampled_states(&mut self) -> Rc<[Facts]> {
+        let sample = || {
+            let (states, work) = samples::states(self.task.program, &self.rules, self.limits.work / 8, self.budget);
+            self.work += work;
+            states.into()
+        };
+        self.states.get_or_insert_with(sample).clone()
     }
 
     /// Adds an open claim, and returns its number.
@@ -176,6 +232,10 @@ impl<'p> Prover<'p> {
             property: None,
             instead: Vec::new(),
             guess: None,
+            hint: None,
+            reason: None,
+            may_commute: true,
+            story: None,
             stronger: None,
             picture: None,
             tried: (0, 0),
@@ -227,8 +287,8 @@ impl<'p> Prover<'p> {
         self.entries[claim].tried = (effort.work, self.proved().count());
         self.entries[claim].picture = match outcome {
             Refuted::Unsatisfiable(refutation) => return Some(refutation),
-            Refuted::Saturated(picture) => Some((picture, true)),
-            Refuted::Exhausted(picture) => picture.map(|picture| (picture, false)),
+            Refuted::Saturated(picture) => Some(picture),
+            Refuted::Exhausted(picture) => picture,
         }
         .filter(|_| self.entries[claim].guess.is_none());
         None
@@ -311,7 +371,7 @@ fn violation(lemma: &Lemma, run: &Run<'_>, is_timed: bool) -> (Reading, Option<T
     let Some(subject) = &lemma.subject else { return (run.read_ever(&lemma.body), None) };
     let is_timed_negation = |one: &Literal| {
         lemma.looks_back
-            && matches!(one, Literal::Negative(atom) if rules.predicates[atom.predicate].time == Time::Local)
+            && matches!(one, Literal::Negative(atom) if rules.predicates[atom.predicate].time == Time::Local || rules.histories.values().any(|&at| at == atom.predicate))
     };
     let (negations, body): (Vec<Literal>, Vec<Literal>) = lemma.body.iter().cloned().partition(is_timed_negation);
     let (mut reading, is_timed) = (run.read_ever(&body), is_timed || !negations.is_empty());
@@ -341,7 +401,10 @@ fn transfer(name: String, predicate: usize, run: &Run<'_>, both: impl FnOnce(&At
 /// Returns the formula that a fact holds in a run, in a step that the prover can look at.
 fn happens(run: &Run<'_>, atom: &Atom) -> Term {
     let first = run.function("first", atom.predicate, atom.arguments.clone(), Sort::Int);
-    Term::all([run.ever(atom), run.holds(atom, &first), run.is_step(&atom.arguments[0], &first)])
+    // Nothing but its cause says what a choice means for the rest of the run.
+    let ever =
+        if run.setting.rules.choices.contains(&atom.predicate) { run.ever(atom).asked(0) } else { run.ever(atom) };
+    Term::all([ever, run.holds(atom, &first), run.is_step(&atom.arguments[0], &first)])
 }
 
 /// Returns a proved claim as axioms.
@@ -375,7 +438,14 @@ fn hypothesis(claim: &Claim, number: usize, runs: &[Run<'_>]) -> Vec<Axiom> {
     let name = format!("hypothesis.{number}");
     match (claim, runs) {
         (Claim::Never(lemma), [run]) => {
-            let (reading, position) = violation(lemma, run, true);
+            let (mut reading, position) = violation(lemma, run, true);
+            if let (Some(Literal::Negative(atom)), Some(position), Some(_)) =
+                (lemma.body.last(), &position, lemma.spreads)
+            {
+                reading.formulas.pop();
+                reading.formulas.push(position.clone().less(now()));
+                return reading.implying(name, happens(run, atom)).into_iter().collect();
+            }
             position.and_then(|position| reading.implying(name, now().at_most(position))).into_iter().collect()
         }
         (Claim::Ever(predicate), [one, other]) => {

@@ -6,13 +6,15 @@
 //!
 //! **Cycles.** `Ever` is proved by induction along the first run, for all predicates of a component together.
 
-use super::claims::{Claim, Evidence, Prover};
-use super::covers_fair_runs;
+use super::claims::{Claim, Entry, Evidence, Lemma, Prover};
+use super::commute::basis;
 use super::rules::{Literal, Role, Time};
 use super::samples::Doubts;
+use super::{Limits, covers_fair_runs};
 use crate::refute::Effort;
 use analysis::Polarity;
-use dedalus::program::{Program, RelationId, RuleKind};
+use dedalus::program::{Feature, Program, RelationId, RuleKind};
+use std::collections::BTreeSet;
 
 /// The claims that make a program confluent, or the first predicate on which runs may differ.
 pub type Agreement = Result<Vec<usize>, usize>;
@@ -30,12 +32,85 @@ pub fn trusts_polarity(program: &Program, polarity: &Polarity) -> bool {
 impl Prover<'_> {
     /// Tries to prove the goals about fair runs. Returns the result for confluence, if `outcome` asks for it.
     pub fn prove_fair(&mut self, goals: &[usize], outcome: bool) -> Option<Agreement> {
-        for &goal in goals.iter().filter(|_| covers_fair_runs(self.task.program)) {
-            if self.entries[goal].claim.is_fair() && self.is_worth_trying(goal, self.effort(1)) {
-                self.prove_together(&[goal], self.effort(1));
+        for &goal in goals {
+            if !self.entries[goal].claim.is_fair() {
+                continue;
+            }
+            self.try_commuting(goal);
+            let effort = self.effort(if self.converges_in_place(goal) { 16 } else { 1 });
+            if covers_fair_runs(self.task.program) && self.is_worth_trying(goal, effort) {
+                self.prove_together(&[goal], effort);
             }
         }
         outcome.then(|| self.prove_confluence())
+    }
+
+    /// Tries the rule of commuting updates with its own work. For outputs that count, the axioms about runs are more promising.
+    fn try_commuting(&mut self, claim: usize) {
+        let (limits, start) = (self.limits, self.work);
+        let share = if self.entries[claim].property.is_none() && self.counts(claim) { 16 } else { 1 };
+        self.limits = Limits { work: start + limits.commuting / share, query: limits.commuting, ..limits };
+        self.prove_commuting(claim, if limits.guesses { limits.commuting / 3 } else { 0 });
+        let spent = self.work - start;
+        self.limits = Limits { work: limits.work + spent, commuting: limits.commuting.saturating_sub(spent), ..limits };
+    }
+
+    /// Whether a claim depends on a count, a sum or a set of facts that change.
+    pub fn counts(&self, claim: usize) -> bool {
+        self.structure.cone(self.entries[claim].claim.predicates()).iter().any(|&at| self.rules.counts(at))
+    }
+
+    /// Returns the claims `Ever` for some predicates, if all of them are proved. With `may_solve`, tries to prove them first.
+    pub fn prove_ever(&mut self, predicates: &[usize], may_solve: bool) -> Option<Vec<usize>> {
+        if may_solve
+            && !predicates.iter().any(|&at| self.known(Claim::Ever, at).is_none() && self.is_doubted(Claim::Ever, at))
+        {
+            let claims: Vec<usize> = predicates.iter().map(|&at| self.number(Claim::Ever, at)).collect();
+            self.prove_together(&claims, self.effort(4));
+        }
+        predicates.iter().map(|&at| self.known(Claim::Ever, at)).collect()
+    }
+
+    /// Like [`Self::prove_ever`], for [`Lemma::spreading`].
+    pub fn prove_spreading(
+        &mut self,
+        predicates: &BTreeSet<usize>,
+        role: Option<usize>,
+        may_solve: bool,
+    ) -> Option<Vec<usize>> {
+        let number = |&at: &usize| {
+            let known = self
+                .entries
+                .iter()
+                .position(|entry| matches!(&entry.claim, Claim::Never(lemma) if lemma.spreads == Some((at, role))));
+            known.unwrap_or_else(|| self.add(Claim::Never(Lemma::spreading(&self.rules, at, role))))
+        };
+        let claims: Vec<usize> = predicates.iter().map(number).collect();
+        if may_solve {
+            self.prove_together(&claims, self.effort(6));
+        }
+        claims.iter().all(|&claim| self.is_proved(claim)).then_some(claims)
+    }
+
+    /// Whether a claim depends on state that is updated in place.
+    pub fn is_in_place(&self, claim: usize) -> bool {
+        self.structure.cone(self.entries[claim].claim.predicates()).iter().any(|&at| self.structure.is_carried[at])
+    }
+
+    /// Whether a claim is a `converge` declaration about such state, which the axioms about runs hardly ever prove.
+    pub fn converges_in_place(&self, claim: usize) -> bool {
+        let program = self.task.program;
+        self.entries[claim].property.is_some_and(|at| program.convergence(program.properties[at].relation).is_some())
+            && self.is_in_place(claim)
+    }
+
+    /// Returns the claims `Late` from which the outputs follow that are still open.
+    pub fn output_claims(&mut self) -> Vec<usize> {
+        let open =
+            self.task.program.outputs.iter().map(|output| output.0 as usize).filter(|&at| self.settled(at).is_none());
+        let mut wanted = basis(&self.rules, &self.structure, &open.collect(), &Default::default(), false);
+        wanted.retain(|&at| self.agrees(at).is_none());
+        wanted.into_iter().map(|at| self.number(Claim::Late, at)).collect()
     }
 
     /// Returns the number of a claim, which is added if it is new.
@@ -110,7 +185,7 @@ impl Prover<'_> {
             }
             self.argue(Claim::Late, rule.offer.0 as usize, "inputs end", Vec::new());
         }
-        if !program.is_within(crate::semantic::supports) || !trusts_polarity(program, polarity) {
+        if program.has(Feature::Lattices) || !trusts_polarity(program, polarity) {
             return;
         }
         for at in 0..program.relations.len() {
@@ -235,6 +310,14 @@ impl Prover<'_> {
             Effort { depth: DEPTH, ..self.effort(if self.limits.guesses { 64 } else { 8 }) },
             self.effort(if self.limits.guesses { 4 } else { 1 }),
         ] {
+            components.iter().for_each(|component| self.conclude(component));
+            for claim in self.output_claims() {
+                // For state that only grows, the axioms come first, because they need fewer assumptions.
+                if effort.depth > DEPTH || self.is_in_place(claim) {
+                    self.try_commuting(claim);
+                }
+                components.iter().for_each(|component| self.conclude(component));
+            }
             for component in &components {
                 self.conclude(component);
                 if self.is_confluent() || self.rules.predicates[component[0]].role == Role::Arbitrary {
@@ -278,6 +361,10 @@ impl Prover<'_> {
 
     /// Returns the failed claim that says best how runs may differ on a predicate.
     pub fn difference(&self, predicate: usize) -> Option<usize> {
-        self.find(if self.structure.grows[predicate] { Claim::Ever } else { Claim::Late }, predicate)
+        let is_in_place = self.structure.cone([predicate]).iter().any(|&at| self.structure.is_carried[at]);
+        let has_story =
+            |claim: &Entry| matches!(claim.claim, Claim::Late(_)) && claim.evidence.is_none() && claim.story.is_some();
+        let by_axioms = self.find(if self.structure.grows[predicate] { Claim::Ever } else { Claim::Late }, predicate);
+        self.entries.iter().position(has_story).filter(|_| is_in_place).or(by_axioms)
     }
 }

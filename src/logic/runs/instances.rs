@@ -150,6 +150,27 @@ impl Generator {
         }
     }
 
+    /// Adds many inputs to an instance. With `has_outsider`, it also gets a node that has no role.
+    pub(super) fn enriched(
+        &mut self,
+        Instance { mut inputs, program }: Instance,
+        has_outsider: bool,
+        random: &mut ChaCha8Rng,
+    ) -> Option<Instance> {
+        let mut nodes: BTreeSet<Value> = program.nodes.into_iter().collect();
+        let new = self.new[MAX_NODES - 1];
+        let is_new = nodes.len() < MAX_NODES && nodes.insert(new);
+        self.named.extend((is_new && has_outsider).then_some(new));
+        inputs.extend(
+            self.random_inputs(&nodes, random)
+                .into_iter()
+                .filter(|input| self.roles.iter().all(|role| role.0 != input.2.relation)),
+        );
+        let instance = self.repair(&nodes, inputs, random);
+        self.named.remove(&new);
+        instance
+    }
+
     /// Returns an instance that satisfies the assumptions, unless this seed fails. Seed 0 gives the program's own instance.
     pub fn instance(&self, seed: u64) -> Option<Instance> {
         let (random, own) = (&mut ChaCha8Rng::seed_from_u64(seed), &self.program);
@@ -174,6 +195,7 @@ impl Generator {
                     inputs.extend([(twin(node), when, fact), (twin(node), when, image)]);
                 }
             }
+
             for _ in 0..random.random_range(1..=4) {
                 match (random.random_range(..10u8), inputs.iter().nth(random.random_range(..=inputs.len())).cloned()) {
                     (0..2, Some(old)) => _ = inputs.remove(&old),

@@ -9,6 +9,7 @@ use crate::terms::Axiom;
 /// The starts of the names of some axioms.
 const MESSAGES: &[&str] = &["arrivals-were-sent", "late-arrivals-are-sent-late", "messages-arrive"];
 const QUORUMS: &[&str] = &["quorums-intersect"];
+const TRIPLES: &[&str] = &["three-sets"];
 const SUBSETS: &[&str] = &["subsets-are", "proper-subsets", "sizes-have", "two-elements", "equal-sets"];
 const STRETCHES: &[&str] = &["carried-facts", "stretches", "facts-have-causes", "facts-have-a-first-cause"];
 
@@ -27,17 +28,18 @@ enum Hidden {
 const ALL: usize = usize::MAX;
 
 /// For each part: the number of messages that it follows back, the laws that it leaves out, and its share of the work.
-const PARTS: [(usize, &[&[&str]], Hidden, u64); 11] = [
-    (0, &[SUBSETS, QUORUMS], Hidden::Known, 2),
-    (0, &[SUBSETS, QUORUMS], Hidden::Nothing, 2),
-    (1, &[SUBSETS], Hidden::Nothing, 1),
-    (1, &[QUORUMS], Hidden::Nothing, 2),
-    (ALL, &[SUBSETS], Hidden::Stated, 2),
-    (ALL, &[SUBSETS, QUORUMS], Hidden::Nothing, 3),
-    (ALL, &[SUBSETS], Hidden::Others, 2),
-    (ALL, &[SUBSETS], Hidden::Known, 2),
-    (ALL, &[SUBSETS], Hidden::Nothing, 2),
-    (ALL, &[QUORUMS], Hidden::Nothing, 1),
+const PARTS: [(usize, &[&[&str]], Hidden, u64); 12] = [
+    (0, &[SUBSETS, QUORUMS, TRIPLES], Hidden::Known, 2),
+    (0, &[SUBSETS, QUORUMS, TRIPLES], Hidden::Nothing, 2),
+    (1, &[SUBSETS, TRIPLES], Hidden::Nothing, 1),
+    (1, &[QUORUMS, TRIPLES], Hidden::Nothing, 2),
+    (ALL, &[SUBSETS, TRIPLES], Hidden::Stated, 2),
+    (ALL, &[SUBSETS, QUORUMS, TRIPLES], Hidden::Nothing, 3),
+    (ALL, &[SUBSETS, TRIPLES], Hidden::Others, 2),
+    (ALL, &[SUBSETS, TRIPLES], Hidden::Known, 2),
+    (ALL, &[SUBSETS, TRIPLES], Hidden::Nothing, 2),
+    (ALL, &[QUORUMS, TRIPLES], Hidden::Nothing, 1),
+    (ALL, &[SUBSETS, QUORUMS], Hidden::Nothing, 1),
     (ALL, &[], Hidden::Nothing, 1),
 ];
 

@@ -1,9 +1,9 @@
 //! Says what each proof rests on.
 
-use super::claims::{Claim, Evidence, Prover};
+use super::claims::{Claim, Evidence, Lemma, Prover};
 use super::confluence::Agreement;
 use super::rules::{Assumption, Statement};
-use super::{Finding, Findings, story};
+use super::{Finding, Findings, cubes, story};
 use crate::terms::Source;
 use dedalus::program::{Feature, RelationId};
 use std::collections::BTreeSet;
@@ -32,6 +32,8 @@ pub struct Proof {
     pub lemmas: Vec<String>,
     /// The parts of its invariant over states, each as `never` and a body.
     pub invariants: Vec<String>,
+    /// Why it follows from commuting updates, in words.
+    pub reasons: Vec<String>,
     /// The relations on which it shows that all runs agree.
     pub agreed: Vec<RelationId>,
     /// The faults that it covers.
@@ -43,15 +45,18 @@ impl Prover<'_> {
     pub fn describe(&self, claim: usize) -> String {
         let (entry, program) = (&self.entries[claim], self.task.program);
         let name = |at: usize| &self.rules.predicates[at].name;
-        match (entry.property, &entry.guess, &entry.claim) {
+        match (entry.property, entry.guess.as_ref().or(entry.hint.map(|at| &self.rules.hints[at])), &entry.claim) {
             (Some(index), ..) => program.show_property(&program.properties[index]),
-            (_, Some(guess), _) => {
-                format!("never {}", guess.show(program, &self.rules, &|at| ("", self.rules.predicates[at].relation)))
+            (_, Some(cube), _) => {
+                format!("never {}", cubes::show(cube, program, &self.rules))
             }
             (_, _, Claim::Ever(at)) => format!("all runs have the same facts of `{}` at some time", name(*at)),
             (_, _, Claim::Late(at)) => format!("all runs have the same facts of `{}` in late steps", name(*at)),
             (_, _, Claim::Stays(at)) => format!("each fact of `{}` holds in late steps", name(*at)),
             (_, _, Claim::Complete(at)) => format!("a group of `{}` is complete once it has a member", name(*at)),
+            (_, _, Claim::Never(Lemma { spreads: Some((at, _)), .. })) => {
+                format!("each fact of `{}` reaches all replicas", name(*at))
+            }
             (_, _, Claim::Never(_) | Claim::Snapshots(..)) => {
                 "the body of a property has no match, even at different times".to_string()
             }
@@ -71,10 +76,9 @@ impl Prover<'_> {
                     sources.extend(refutation.sources());
                 }
                 Some(Evidence::Argument(_, needs)) => open.extend(needs.iter()),
-                Some(Evidence::Invariant { queries, .. }) => {
-                    sources.extend(
-                        queries.iter().flat_map(|(_, refutation)| refutation.sources()).chain([Source::NoDuplicates]),
-                    );
+                Some(Evidence::Steps(outline, queries)) => {
+                    open.extend(&outline.needs);
+                    sources.extend(queries.iter().flat_map(|(_, refutation)| refutation.sources()));
                 }
                 None => unreachable!("internal error: a proof uses a claim that has none"),
             }
@@ -92,7 +96,7 @@ impl Prover<'_> {
         let cone =
             self.structure.cone(used.iter().flat_map(|&claim| self.entries[claim].claim.predicates()).chain(outputs));
         let mut proof = Proof::default();
-        let (mut read, mut has_steps) = (cone.clone(), false);
+        let mut read = cone.clone();
         for (number, (assumption, statement)) in self.rules.assumptions.iter().enumerate() {
             if sources.contains(&Source::Assumption(number)) {
                 proof.assumptions.insert(assumption.clone());
@@ -105,19 +109,31 @@ impl Prover<'_> {
             let entry = &self.entries[claim];
             proof.properties.extend(entry.property.filter(|_| !claims.contains(&claim)));
             proof.lemmas.extend(entry.guess.is_some().then(|| self.describe(claim)));
-            if let Some(Evidence::Invariant { texts, .. }) = &entry.evidence {
-                proof.invariants.extend(texts.iter().cloned());
-                has_steps = true;
+            proof.reasons.extend(entry.reason.clone());
+            if let Some(Evidence::Steps(outline, _)) = &entry.evidence {
+                let known: Vec<_> = cubes::keys(program, &self.rules)
+                    .into_iter()
+                    .chain(self.forbidden_cube(claim))
+                    .chain(self.rules.hints.clone())
+                    .collect();
+                let guessed = outline
+                    .cubes
+                    .values()
+                    .filter(|cube| !known.contains(cube) && cubes::is_writable(cube, &self.rules));
+                proof
+                    .invariants
+                    .extend(guessed.map(|cube| format!("never {}", cubes::show(cube, program, &self.rules))));
+                proof.assumptions.extend(outline.is_ordered.then_some(Assumption::Fifo));
+                let tables = outline.cubes.values().flat_map(|cube| cube.atoms()).map(|((_, at), _)| *at);
+                read.extend(self.rules.needed(tables.chain(entry.claim.predicates()), &BTreeSet::new(), true));
             }
             if let Claim::Ever(at) | Claim::Late(at) = entry.claim {
                 proof.agreed.extend(self.rules.predicates[at].relation);
             }
         }
-        // These assumptions are part of the vocabulary, or of the steps of an invariant.
+        // These assumptions are part of the vocabulary.
         for (assumption, statement) in &self.rules.assumptions {
-            if matches!(statement, Statement::Shared(at) if read.contains(at))
-                || has_steps && matches!(statement, Statement::Serial(_))
-            {
+            if matches!(statement, Statement::Shared(at) if read.contains(at)) {
                 proof.assumptions.insert(assumption.clone());
             }
         }
@@ -129,31 +145,23 @@ impl Prover<'_> {
             && claims.iter().all(|&claim| {
                 self.entries[claim].property.is_none_or(|index| !program.properties[index].kind.is_eventual())
             });
+        let has = |fault| (is_fair || has_faults) && program.has(fault);
         proof.coverage = Coverage {
-            omissions: has_faults,
+            omissions: has(Feature::Omissions) || has_faults && !proof.assumptions.contains(&Assumption::Fifo),
             crashes: has_faults && (!reads_crashes || program.has(Feature::Crashes)),
-            duplications: has_faults
-                && (!sources.contains(&Source::NoDuplicates) || program.has(Feature::Duplications)),
-            restarts: has_faults && program.has(Feature::Restarts),
+            duplications: has(Feature::Duplications) || has_faults && !sources.contains(&Source::NoDuplicates),
+            restarts: has(Feature::Restarts),
         };
         (proof, used)
     }
 
     fn open(&self, claim: Option<usize>) -> Finding {
-        let stuck = self.stuck.iter().find(|(goal, _)| Some(*goal) == claim).map(|(_, story)| story);
         let instead = |claim: usize| {
             self.entries[claim].instead.iter().copied().find(|&lemma| !self.is_proved(lemma)).unwrap_or(claim)
         };
         let picture = claim.map(instead).and_then(|claim| self.entries[claim].picture.as_ref());
-        let mut story = picture
-            .map(|(picture, is_saturated)| story::of_run(self.task.program, &self.rules, picture, *is_saturated));
-        // If the causes go on and on, the step that no invariant excludes says more.
-        if let Some((story, stuck)) =
-            story.as_mut().zip(stuck).filter(|(story, _)| story.lines.iter().any(|line| line.text.ends_with('…')))
-        {
-            story.lines.extend(stuck.lines.iter().cloned());
-        }
-        Finding::Open(story)
+        let story = claim.and_then(|claim| self.entries[claim].story.clone());
+        Finding::Open(story.or_else(|| picture.map(|picture| story::of_run(self.task.program, &self.rules, picture))))
     }
 
     pub fn findings(mut self, agreement: Option<Agreement>) -> Findings {
@@ -181,6 +189,10 @@ impl Prover<'_> {
             }
             None => None,
         };
+        // An attempt that leaves a goal open is followed by one with guesses.
+        if self.limits.certifies && self.limits.simulates && (self.limits.guesses || open.is_empty()) {
+            findings.hints = self.judge_hints();
+        }
         let cone = self.structure.cone(open);
         findings.unread = self.rules.unread.iter().filter(|(at, _)| cone.contains(at)).map(|(_, span)| *span).collect();
         if self.limits.certifies && (!all.is_empty() || findings.of(None).and_then(Finding::proof).is_some()) {

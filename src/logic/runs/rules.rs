@@ -4,11 +4,15 @@
 //! The first predicates are the relations of the program, with the same numbers.
 
 use crate::terms::{Sort, Term};
+use dedalus::program::cube::{Aspect, Cube, Table};
 use dedalus::program::{RelationId, RuleKind, Value};
 use dedalus::source::Span;
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The class of the positions at which messages are sent.
+pub const STAMP: usize = usize::MAX;
 
 /// What the facts of a predicate depend on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,7 +26,7 @@ pub enum Time {
 }
 
 /// What a predicate makes of the elements of a group.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Summary {
     Least,
     Greatest,
@@ -30,12 +34,16 @@ pub enum Summary {
     Sum,
     /// The set of them.
     Collection,
+    /// Their join in the lattice of the relation with this number.
+    Join(usize),
 }
 
 /// Where the facts of a predicate come from.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Role {
     Derived,
+    /// They are some of those that its clauses derive.
+    Subset,
     /// An instance gives them.
     Input,
     /// Nothing is known about them.
@@ -69,6 +77,8 @@ pub struct Predicate {
     pub is_located: bool,
     pub role: Role,
     pub arrival: Option<Arrival>,
+    /// For an input: the predicate with the whole body of its `may` rule, which must hold in the idle step.
+    pub enabled: Option<usize>,
     /// For a timer: the predicates of its `delete` rules, each with the columns that it names.
     pub cancellations: Vec<(usize, Vec<usize>)>,
     /// Whether its facts stay forever, although no clause says so.
@@ -93,13 +103,13 @@ impl Predicate {
     }
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Atom {
     pub predicate: usize,
     pub arguments: Vec<Term>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Literal {
     Positive(Atom),
     /// All its variables occur in other literals.
@@ -107,6 +117,18 @@ pub enum Literal {
     Test(Term),
     /// A formula that takes a tuple or a set apart, with the term in it that binds variables.
     Match(Term, Term),
+}
+
+impl std::ops::Not for Literal {
+    type Output = Literal;
+
+    fn not(self) -> Literal {
+        match self {
+            Literal::Positive(atom) => Literal::Negative(atom),
+            Literal::Negative(atom) => Literal::Positive(atom),
+            Literal::Test(formula) | Literal::Match(formula, _) => Literal::Test(formula.negated()),
+        }
+    }
 }
 
 impl Literal {
@@ -136,6 +158,15 @@ pub struct Clause {
     pub span: Option<Span>,
 }
 
+impl Clause {
+    /// Whether it has a positive atom of one of these predicates.
+    pub fn needs(&self, predicates: &BTreeSet<usize>) -> bool {
+        self.body
+            .iter()
+            .any(|literal| matches!(literal, Literal::Positive(atom) if predicates.contains(&atom.predicate)))
+    }
+}
+
 /// An assumption that a proof can use.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Assumption {
@@ -150,8 +181,8 @@ pub enum Assumption {
     NoNode(Value),
     /// These roles and nodes receive one message at a time. If there are none, all nodes do.
     Serial(Vec<RelationId>, Vec<Value>),
-    /// Nothing but the definition of a step. No proof lists it.
-    Steps,
+    /// Messages arrive in order, on the same connections as in the program.
+    Fifo,
 }
 
 /// What an assumption says.
@@ -169,6 +200,7 @@ pub enum Statement {
     Some(Vec<Literal>),
     /// The nodes that receive one message at a time: all, or those of these predicates and these constants.
     Serial(Option<(Vec<usize>, Vec<Term>)>),
+    Fifo,
 }
 
 /// A constant that a clause names.
@@ -186,7 +218,15 @@ pub struct Rules {
     pub assumptions: Vec<(Assumption, Statement)>,
     /// The body of each lemma, by the relation of its property.
     pub lemmas: Vec<(RelationId, Vec<Literal>)>,
+    /// The cubes of [`dedalus::program::Premises::hints`].
+    pub hints: Vec<Cube>,
+    /// For the projection behind an atom such as `notin r(#_)`, the history of the facts that it has had in any step.
+    pub histories: BTreeMap<usize, usize>,
+    /// The predicates of `choice` declarations, if runs are compared.
+    pub choices: Vec<usize>,
     pub constants: Vec<Constant>,
+    /// The classes whose values some rule divides with a remainder, each with the divisor.
+    pub divisors: Vec<(usize, i64)>,
     /// The class of nodes, and their sort.
     pub node_class: usize,
     pub node_sort: Option<Sort>,
@@ -222,10 +262,57 @@ impl Rules {
         self.clauses.iter().filter(move |clause| clause.head.predicate == predicate)
     }
 
+    /// Whether a node may have facts of a predicate between two steps, or before its first one.
+    pub fn has_state(&self, predicate: usize) -> bool {
+        let is_carried = |clause: &Clause| clause.kind == RuleKind::Inductive || clause.step == Some(1);
+        self.predicates[predicate].is_kept || self.clauses_of(predicate).any(is_carried)
+    }
+
+    /// Returns the class and the sort of each column of a table.
+    pub fn columns(&self, (aspect, predicate): Table) -> Vec<(usize, Sort)> {
+        let own = &self.predicates[predicate];
+        let has_stamp = matches!(aspect, Aspect::Flying | Aspect::Sent) && own.arrival == Some(Arrival::Message);
+        let stamp = [(self.node_class, self.node_sort()), (STAMP, Sort::Int)].into_iter().filter(|_| has_stamp);
+        own.classes.iter().copied().zip(own.sorts.iter().cloned()).chain(stamp).collect()
+    }
+
+    /// Returns some predicates and all that they depend on if those in `empty` have no facts. With `follows_arrivals`, this includes
+    /// what decides whether something is sent, cancelled or offered.
+    pub fn needed(
+        &self,
+        wanted: impl IntoIterator<Item = usize>,
+        empty: &BTreeSet<usize>,
+        follows_arrivals: bool,
+    ) -> BTreeSet<usize> {
+        let (mut open, mut needed) = (Vec::from_iter(wanted), BTreeSet::new());
+        while let Some(at) = open.pop() {
+            if empty.contains(&at) || !needed.insert(at) {
+                continue;
+            }
+            let own = &self.predicates[at];
+            let applies =
+                |clause: &&Clause| !clause.needs(empty) && (follows_arrivals || clause.kind != RuleKind::Async);
+            open.extend(
+                self.clauses_of(at)
+                    .filter(applies)
+                    .flat_map(|clause| &clause.body)
+                    .filter_map(|literal| Some(literal.atom()?.predicate)),
+            );
+            open.extend(
+                own.cancellations.iter().map(|(helper, _)| *helper).chain(own.enabled).filter(|_| follows_arrivals),
+            );
+            if let Role::Aggregate(_, members) = own.role {
+                open.push(members);
+            }
+        }
+        needed
+    }
+
     /// Whether a predicate counts or collects facts that change.
     pub fn counts(&self, predicate: usize) -> bool {
         let own = &self.predicates[predicate];
-        own.time != Time::Static && matches!(own.role, Role::Aggregate(Summary::Count | Summary::Collection, _))
+        own.time != Time::Static
+            && matches!(own.role, Role::Aggregate(Summary::Count | Summary::Sum | Summary::Collection, _))
     }
 
     /// Whether each clause of a predicate reads only one atom that changes, and does not negate it.
@@ -257,6 +344,7 @@ impl Rules {
             is_located,
             role,
             arrival: None,
+            enabled: None,
             cancellations: Vec::new(),
             is_kept: false,
             ends: false,
@@ -318,6 +406,26 @@ impl Rules {
         }
     }
 
+    /// Fills in [`Self::histories`].
+    pub fn add_histories(&mut self) {
+        for mut clause in self.clauses.clone() {
+            let own = self.predicates[clause.head.predicate].clone();
+            let [Literal::Positive(atom)] = &clause.body[..] else { continue };
+            if own.is_projection && own.time != Time::Local && self.predicates[atom.predicate].time == Time::Local {
+                let history = self.add(
+                    &format!("{}.ever", own.name),
+                    Time::Global,
+                    false,
+                    Role::Derived,
+                    (own.classes, own.sorts),
+                );
+                self.predicates[history].is_kept = true;
+                self.histories.insert(std::mem::replace(&mut clause.head.predicate, history), history);
+                self.clauses.push(Clause { place: atom.arguments.first().cloned(), ..clause });
+            }
+        }
+    }
+
     /// Returns, for each predicate, the least number of messages by which it reaches one of some others.
     pub fn distances(&self, targets: Vec<usize>) -> Vec<usize> {
         let (edges, mut distances) = (self.edges(), vec![self.predicates.len(); self.predicates.len()]);
@@ -362,6 +470,8 @@ pub struct Structure {
     /// For each predicate, the index of its component, and a number for its component among deductive clauses.
     pub component: Vec<usize>,
     pub within_step: Vec<usize>,
+    /// Whether it depends on itself within a step.
+    pub is_recursive: Vec<bool>,
     /// Whether its facts stay forever.
     pub grows: Vec<bool>,
     /// Whether a node carries its facts from step to step, and can lose them.
@@ -424,6 +534,10 @@ impl Structure {
         let is_bounded = |at: usize| !predicates[at].is_endless && predicates[at].time != Time::Global;
         let is_finite = closed(&is_bounded, &|finite, edge| finite[edge.1]);
         let within_step = components(&[RuleKind::Deductive]).1;
+        let mut is_recursive = vec![false; count];
+        for &(head, read, kind, _) in &edges {
+            is_recursive[head] |= kind == RuleKind::Deductive && within_step[head] == within_step[read];
+        }
         let ignores_arrivals =
             closed(&is_given, &|ignores, (_, read, kind, _)| kind != RuleKind::Deductive || ignores[read]);
         let is_known = |at: usize| predicates[at].role != Role::Arbitrary;
@@ -435,6 +549,7 @@ impl Structure {
             components: all,
             component,
             within_step,
+            is_recursive,
             grows,
             is_carried,
             is_common,
@@ -445,9 +560,18 @@ impl Structure {
 
     /// Returns some predicates, and all that they depend on.
     pub fn cone(&self, predicates: impl IntoIterator<Item = usize>) -> BTreeSet<usize> {
+        self.cone_avoiding(predicates, &BTreeSet::new())
+    }
+
+    /// Like [`Self::cone`], without some predicates and without what is read only through them.
+    pub fn cone_avoiding(
+        &self,
+        predicates: impl IntoIterator<Item = usize>,
+        avoided: &BTreeSet<usize>,
+    ) -> BTreeSet<usize> {
         let (mut open, mut cone): (Vec<usize>, _) = (predicates.into_iter().collect(), BTreeSet::new());
         while let Some(predicate) = open.pop() {
-            if cone.insert(predicate) {
+            if !avoided.contains(&predicate) && cone.insert(predicate) {
                 open.extend(&self.reads[predicate]);
             }
         }

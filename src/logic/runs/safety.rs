@@ -10,7 +10,7 @@ use super::rules::{Literal, Time};
 use super::samples::Samples;
 use crate::refute::{Effort, Refutation};
 use crate::terms::Source;
-use dedalus::program::{Promise, PropertyKind};
+use dedalus::program::PropertyKind;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum cost of an instance in a query about a goal, and in one about a guess.
@@ -98,6 +98,14 @@ impl Prover<'_> {
     /// Tries to prove the properties about all runs, and the lemmas of the program.
     pub fn prove_safety(&mut self, goals: &[usize]) {
         let helps_fair_goals = self.task.outcome || goals.iter().any(|&goal| self.entries[goal].claim.is_fair());
+        // Together with the keys of tables and the lemmas about states, many goals are inductive as they stand.
+        for &goal in goals {
+            let is_promise =
+                self.entries[goal].property.is_some_and(|index| self.task.program.properties[index].promise.is_some());
+            if !self.counts(goal) || is_promise || !self.rules.hints.is_empty() {
+                self.find_invariant(goal, 0);
+            }
+        }
         for claim in self.stated() {
             self.add_stronger(claim, true);
         }
@@ -126,26 +134,36 @@ impl Prover<'_> {
 
     /// Adds the lemmas of [`Self::stronger`]. Exact ones are tried instead of a property about snapshots.
     fn add_stronger(&mut self, goal: usize, is_exact: bool) {
-        if !self.entries[goal].instead.is_empty() {
+        if self.entries.iter().any(|entry| entry.stronger.is_some_and(|(of, ..)| of == goal)) {
             return;
         }
         for (index, lemma) in self.stronger(goal, is_exact).into_iter().enumerate() {
+            let replaces_goal = is_exact && !lemma.looks_back;
             let claim = self.add(Claim::Never(lemma));
             self.entries[claim].stronger = Some((goal, is_exact, index));
-            if is_exact && matches!(self.entries[goal].claim, Claim::Snapshots(..)) {
+            if replaces_goal && matches!(self.entries[goal].claim, Claim::Snapshots(..)) {
                 self.entries[goal].instead.push(claim);
             }
         }
     }
 
     /// Returns a lemma for each rule of a property about snapshots. It says more, because its atoms need not hold at the same
-    /// time. With `is_exact`, does so only if all these atoms stay true. For a lemma with `notin`, returns the one that looks back.
+    /// time. With `is_exact`, does so only if all these atoms stay true. With `notin`, the lemma looks back, which makes "B happens only after A" its own induction hypothesis.
     pub fn stronger(&self, goal: usize, is_exact: bool) -> Vec<Lemma> {
-        let is_local = |literal: &Literal| matches!(literal, Literal::Negative(atom) if self.rules.predicates[atom.predicate].time == Time::Local);
+        let changes = |literal: &Literal| matches!(literal, Literal::Negative(atom) if self.rules.predicates[atom.predicate].time == Time::Local || self.rules.histories.contains_key(&atom.predicate));
+        let looking_back = |mut lemma: Lemma| {
+            lemma.looks_back = lemma.body.iter().any(changes);
+            for literal in &mut lemma.body {
+                if let Literal::Negative(atom) = literal {
+                    atom.predicate = *self.rules.histories.get(&atom.predicate).unwrap_or(&atom.predicate);
+                }
+            }
+            lemma
+        };
         let predicate = match &self.entries[goal].claim {
             Claim::Snapshots(PropertyKind::Never, predicate) => *predicate,
-            Claim::Never(lemma) if is_exact && lemma.body.iter().any(is_local) => {
-                return vec![Lemma { looks_back: true, ..lemma.clone() }];
+            Claim::Never(lemma) if is_exact && lemma.body.iter().any(changes) => {
+                return vec![looking_back(lemma.clone())];
             }
             _ => return Vec::new(),
         };
@@ -155,7 +173,7 @@ impl Prover<'_> {
                 let stays = own.time == Time::Static || self.structure.grows[atom.predicate];
                 own.has_first_step() && (stays || !is_exact)
             }
-            Literal::Negative(atom) => self.rules.predicates[atom.predicate].time == Time::Static,
+            Literal::Negative(atom) => self.rules.predicates[atom.predicate].time == Time::Static || changes(literal),
             _ => true,
         };
         let (bodies, others): (Vec<_>, Vec<_>) =
@@ -163,7 +181,7 @@ impl Prover<'_> {
         if is_exact && !others.is_empty() {
             return Vec::new();
         }
-        bodies.into_iter().map(|clause| Lemma::new(&self.rules, clause.body.clone())).collect()
+        bodies.into_iter().map(|clause| looking_back(Lemma::new(&self.rules, clause.body.clone()))).collect()
     }
 
     /// Guesses invariants and lemmas, and tries the goals about all runs again. With `outcome`, also guesses lemmas about outputs.
@@ -183,20 +201,16 @@ impl Prover<'_> {
         let (wanted, counts) =
             (if helps_fair_goals { &[] } else { goals }, cone.iter().any(|&at| self.rules.counts(at)));
         if !counts {
-            open.iter().for_each(|&goal| self.find_invariant(goal, &samples));
+            open.iter().for_each(|&goal| self.find_invariant(goal, self.limits.work / 3));
         }
         let mut guessed = Vec::new();
         for guess in guesses(self.task.program, &self.rules, &self.structure, &cone, &samples, self.budget) {
-            guessed.push(self.add(Claim::Never(guess.lemma(&self.rules))));
+            let Some(lemma) = super::cubes::lemma(&guess, &self.rules) else { continue };
+            guessed.push(self.add(Claim::Never(lemma)));
             self.entries[guessed[guessed.len() - 1]].guess = Some(guess);
         }
         open.iter().for_each(|&goal| self.add_stronger(goal, false));
-        let is_lemma = |&claim: &usize| {
-            self.entries[claim]
-                .property
-                .is_some_and(|index| self.task.program.properties[index].promise == Some(Promise::Lemma))
-        };
-        let stated: Vec<usize> = self.stated().into_iter().filter(is_lemma).collect();
+        let stated: Vec<usize> = self.stated().into_iter().filter(|&claim| self.is_lemma(claim)).collect();
         // A guess about a relation that only copies another one is easy as soon as the guess about that one is proved.
         let mut promising: Vec<usize> = guessed
             .iter()
@@ -226,7 +240,7 @@ impl Prover<'_> {
                 }
             }
             if counts && fraction == 32 {
-                open.iter().for_each(|&goal| self.find_invariant(goal, &samples));
+                open.iter().for_each(|&goal| self.find_invariant(goal, self.limits.query));
             }
             if self.is_safe(goals) && fraction <= 32 {
                 return;

@@ -1,16 +1,19 @@
 //! Random runs of random instances, with the reference evaluator. They only discard guesses, so no proof depends on them.
 #![expect(clippy::disallowed_fields, clippy::disallowed_methods, reason = "this module runs single instances")]
 
+use super::cubes::{Facts, Row};
 use super::instances::Generator;
-use super::rules::Rules;
+use super::rules::{Rules, Time};
 use super::trace::{Trace, agree};
-use dedalus::program::{Fact, Fault, Feature, NodeId, Order, Program, PropertyKind, RelationId, Value, When};
+use dedalus::program::cube::Aspect;
+use dedalus::program::{Affected, Fact, Fault, Feature, Kind, NodeId, Program, PropertyKind, RelationId, When};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use rand::rngs::ChaCha8Rng;
+use rand::seq::SliceRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 use semantics::budget::Budget;
 use semantics::{Simulation, StepRecord};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The number of instances, and of the runs of each.
 const INSTANCES: u64 = 64;
@@ -24,79 +27,12 @@ const MAX_FAIR_WORK: usize = 1 << 13;
 
 /// No further run starts after this many facts were derived, or this many distinct states were met.
 const MAX_FACTS: u64 = 1 << 21;
-const MAX_STATES: usize = 1 << 12;
-
-/// The columns of a fact as numbers in the order of their values, with the first and the last step in which it holds.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Row {
-    pub values: Vec<i64>,
-    pub first: u64,
-    pub last: u64,
-}
-
-/// Facts by predicate.
-#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Facts {
-    pub rows: BTreeMap<usize, Vec<Row>>,
-    /// The numbers of the constants, if a solver has chosen them.
-    pub constants: BTreeMap<Value, i64>,
-}
-
-impl Facts {
-    pub fn of(&self, predicate: usize) -> &[Row] {
-        self.rows.get(&predicate).map_or(&[], Vec::as_slice)
-    }
-
-    pub fn number(&self, value: Value) -> i64 {
-        self.constants.get(&value).copied().unwrap_or_else(|| match value {
-            Value::Int(integer) => integer,
-            Value::Symbol(_) => (1 << 60) + value.hash_word() as i64,
-            Value::Compound(_) => (1 << 61) + (value.hash_word() >> 4) as i64,
-        })
-    }
-
-    /// Notes that a fact holds in a step.
-    pub fn add(&mut self, predicate: usize, values: Vec<i64>, step: u64) {
-        let rows = self.rows.entry(predicate).or_default();
-        match rows.binary_search_by(|row| row.values.cmp(&values)) {
-            Ok(at) => rows[at].last = step,
-            Err(at) => rows.insert(at, Row { values, first: step, last: step }),
-        }
-    }
-}
-
-/// What a state knows about a relation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Aspect {
-    /// Its static facts.
-    Given,
-    /// The facts of the latest step of each node.
-    Latest,
-    /// The facts that nodes carry to their next step.
-    Kept,
-    /// The messages of which a copy is in flight, and those of which more may be.
-    Flying,
-    Twice,
-    /// The events that have happened.
-    Happened,
-}
-
-impl Aspect {
-    pub const ALL: [Aspect; 6] =
-        [Aspect::Given, Aspect::Latest, Aspect::Kept, Aspect::Flying, Aspect::Twice, Aspect::Happened];
-
-    /// Returns the number under which states list this aspect of a predicate.
-    pub fn of(self, predicate: usize) -> usize {
-        predicate * Aspect::ALL.len() + self as usize
-    }
-}
+const MAX_STATES: usize = 12_000;
 
 #[derive(Debug, Default)]
 pub struct Samples {
     /// All facts of each run.
     pub runs: Vec<Facts>,
-    /// The states of these runs ([`Aspect::of`]).
-    pub states: BTreeSet<Facts>,
     /// The indices of the `never` properties that some run violates.
     pub violated: BTreeSet<usize>,
     pub work: u64,
@@ -113,13 +49,64 @@ pub fn random_step(
     if !offers.is_empty() && random.random_bool(0.25) {
         return ScheduledStep::of(node, []).with_input(Some(offers[random.random_range(..offers.len())].clone()));
     }
-    let mut arriving = simulation.in_flight_to(node);
+    let mut arriving = deliverable(simulation, node);
     arriving.retain(|message| random.random_bool(if program.is_timer(message.fact.relation) { 0.25 } else { haste }));
     if program.is_serial(node) && !arriving.is_empty() {
         arriving = vec![Delivered { copies: 1, ..arriving.swap_remove(random.random_range(..arriving.len())) }];
     }
     let restarts = program.has(Feature::Restarts) && random.random_bool(0.04);
-    ScheduledStep::of(node, arriving).with_faults(restarts.then_some(Fault::Restart).into_iter().collect())
+    let mut faults = Vec::from_iter(restarts.then_some(Fault::Restart));
+    for to in program.node_ids().filter(|&to| to != node) {
+        let kinds = [
+            (Feature::Omissions, Fault::Omission(to, Affected::All)),
+            (Feature::Duplications, Fault::Duplication(to, Affected::All)),
+        ];
+        faults.extend(
+            kinds.into_iter().find(|(kind, _)| program.has(*kind) && random.random_bool(0.1)).map(|(_, fault)| fault),
+        );
+    }
+    ScheduledStep::of(node, arriving).with_faults(faults)
+}
+
+/// Returns the messages in flight to a node, without those that wait behind another one on an ordered channel.
+pub fn deliverable(simulation: &Simulation<'_>, node: NodeId) -> Vec<Delivered> {
+    let channels = simulation.channels().into_iter().filter(|((_, to, _), _)| *to == node);
+    let first = channels.flat_map(|((from, ..), mut steps)| {
+        steps.swap_remove(0).into_iter().map(move |fact| Delivered { fact, from: Some(from), copies: 1 })
+    });
+    simulation.in_flight_to(node).into_iter().filter(|message| message.from.is_none()).chain(first).collect()
+}
+
+/// Takes random steps, and calls `visit` after each one for as long as it returns true.
+fn random_run(
+    simulation: &mut Simulation<'_>,
+    steps: usize,
+    seed: u64,
+    visit: &mut dyn FnMut(&mut Simulation<'_>, StepRecord) -> bool,
+) {
+    let random = &mut ChaCha8Rng::seed_from_u64(seed);
+    let haste = [0.3, 0.6, 0.9][random.random_range(..3usize)];
+    // In long runs, each node in turn stalls for a while, so that old messages meet new ones.
+    let count = simulation.program().nodes.len();
+    let stalled = |position: usize| (position / 24 + seed as usize) % (count + 1);
+    // Some nodes are slow, so that one leader can finish before another one starts.
+    let weighted = |node| std::iter::repeat_n(node, [1, 3, 6][random.random_range(..3usize)]);
+    let nodes: Vec<NodeId> = simulation.program().node_ids().flat_map(weighted).collect();
+    for position in 0..steps * count {
+        let is_busy = |node: &NodeId| simulation.buffer().keys().any(|message| message.node == *node);
+        let busy: Vec<NodeId> = nodes.iter().copied().filter(is_busy).collect();
+        let among = if busy.is_empty() || random.random_bool(0.3) { &nodes } else { &busy };
+        let node = among[random.random_range(..among.len())];
+        let step = random_step(
+            simulation,
+            node,
+            if steps > STEPS && node.0 as usize == stalled(position) { 0.0 } else { haste },
+            random,
+        );
+        if !simulation.deliver(&step).is_ok_and(|record| visit(simulation, record)) {
+            break;
+        }
+    }
 }
 
 impl Samples {
@@ -130,54 +117,36 @@ impl Samples {
         for seed in 0..INSTANCES {
             let is_wanted = samples.work < work.min(MAX_FACTS) && budget.check().is_ok();
             let Some(instance) = is_wanted.then(|| generator.instance(seed)).flatten() else { continue };
-            let instance = Program { order: Order::Any, ..instance.program };
+            let instance = instance.program;
             let mut simulation = Simulation::remembering(&instance, &budget);
             for run in 0..if seed == 0 { 4 * RUNS } else { RUNS } {
                 if samples.work < work.min(MAX_FACTS) {
                     simulation.restart();
-                    samples.run(&mut simulation, rules, &mut ChaCha8Rng::seed_from_u64(seed << 8 | run));
+                    samples.run(&mut simulation, rules, seed << 8 | run);
                 }
             }
         }
         samples
     }
 
-    fn run(&mut self, simulation: &mut Simulation<'_>, rules: &Rules, random: &mut ChaCha8Rng) {
-        let (program, mut all, mut happened) = (simulation.program(), Facts::default(), Facts::default());
-        let haste = [0.3, 0.6, 0.9][random.random_range(..3usize)];
-        // Some nodes are slow, so that one leader can finish before another one starts.
-        let weighted = |node| std::iter::repeat_n(node, [1, 3, 6][random.random_range(..3usize)]);
-        let nodes: Vec<NodeId> = program.node_ids().flat_map(weighted).collect();
-        for _ in 0..STEPS * program.nodes.len() {
-            let busy: Vec<NodeId> = nodes
-                .iter()
-                .copied()
-                .filter(|&node| simulation.buffer().keys().any(|message| message.node == node))
-                .collect();
-            let among = if busy.is_empty() || random.random_bool(0.3) { &nodes } else { &busy };
-            let step = random_step(simulation, among[random.random_range(..among.len())], haste, random);
-            let Ok(StepRecord { node, step, derived, recorded, .. }) = simulation.deliver(&step) else { break };
+    fn run(&mut self, simulation: &mut Simulation<'_>, rules: &Rules, seed: u64) {
+        let program = simulation.program();
+        let mut all = Facts::default();
+        random_run(simulation, STEPS, seed, &mut |_, StepRecord { node, step, derived, recorded, .. }| {
             self.work += 4 * derived.len() as u64;
-            for fact in &derived {
-                let (predicate, values) = row(program, rules, Some(node), fact);
-                if program.relation(fact.relation).kind == dedalus::program::Kind::Event {
-                    happened.add(Aspect::Happened.of(predicate), values.clone(), 0);
-                }
-                all.add(predicate, values, step);
+            for (node, step, facts) in [(Some(node), step, derived), (None, 0, recorded)] {
+                facts
+                    .iter()
+                    .map(|fact| row(program, rules, node, fact))
+                    .for_each(|(at, values)| all.add((Aspect::Plain, at), values, step));
             }
-            recorded
-                .iter()
-                .map(|fact| row(program, rules, None, fact))
-                .for_each(|(predicate, values)| all.add(predicate, values, 0));
-            if self.states.len() < MAX_STATES {
-                self.states.insert(state(simulation, rules, happened.clone()));
-            }
-        }
+            true
+        });
         let seen = simulation.whole_snapshot(false).ok().flatten().unwrap_or_default();
         for (index, property) in
             program.properties.iter().enumerate().filter(|(_, one)| one.kind == PropertyKind::Never)
         {
-            if !all.of(property.relation.0 as usize).is_empty()
+            if !all.of((Aspect::Plain, property.relation.0 as usize)).is_empty()
                 || seen.iter().any(|fact| fact.relation == property.relation)
             {
                 self.violated.insert(index);
@@ -199,29 +168,89 @@ pub fn row(program: &Program, rules: &Rules, node: Option<NodeId>, fact: &Fact) 
     (predicate, values[values.len() - rules.predicates[predicate].classes.len()..].to_vec())
 }
 
-/// Adds the current state of a simulation to the events that have happened.
-fn state(simulation: &Simulation<'_>, rules: &Rules, mut state: Facts) -> Facts {
-    let program = simulation.program();
-    let mut add = |aspect: Aspect, node: NodeId, fact: &Fact| {
-        let (predicate, values) = row(program, rules, Some(node), fact);
-        state.add(aspect.of(predicate), values, 0);
-    };
-    for node in program.node_ids() {
-        simulation.latest(node).into_iter().flatten().for_each(|fact| add(Aspect::Latest, node, fact));
-        simulation.carried(node).iter().for_each(|fact| add(Aspect::Kept, node, fact));
-    }
-    for given in &program.facts {
-        match given.when {
-            When::Always => add(Aspect::Given, given.node, &given.fact),
-            When::Step(1) if simulation.steps_taken(given.node) == 0 => add(Aspect::Kept, given.node, &given.fact),
-            When::Step(_) => {}
+/// Returns states of random runs, and the work that they took. As in the transition system, `may` rules have no limit, and a
+/// network may have a node without a role.
+pub fn states(program: &Program, rules: &Rules, max_work: u64, budget: &Budget) -> (Vec<Facts>, u64) {
+    /// A run ends when a state has this many facts, because matching would take too long.
+    const MAX_ROWS: usize = 200;
+    let mut generator = Generator::with_rules(program, rules);
+    let random = &mut ChaCha8Rng::seed_from_u64(0);
+    let budget = Budget { max_facts: budget.max_facts.min(1 << 10), ..budget.clone() };
+    let (mut states, mut work) = (BTreeSet::new(), 0);
+    for seed in 0..8 * INSTANCES {
+        if states.len() >= MAX_STATES || work >= max_work.min(MAX_FACTS) || budget.check().is_err() {
+            break;
         }
+        let plain = generator.instance(if seed % 4 < 2 { 0 } else { seed });
+        let rich =
+            plain.clone().filter(|_| seed % 2 == 1).and_then(|plain| generator.enriched(plain, seed % 5 < 2, random));
+        let Some(mut instance) = rich.or(plain) else { continue };
+        instance.program.environment.inputs.iter_mut().for_each(|rule| rule.limit = None);
+        let mut simulation = Simulation::remembering(&instance.program, &budget);
+        let (mut past, mut position) = (Facts::default(), 0);
+        states.insert(state(&mut simulation, rules, past.clone()));
+        random_run(&mut simulation, STEPS + seed as usize % 7 * 4, seed, &mut |simulation, record| {
+            position += 1;
+            remember(&mut past, &instance.program, rules, &record, position);
+            let state = state(simulation, rules, past.clone());
+            let rows: usize = state.rows.values().map(Vec::len).sum();
+            work += 2 * rows as u64;
+            states.insert(state);
+            rows < MAX_ROWS
+        });
     }
-    for (message, &copies) in simulation.buffer() {
-        [Aspect::Flying, Aspect::Twice]
-            .into_iter()
-            .take(copies.min(2) as usize)
-            .for_each(|aspect| add(aspect, message.node, &message.fact));
+    let mut states = Vec::from_iter(states);
+    states.shuffle(random);
+    (states, work)
+}
+
+/// Adds the events and the messages of a step to those before it, and removes the copies that it receives from those in flight.
+fn remember(past: &mut Facts, program: &Program, rules: &Rules, record: &StepRecord, position: i64) {
+    let number = |node: NodeId| Facts::default().number(program.node_value(node));
+    for fact in record.derived.iter().filter(|fact| program.relation(fact.relation).kind == Kind::Event) {
+        let (at, values) = row(program, rules, Some(record.node), fact);
+        past.add((Aspect::Happened, at), values, 0);
+    }
+    record
+        .recorded
+        .iter()
+        .map(|fact| row(program, rules, None, fact))
+        .for_each(|(at, values)| past.add((Aspect::Plain, at), values, 0));
+    for message in &record.delivered {
+        let (at, mut values) = row(program, rules, Some(record.node), &message.fact);
+        values.extend(message.from.map(number));
+        let flying = past.rows.entry((Aspect::Flying, at)).or_default();
+        flying.extract_if(.., |row| row.values.starts_with(&values)).take(message.copies as usize).for_each(drop);
+    }
+    for message in record.sent.iter().filter(|message| program.is_message(message.fact.relation)) {
+        let (at, mut values) = row(program, rules, Some(message.node), &message.fact);
+        values.extend([number(record.node), position]);
+        let copies = (0..record.copies(message)).map(|_| Row { values: values.clone(), first: 0, last: 0 });
+        past.rows.entry((Aspect::Flying, at)).or_default().extend(copies);
+        past.add((Aspect::Sent, at), values, 0);
+    }
+}
+
+/// Adds what the nodes of a simulation have now to its past.
+fn state(simulation: &mut Simulation<'_>, rules: &Rules, mut state: Facts) -> Facts {
+    let program = simulation.program();
+    for node in program.node_ids() {
+        let mut add = |aspect: Aspect, fact: &Fact| {
+            let (at, values) = row(program, rules, Some(node), fact);
+            state.add((if rules.predicates[at].time == Time::Static { Aspect::Plain } else { aspect }, at), values, 0);
+        };
+        let idle = simulation.idle_facts(node).unwrap_or_default();
+        let views = idle.iter().filter(|fact| simulation.boots(node) || !rules.has_state(fact.relation.0 as usize));
+        let first = program
+            .facts
+            .iter()
+            .filter(|given| simulation.steps_taken(node) == 0 && given.node == node && given.when == When::Step(1));
+        views
+            .chain(first.map(|given| &given.fact))
+            .chain(simulation.carried(node))
+            .for_each(|fact| add(Aspect::Kept, fact));
+        simulation.latest(node).into_iter().flatten().for_each(|fact| add(Aspect::Latest, fact));
+        simulation.timers(node).iter().for_each(|fact| add(Aspect::Flying, fact));
     }
     state
 }
@@ -247,7 +276,7 @@ impl Doubts {
                 break;
             }
             let Some(instance) = generator.instance(seed) else { continue };
-            let instance = Program { order: Order::Any, ..instance.program };
+            let instance = instance.program;
             let random = &mut ChaCha8Rng::seed_from_u64(seed);
             let run = |haste| Trace::simulate(&instance, haste, MAX_FAIR_WORK, &|_| false, random, budget);
             let traces: Vec<Trace> = [0.9, 0.2, 0.5, 0.5].into_iter().map_while(run).collect();

@@ -76,7 +76,7 @@ impl Structure {
     /// Whether a snapshot may join two values of a cell into a third one, which no step has.
     pub fn shows_joins(&self, rules: &Rules, predicate: usize) -> bool {
         match rules.predicates[predicate].role {
-            Role::Aggregate(Summary::Collection, parts) => !self.grows[parts],
+            Role::Aggregate(Summary::Collection | Summary::Join(_), parts) => !self.grows[parts],
             role => role == Role::Arbitrary,
         }
     }

@@ -70,6 +70,16 @@ impl Classes {
         self.classes[root].is_number |= is_number;
     }
 
+    /// Orders the fields of ordered tuples, once the classes are complete.
+    pub fn order_fields(&mut self) {
+        let mut open: Vec<usize> = (0..self.classes.len()).filter(|&class| self.classes[class].is_ordered).collect();
+        while let Some(class) = open.pop() {
+            self.classes[class].is_ordered = true;
+            let fields = self.classes[class].parts.range((1, 0)..).map(|(_, &field)| self.root(field));
+            open.extend(fields.filter(|&field| !self.classes[field].is_ordered));
+        }
+    }
+
     /// Returns the class of a field in tuples with this many.
     pub fn field(&mut self, class: usize, fields: usize, index: usize) -> usize {
         let (root, fresh) = (self.root(class), self.fresh());

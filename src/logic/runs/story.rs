@@ -1,9 +1,12 @@
 //! Tells how a goal could fail, from the last model of the solver. No run need be like this.
 
-use super::rules::{Role, Rules};
+use super::cubes::{self, Facts};
+use super::induction::{Induction, Obligation};
+use super::rules::{Role, Rules, STAMP, Summary};
 use crate::refute::{Picture, Shown};
 use crate::terms::Head;
-use dedalus::program::{Program, Spelling};
+use dedalus::program::cube::{Aspect, Cube, Operand, Table};
+use dedalus::program::{Comparator, Feature, Program, RelationId, Spelling};
 use std::collections::BTreeMap;
 
 /// The maximum number of lines of a story.
@@ -23,11 +26,20 @@ pub struct Line {
 pub struct Story {
     /// The causes of the violation, or a state and a step after which the goal fails.
     pub lines: Vec<Line>,
-    /// Whether the prover has ended because the model violates no axiom that it tried, and not because its work was used up.
-    pub is_saturated: bool,
+    /// What the prover could not show, if the lines are a counterexample to one obligation.
+    pub obligation: Option<String>,
+    /// The body of a lemma that would exclude this counterexample, and that no simulated state matches.
+    pub candidate: Option<String>,
+    /// If it is about a state and some updates: whether a simulated run has such facts, with these updates in flight.
+    pub is_reached: Option<bool>,
 }
 
 impl Story {
+    /// Creates a story without a counterexample.
+    pub(super) fn failed(obligation: &str) -> Story {
+        Story { lines: Vec::new(), obligation: Some(obligation.to_string()), candidate: None, is_reached: None }
+    }
+
     /// Iterates over the lines, each with its indentation.
     pub fn texts(&self) -> impl Iterator<Item = String> {
         self.lines.iter().map(|line| format!("{}{}", "  ".repeat(line.depth), line.text))
@@ -62,7 +74,7 @@ impl<'n> Names<'n> {
     fn value(&mut self, class: usize, value: i64) -> String {
         if let Some(name) = self.known.get(&(class, value)) {
             return name.clone();
-        } else if self.rules.numbers.contains(&class) && class != self.rules.node_class {
+        } else if class == STAMP || self.rules.numbers.contains(&class) && class != self.rules.node_class {
             return value.to_string();
         }
         let mut names =
@@ -72,6 +84,22 @@ impl<'n> Names<'n> {
         let name = names.find(is_free).unwrap_or_default();
         self.known.insert((class, value), name.clone());
         name
+    }
+
+    /// Returns a row of a table, unless its predicate is a generated one. A stamp is shown only if its order matters.
+    fn atom(&mut self, table @ (aspect, at): Table, values: &[i64]) -> Option<String> {
+        let relation = relation(self.program, self.rules, at)?.0 as usize;
+        let width = if self.program.has(Feature::Fifo) && aspect == Aspect::Flying {
+            values.len()
+        } else {
+            self.rules.predicates[at].sorts.len()
+        };
+        let columns = self.rules.columns(table).into_iter().zip(&values[..width]);
+        let mut texts: Vec<String> = columns.map(|((class, _), &value)| self.value(class, value)).collect();
+        if self.rules.predicates[relation].role == Role::Aggregate(Summary::Collection, at) {
+            texts[width - 1] = format!("{{{}}}", texts[width - 1]);
+        }
+        Some(cubes::show_atom(self.program, self.rules, (aspect, relation), texts))
     }
 
     /// Returns a fact of a predicate for a relation. Its time is left out.
@@ -96,7 +124,7 @@ fn owner<'f>(rules: &Rules, fact: &'f Shown) -> Option<(&'f str, usize)> {
 }
 
 /// Returns the tree of causes in a model.
-pub fn of_run(program: &Program, rules: &Rules, picture: &Picture, is_saturated: bool) -> Story {
+pub fn of_run(program: &Program, rules: &Rules, picture: &Picture) -> Story {
     let mut names = Names::new(program, rules, picture);
     // For each fact that is shown, its text and its causes. The last entry has the roots.
     let count = picture.facts.len();
@@ -147,7 +175,7 @@ pub fn of_run(program: &Program, rules: &Rules, picture: &Picture, is_saturated:
         open.extend(tree[at].1.iter().rev().filter(|_| depth + 1 < max_depth).map(|&cause| (cause, depth + 1)));
         lines.push(Line { depth, text });
     }
-    Story { lines, is_saturated }
+    Story { lines, obligation: None, candidate: None, is_reached: None }
 }
 
 /// Returns about the number of lines for the causes of a fact, up to a depth.
@@ -158,34 +186,97 @@ fn size(tree: &[(String, Vec<usize>)], mut at: usize, depth: usize) -> usize {
     if depth == 0 { 0 } else { tree[at].1.iter().map(|&cause| 1 + size(tree, cause, depth - 1)).sum() }
 }
 
-/// Returns a state and a step of a model. `labels` has the words for a predicate, and the predicate of its relation.
+/// Returns the relation that users know a predicate by. That of parts is the one that merges them.
+pub fn relation(program: &Program, rules: &Rules, at: usize) -> Option<RelationId> {
+    let whole = rules.predicates.iter().find(|whole| matches!(whole.role, Role::Aggregate(_, parts) if parts == at));
+    let input = program.environment.inputs.iter().find(|rule| rule.offer.0 as usize == at);
+    input.map(|rule| rule.relation).or(whole.unwrap_or(&rules.predicates[at]).relation)
+}
+
+/// Returns the counterexample to an obligation: a state, and what the labels of the obligation say about it.
 pub fn of_step(
-    program: &Program,
-    rules: &Rules,
-    labels: &BTreeMap<usize, (&'static str, usize)>,
+    induction: &mut Induction<'_, '_>,
+    obligation: &Obligation,
     picture: &Picture,
+    candidate: Option<&Cube>,
 ) -> Story {
-    let (mut names, mut parts) = (Names::new(program, rules, picture), [Vec::new(), Vec::new(), Vec::new()]);
-    let actor = picture
+    let (program, rules) = (induction.prover.task.program, &*obligation.encoding.program);
+    let mut names = Names::new(program, rules, picture);
+    let mut picture = picture.clone();
+    picture
         .facts
+        .retain(|fact| fact.is_asked || fact.arguments.is_empty() && fact.function.result != crate::terms::Sort::Bool);
+    let facts = |copies: BTreeMap<Table, usize>| Facts::in_model(&obligation.encoding.rules, &copies, &picture);
+    let mut given = facts(induction.readable(obligation.aspects, obligation.reordered.as_ref()));
+    let state = Facts { rows: given.rows.split_off(&(Aspect::Kept, 0)), ..Facts::default() };
+    let mut parts = vec![("given", given), ("state", state)];
+    for (words, copies) in &obligation.labels {
+        parts.push((words, facts(copies.iter().map(|(&at, &copy)| ((Aspect::Plain, at), copy)).collect())));
+    }
+    let rows = parts
         .iter()
-        .find(|fact| fact.function.name == "actor")
-        .map(|fact| names.value(rules.node_class, fact.value));
-    for (fact, (_, at)) in
-        picture.facts.iter().filter(|fact| fact.value == 1).filter_map(|fact| Some((fact, owner(rules, fact)?)))
-    {
-        match labels.get(&at) {
-            Some(&("receives ", of)) => parts[1].extend(names.fact(of, &fact.arguments)),
-            Some(&(words, of)) => parts[0].extend(names.fact(of, &fact.arguments).map(|text| format!("{words}{text}"))),
-            None if fact.is_asked => parts[2].extend(names.fact(at, &fact.arguments)),
-            None => {}
+        .flat_map(|(_, facts)| &facts.rows)
+        .flat_map(|(table, rows)| rows.iter().map(move |row| (*table, row)));
+    let values =
+        rows.flat_map(|(table, row)| rules.columns(table).into_iter().map(|(class, _)| class).zip(row.values.clone()));
+    // Names follow the order of the values, which may be what matters.
+    std::collections::BTreeSet::from_iter(values).into_iter().for_each(|(class, value)| _ = names.value(class, value));
+    let mut story = Story::failed(&obligation.title);
+    let width = parts
+        .iter()
+        .filter(|(_, facts)| facts.rows.values().flatten().next().is_some())
+        .map(|(words, _)| words.len())
+        .max();
+    let mut line = |words: &str, text: &str| {
+        story.lines.push(Line { depth: 0, text: format!("{words:0$}  {text}", width.unwrap_or(0)) })
+    };
+    for (words, facts) in parts.iter().filter(|_| parts[1].1.rows.values().flatten().count() <= MAX_LINES) {
+        let rows = facts.rows.iter().flat_map(|(table, rows)| rows.iter().map(move |row| (*table, &row.values)));
+        let texts: Vec<String> = rows.filter_map(|(table, values)| names.atom(table, values)).collect();
+
+        texts
+            .chunks(3)
+            .zip([*words].into_iter().chain(std::iter::repeat("")))
+            .for_each(|(texts, words)| line(words, &texts.join(", ")));
+    }
+    if induction.allowance > 0 && obligation.reordered.is_some() && width.is_some() {
+        let updates = parts
+            .iter()
+            .filter(|(words, _)| words.starts_with("update") || *words == "other updates")
+            .map(|(_, facts)| facts);
+        story.is_reached = Some(induction.is_sampled(&diagram(rules, &parts[1].1, updates)));
+    }
+    Story {
+        candidate: candidate
+            .filter(|cube| cubes::is_writable(cube, rules))
+            .map(|cube| cubes::show(cube, program, rules)),
+        ..story
+    }
+}
+
+/// Returns the cube that has the facts of a state and some updates in flight, with values that compare in the same way.
+fn diagram<'f>(rules: &Rules, state: &'f Facts, updates: impl Iterator<Item = &'f Facts>) -> Cube {
+    let flying = updates.flat_map(|facts| &facts.rows).map(|((_, at), rows)| ((Aspect::Flying, *at), rows));
+    let (mut cube, mut columns) = (Cube::default(), Vec::<(usize, i64)>::new());
+    for (table, rows) in state.rows.iter().map(|(table, rows)| (*table, rows)).chain(flying) {
+        for row in rows {
+            cube.present.push((table, (columns.len()..).take(row.values.len()).map(Operand::Variable).collect()));
+            // Which replica receives an update rarely matters, so its addressee is compared with nothing.
+            let skipped = usize::from(table.0 == Aspect::Flying);
+            columns.resize(columns.len() + skipped, (STAMP, 0));
+            for ((class, sort), &value) in rules.columns(table).into_iter().zip(&row.values).skip(skipped) {
+                for (other, &(_, known)) in columns.iter().enumerate().filter(|(_, column)| column.0 == class) {
+                    let order = if known < value { Comparator::Lt } else { Comparator::Gt };
+                    let differs = if sort == crate::terms::Sort::Int { order } else { Comparator::Ne };
+                    cube.tests.push((
+                        if known == value { Comparator::Eq } else { differs },
+                        Operand::Variable(other),
+                        Operand::Variable(columns.len()),
+                    ));
+                }
+                columns.push((class, value));
+            }
         }
     }
-    let titles =
-        ["in a state with".to_string(), format!("{} receives", actor.unwrap_or_default()), "and derives".to_string()];
-    let line = |(title, facts): (String, Vec<String>)| Line {
-        depth: 0,
-        text: format!("{title} {}", if facts.is_empty() { "nothing".to_string() } else { facts.join(", ") }),
-    };
-    Story { lines: titles.into_iter().zip(parts).map(line).collect(), is_saturated: true }
+    cube
 }

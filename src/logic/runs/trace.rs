@@ -1,8 +1,8 @@
 //! A random run that continues fairly, until it repeats itself.
 #![expect(clippy::disallowed_fields, clippy::disallowed_methods, reason = "this module runs single instances")]
 
-use super::samples::random_step;
-use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId};
+use super::samples::{deliverable, random_step};
+use dedalus::program::{Fact, NodeId, Program, RelationId};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
@@ -104,10 +104,19 @@ impl Trace {
         Some(())
     }
 
-    /// Lets each node receive all messages that are in flight to it, one at a time if it is serial. Returns whether the round
-    /// was completed within `max_work`.
+    /// Lets each node take its `must` steps and receive all messages that are in flight to it, one at a time if it is serial.
+    /// Returns whether the round was completed within `max_work`.
     fn take_round(&mut self, simulation: &mut Simulation<'_>, max_work: usize) -> Option<bool> {
         for node in simulation.program().node_ids() {
+            for offer in simulation.obligations(node).ok()? {
+                // An earlier `must` step may have disabled this one.
+                if simulation.obligations(node).ok()?.contains(&offer) {
+                    self.take(
+                        simulation,
+                        &ScheduledStep { input: Some(offer), ..ScheduledStep::of(node, Vec::new()) },
+                    )?;
+                }
+            }
             let waiting = simulation.in_flight_to(node);
             if waiting.is_empty() || !simulation.program().is_serial(node) {
                 self.take(simulation, &ScheduledStep::of(node, waiting))?;
@@ -117,9 +126,15 @@ impl Trace {
                 if self.work > max_work {
                     return Some(false);
                 }
-                // An earlier step of this round may have cancelled a timer.
-                let is_left = simulation.in_flight(&LocatedFact { node, fact: message.fact.clone() }) > 0;
-                let one = is_left.then(|| Delivered { copies: 1, ..message.clone() });
+                // An earlier step of this round may have cancelled a timer. On an ordered channel, the oldest message goes first.
+                let connection = |message: &Delivered| simulation.program().connection(message.fact.relation);
+                let is_next = |next: &Delivered| {
+                    next.from == message.from
+                        && connection(next) == connection(message)
+                        && (next.from.is_some() || next.fact == message.fact)
+                };
+                let one =
+                    deliverable(simulation, node).into_iter().find(is_next).map(|next| Delivered { copies: 1, ..next });
                 self.take(simulation, &ScheduledStep::of(node, Vec::from_iter(one)))?;
             }
         }

@@ -2,22 +2,24 @@
 //!
 //! - An aggregate gets a predicate for the members of its groups, and one for the result.
 //! - A relation that merges is an aggregate of its *parts*: all values, or elements of sets, that are merged into it. A message
-//!   has the join of its parts. That is the run in which all these parts arrive in one step.
+//!   has the join of its parts. That is the run in which all these parts arrive in one step. A rule that only copies a
+//!   merged value copies its parts instead, which have the same join. So a state that travels as a whole is a growing set of parts.
 //! - With restarts, an arbitrary predicate says after which steps a node restarts. Clauses with `@next` negate it, unless their
 //!   relation is durable, and the facts of the first step hold again.
 //! - A `may` rule keeps those literals that are the same in the idle step and in the step that takes the input.
 //! - If a rule uses a value that the axioms do not describe, its relation is arbitrary.
 
 mod body;
+mod operations;
 mod premises;
 
 use super::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Summary, Time, escaped};
 use super::sorts::{Classes, NODES};
 use crate::terms::{Sort, Term};
-pub use body::compare;
 use body::{Body, Unread};
 use dedalus::lattice::Lattice;
 use dedalus::program::{Feature, Kind, Program, RelationId, Rule, RuleKind, Visibility, When};
+pub use operations::{arithmetic, compare, precedes};
 pub use premises::roles;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,6 +32,7 @@ pub fn translate(program: &Program) -> Rules {
         classes: Classes::new(),
         parts: BTreeMap::new(),
         projections: BTreeMap::new(),
+        functions: Vec::new(),
         restarts: None,
     };
     translator.declare();
@@ -44,6 +47,7 @@ pub fn translate(program: &Program) -> Rules {
     }
     translator.facts();
     translator.premises();
+    program.rules.iter().for_each(|rule| translator.add_guard(rule));
     translator.finish()
 }
 
@@ -59,6 +63,8 @@ struct Translator<'p> {
     parts: BTreeMap<usize, (usize, bool)>,
     /// The predicates that leave out columns.
     projections: BTreeMap<Projection, usize>,
+    /// The opaque functions with their arities, and the classes of their arguments and of their result.
+    functions: Vec<((dedalus::function::Function, usize), Vec<usize>)>,
     /// If nodes can restart: the predicates for the step before a restart, and for the step after it.
     restarts: Option<[usize; 2]>,
 }
@@ -134,6 +140,9 @@ impl Translator<'_> {
             Lattice::Max => Summary::Greatest,
             Lattice::Min => Summary::Least,
             Lattice::Set => Summary::Collection,
+            _ if lattice.is_proved() => Summary::Join(
+                self.program.relations.iter().take_while(|other| other.lattice.as_ref() != Some(lattice)).count(),
+            ),
             _ => {
                 self.rules.predicates[number].role = Role::Arbitrary;
                 self.rules.unread.push((number, self.program.relations[number].span));
@@ -142,6 +151,7 @@ impl Translator<'_> {
         };
         match summary {
             Summary::Collection => classes[last] = self.classes.elements(classes[last]),
+            Summary::Join(_) => {}
             _ => self.classes.order(classes[last], false),
         }
         let part = self.add(&format!("{}.part", whole.name), whole.time, whole.is_located, whole.role, classes);
@@ -162,8 +172,7 @@ impl Translator<'_> {
 
     fn rule(&mut self, rule: &Rule, observes: bool) -> Result<(), Unread> {
         let (program, relation, head) = (self.program, rule.head.relation, self.written(rule.head.relation));
-        let is_lemma = program.properties.iter().any(|one| one.relation == relation && one.promise == Some(LEMMA));
-        if is_lemma || Some(relation) == program.premises.between {
+        if self.is_lemma_about_runs(rule) || Some(relation) == program.premises.between {
             return Ok(());
         }
         let is_lost = !observes && rule.kind == RuleKind::Inductive && !program.is_durable(relation);
@@ -195,6 +204,36 @@ impl Translator<'_> {
             body.after.push(Literal::Negative(Atom { predicate: before, arguments: vec![place] }));
         }
         body.conclude(kind, None)
+    }
+
+    /// Whether a rule is that of a lemma, and reads no snapshot.
+    fn is_lemma_about_runs(&self, rule: &Rule) -> bool {
+        let program = self.program;
+        let is_observed = |id: RelationId| {
+            program.relation(id).observer
+                && !program.is_history(id)
+                && !program.is_built_in(id)
+                && Some(id) != program.premises.between
+        };
+        program.properties.iter().any(|one| one.relation == rule.head.relation && one.promise == Some(LEMMA))
+            && !rule.reads().any(is_observed)
+    }
+
+    /// If a rule offers an input, adds a predicate with its whole body.
+    fn add_guard(&mut self, rule: &Rule) {
+        let offer = rule.head.relation.0 as usize;
+        let own = self.rules.predicates[offer].clone();
+        if !matches!(own.arrival, Some(Arrival::Offer(_))) {
+            return;
+        }
+        let start = self.rules.clauses.len();
+        let mut body = Body::new(self, rule, Time::Local, false);
+        if body.read(&BTreeSet::new()).and_then(|()| body.conclude(RuleKind::Deductive, None)).is_ok() {
+            let enabled = self.add(&format!("{}.enabled", own.name), Time::Local, true, Role::Derived, own.classes);
+            let heads = self.rules.clauses[start..].iter_mut().map(|clause| &mut clause.head.predicate);
+            heads.filter(|head| **head == offer).for_each(|head| *head = enabled);
+            self.rules.predicates[offer].enabled = Some(enabled);
+        }
     }
 
     /// Returns the relations whose facts in a step can depend on the input that it takes.
@@ -256,6 +295,7 @@ impl Translator<'_> {
     /// Gives all terms their final sorts.
     fn finish(mut self) -> Rules {
         self.drop_shared_locations();
+        self.classes.order_fields();
         let Translator { mut rules, classes, restarts, .. } = self;
         // Such a relation may copy a counter, and no clause shows that.
         rules
@@ -273,6 +313,7 @@ impl Translator<'_> {
             }
         }
         rules.constants.iter_mut().for_each(|constant| constant.class = classes.root(constant.class));
+        rules.divisors.iter_mut().for_each(|(class, _)| *class = classes.root(*class));
         rules.constants.sort_by_key(|constant| (constant.class, constant.value));
         rules.constants.dedup_by_key(|constant| (constant.class, constant.value));
         let mut terms: Vec<&mut Term> = rules.constants.iter_mut().map(|constant| &mut constant.term).collect();

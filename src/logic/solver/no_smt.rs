@@ -16,11 +16,6 @@ pub enum Answer {
     Unknown(String),
 }
 
-/// Returns `None`, because there is no solver.
-pub fn truths(_script: &str, _assertions: usize, _terms: &[String], _work: u32, _budget: &Budget) -> Option<Vec<bool>> {
-    None
-}
-
 /// Returns [`Answer::Unknown`], because there is no solver.
 pub fn satisfiable(_script: &str, _assertions: usize, _work: u32, _budget: &Budget) -> Answer {
     Answer::Unknown("built without a solver".to_string())

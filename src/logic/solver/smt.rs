@@ -6,7 +6,7 @@
 
 use semantics::budget::Budget;
 use std::time::{Duration, Instant};
-use z3::{Model, Params, SatResult, Solver};
+use z3::{Params, SatResult, Solver};
 
 /// The default for the maximum work for one question, in Z3's unit (`rlimit`). It corresponds to a few seconds.
 pub const WORK: u32 = 20_000_000;
@@ -69,33 +69,6 @@ pub fn try_satisfiable(script: &str, assertions: usize, work: u32, budget: &Budg
         };
         solver.reset();
         Some(answer)
-    })
-}
-
-/// Returns which of the Boolean terms are true in a model of the script. Returns `None` if no model is found.
-///
-/// # Panics
-/// Panics if Z3 cannot read the whole script or a term, which is an internal error.
-pub fn truths(script: &str, assertions: usize, terms: &[String], work: u32, budget: &Budget) -> Option<Vec<bool>> {
-    let params = limits(work, budget)?;
-    // The terms are read as additional assertions, in a separate solver that answers no question.
-    let mut text = script.to_string();
-    for term in terms {
-        text.push_str(&format!("(assert {term})\n"));
-    }
-    let reader = Solver::new();
-    reader.from_string(text);
-    let read = reader.get_assertions();
-    assert!(read.len() == assertions + terms.len(), "internal error: Z3 read {} assertions", read.len());
-    SOLVER.with(|solver| {
-        solver.reset();
-        solver.set_params(&params);
-        read[..assertions].iter().for_each(|assertion| solver.assert(assertion));
-        let model = (solver.check() == SatResult::Sat).then(|| solver.get_model()).flatten();
-        let truth = |model: &Model| read[assertions..].iter().map(|term| model.eval(term, true)?.as_bool()).collect();
-        let truths = model.as_ref().and_then(truth);
-        solver.reset();
-        truths
     })
 }
 

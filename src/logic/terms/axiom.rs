@@ -34,6 +34,8 @@ pub enum Source {
     Assumption(usize),
     /// It is the claim with this number, or its induction hypothesis.
     Claim(usize),
+    /// It is the part of an invariant with this index.
+    Invariant(usize),
     /// It describes the counterexample that is to be refuted.
     Goal,
 }

@@ -1,6 +1,5 @@
 //! The JSON object of `prove`.
 
-use crate::answer::semantic::SemanticObject;
 use crate::answer::{
     DiagnosticObject, EdbObject, InstancesObject, PolarityObject, Statistics, TheoremObject, classification,
     invariants, nodes, outputs, polarity, witness,
@@ -9,7 +8,7 @@ use crate::keywords::ClassName;
 use crate::prove::grounds;
 use crate::prove::proof::Proof;
 use analysis::Theorem;
-use logic::runs::{Finding, Story};
+use logic::runs::Finding;
 use report::words::shown;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -51,8 +50,6 @@ pub struct ProofObject {
     pub statistics: Statistics,
     /// The theorem that proves the program, if there is one.
     pub theorem: Option<TheoremObject>,
-    /// The attempts to prove the program from the meaning of its rules. `null` if the form of the rules was sufficient.
-    pub proof: Option<SemanticObject>,
     /// What the axioms about runs have shown, for each goal for which they were tried.
     pub goals: Vec<GoalObject>,
     /// Whether the program's own instance is confluent. `null` if it was not explored completely.
@@ -72,7 +69,7 @@ pub struct ProofObject {
     pub edb: Vec<EdbObject>,
     /// Additional assumptions about instances. Each one is a sentence.
     pub assumptions: Vec<String>,
-    /// How the facts of each relation change over time, including what was proved.
+    /// How the facts of each relation change over time.
     pub polarity: Vec<PolarityObject>,
 }
 
@@ -91,7 +88,13 @@ pub struct GoalObject {
     pub invariant: Vec<String>,
     /// The kinds of faults under which it also holds, in any number: `omissions`, `crashes`, `duplications`, `restarts`.
     pub covers: Vec<&'static str>,
-    /// Without a proof: the lines of a tree of causes by which it could fail. No run need be like this.
+    /// Why it follows from commuting updates, in words.
+    pub reasons: Vec<String>,
+    /// Without a proof: the obligation that failed, if `story` is a counterexample to one.
+    pub obligation: Option<String>,
+    /// The body of a lemma that would exclude this counterexample, and that no simulated state matches.
+    pub candidate: Option<String>,
+    /// Without a proof: the lines of that counterexample, or of a tree of causes. No run need be like this.
     pub story: Vec<String>,
 }
 
@@ -104,10 +107,17 @@ impl GoalObject {
                 uses: one.properties.iter().map(|&index| proof.name(Goal::Property(index))).collect(),
                 lemmas: one.lemmas.clone(),
                 invariant: one.invariants.clone(),
+                reasons: one.reasons.clone(),
                 covers: grounds::faults(one.coverage),
                 ..named
             },
-            Finding::Open(story) => GoalObject { story: story.iter().flat_map(Story::texts).collect(), ..named },
+            Finding::Open(None) => named,
+            Finding::Open(Some(story)) => GoalObject {
+                obligation: story.obligation.clone(),
+                candidate: story.candidate.clone(),
+                story: story.texts().collect(),
+                ..named
+            },
         })
     }
 }
@@ -138,7 +148,6 @@ impl ProofObject {
                 source,
                 argument,
             }),
-            proof: found.semantic.as_ref().map(|semantic| SemanticObject::new(program, sources, semantic)),
             goals: found.own.goals.iter().filter_map(|goal| GoalObject::new(proof, goal)).collect(),
             instance_confluent: proof.confluence(),
             instances: case.instances.map(InstancesObject::new),
@@ -148,7 +157,7 @@ impl ProofObject {
             random_instances: found.others.random,
             edb: classification::edb(program),
             assumptions: proof.assumed().into_iter().map(|(text, _)| text).chain(proof.assumptions()).collect(),
-            polarity: polarity::polarity(program, sources, &proof.known()),
+            polarity: polarity::polarity(program, sources, analysis),
         }
     }
 }

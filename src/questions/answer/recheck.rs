@@ -59,7 +59,7 @@ impl RecheckObject {
         };
         match result {
             Ok(Accepted { contents, solvers }) => {
-                let declared = contents.assumptions.iter().filter_map(|one| grounds::describe(program, sources, one));
+                let declared = contents.assumptions.iter().map(|one| grounds::describe(program, sources, one));
                 let assumptions = declared.map(|(text, _)| text).chain(grounds::caveats(program)).collect();
                 let queries = contents.queries.len();
                 RecheckObject {

@@ -381,6 +381,8 @@ fn questions(case: &Case<'_>) -> Vec<Row> {
         view::property(program, property, &state(Goal::Property(index), holds, "violated"))
     };
     let mut rows: Vec<Row> = program.properties.iter().enumerate().map(row).collect();
+    let hints = program.premises.hints.iter().map(|(_, span)| Text::place(case.sources, *span));
+    rows.extend(hints.map(|place| Row::new("lemma", place.and(": not checked, because only `prove` reads it"))));
     if program.asks_for_outcome() && !program.properties.is_empty() {
         rows.push(Row::new("outcome", state(Goal::Outcome, "confluent", "diffluent")));
     }

@@ -43,6 +43,17 @@ impl<'a> Proof<'a> {
         )
     }
 
+    /// Iterates over the lemmas that only proofs read, each with what the latest attempt has found.
+    pub fn hints(&self) -> impl Iterator<Item = (Span, Option<&'a Finding>)> {
+        let findings = self.found.own.known.findings.last();
+        self.program
+            .premises
+            .hints
+            .iter()
+            .enumerate()
+            .map(move |(at, (_, span))| (*span, findings.and_then(|all| all.hints.get(at))))
+    }
+
     /// Returns a goal as the program declares it, or `confluence`.
     pub fn name(&self, goal: Goal) -> String {
         goal_name(self.program, goal)
@@ -51,7 +62,7 @@ impl<'a> Proof<'a> {
     /// Returns the assumptions that these proofs use, each with its declaration if it has one.
     pub fn assumed(&self) -> Vec<(String, Option<Span>)> {
         let all: BTreeSet<&Assumption> = self.proofs().flat_map(|(_, proof)| &proof.assumptions).collect();
-        all.into_iter().filter_map(|assumption| describe(self.program, self.sources, assumption)).collect()
+        all.into_iter().map(|assumption| describe(self.program, self.sources, assumption)).collect()
     }
 
     /// Returns the certificate for all proved goals, in SMT-LIB.
@@ -128,10 +139,10 @@ pub fn caveats(program: &Program) -> Vec<String> {
     caveats
 }
 
-/// Returns an assumption in words, with its declaration if it has one. Returns `None` for one that is part of the semantics.
-pub fn describe(program: &Program, sources: &SourceMap, assumption: &Assumption) -> Option<(String, Option<Span>)> {
+/// Returns an assumption in words, with its declaration if it has one.
+pub fn describe(program: &Program, sources: &SourceMap, assumption: &Assumption) -> (String, Option<Span>) {
     let name = |id| &program.relation(id).name;
-    Some(match assumption {
+    match assumption {
         Assumption::Declared(index) => {
             let (premise, span) = &program.premises.assumptions[*index];
             let text = match *premise {
@@ -158,8 +169,8 @@ pub fn describe(program: &Program, sources: &SourceMap, assumption: &Assumption)
                 roles.iter().map(|&role| name(role).clone()).chain(nodes.iter().map(|&node| program.show_value(node)));
             (format!("serial {}", names.collect::<Vec<_>>().join(", ")).trim_end().to_string(), None)
         }
-        Assumption::Steps => return None,
-    })
+        Assumption::Fifo => ("fifo, as in the program".to_string(), None),
+    }
 }
 
 /// Returns the names of the faults that a proof covers.

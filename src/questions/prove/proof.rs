@@ -81,12 +81,6 @@ impl<'a> Proof<'a> {
         self.found.own.goal_status(Goal::Outcome).holds().filter(|_| self.found.theorem().is_none())
     }
 
-    /// Returns the analysis with the flags that were proved.
-    pub fn known(&self) -> Analysis {
-        let polarity = self.found.semantic.as_ref().map_or(&self.analysis.polarity, |found| &found.polarity).clone();
-        Analysis { polarity, ..self.analysis.clone() }
-    }
-
     /// Returns the verdict. It is `confluent` only if all goals were proved for all instances.
     pub fn verdict(&self) -> Verdict {
         self.found.answer().verdict

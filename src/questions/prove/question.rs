@@ -6,8 +6,7 @@
 use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, PropertyKind};
-use logic::prover::ProofLimits;
-use logic::semantic::{self, Semantic};
+use logic::runs::{self, Story, Task};
 use search::explore::Progress;
 use semantics::assumptions::is_excluded;
 use semantics::budget::{Bound, Budget};
@@ -19,7 +18,7 @@ use verify::read::bare::Bare;
 use verify::read::open::Open;
 use verify::scheduler::{Context, decide_in};
 use verify::valuations::{self, NoAnswer};
-use verify::{Answer, Plan, Problem, RuntimeFailure, Verdict, instance};
+use verify::{Answer, Goal, GoalStatus, Plan, Problem, RuntimeFailure, Verdict, instance};
 
 /// The maximum number of states that are explored for a counterexample, unless the caller sets a lower one.
 pub const STATES: usize = 200_000;
@@ -32,8 +31,8 @@ const BRIEF: usize = 1 << 17;
 pub struct Found {
     /// The answer from theorems, proofs and the program's own instance.
     pub own: Answer,
-    /// The proofs that were tried. `None` if a theorem applies, or if none can.
-    pub semantic: Option<Box<Semantic>>,
+    /// For a refuted goal: a state and some updates that do not commute, if a run reaches them.
+    pub cause: Option<Story>,
     /// What was found in other instances.
     pub others: OtherInstances,
     /// The limit on time or memory, or the interrupt, that ended the work early.
@@ -76,25 +75,15 @@ pub fn prove(
     let problem = Problem { bare, ..Problem::new(program, analysis).for_any_inputs() };
     let limited = Budget { max_states: budget.max_states.min(STATES), ..budget.clone() };
     let (own, others) = decide_in(&problem, Plan::PROVE.searching(options), Context::new(&limited, watch))?;
-    let mut found = Found { semantic: own.known.attempt.clone(), own, others, cut: None };
+    let mut found = Found { own, others, cause: None, cut: None };
     found.cut = budget.check().err().filter(|_| found.answer().verdict == Verdict::Inconclusive);
-    explain(&mut found, &problem, budget);
-    Ok(found)
-}
 
-/// Finds out why confluence has no proof from the meaning of the rules.
-fn explain(found: &mut Found, problem: &Problem<'_>, budget: &Budget) {
-    let (program, analysis) = (&*problem.program, problem.analysis);
-    let is_supported = program.is_within(semantic::supports) && program.computed_facts.is_none();
-    if found.semantic.is_none() && found.own.witness.is_some() && is_supported {
-        // The attempt fails, and the condition for which it does explains the refutation.
-        let attempt =
-            found.semantic.insert(Box::new(semantic::prove(program, analysis, ProofLimits::EXPLAIN, &budget.half())));
-        found.own.known.count_solver_calls(attempt.questions as u64);
-    }
-    if found.theorem() == Some(logic::runs::THEOREM) {
-        found.semantic = None;
-    }
+    let fails = |goal| found.answer().goal_status(goal) == GoalStatus::Fails;
+    let properties: Vec<usize> = (0..program.properties.len()).filter(|&index| fails(Goal::Property(index))).collect();
+    let task =
+        Task { program, analysis, properties: &properties, outcome: fails(Goal::Outcome), theory: logic::theory::RUNS };
+    found.cause = runs::explain(task, budget);
+    Ok(found)
 }
 
 /// Gives unknown inputs values that satisfy the assumptions: if possible, values that refute a goal. Returns them as a text

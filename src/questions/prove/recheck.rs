@@ -57,7 +57,7 @@ pub fn recheck(problem: &Problem<'_>, sources: &SourceMap, text: &str, budget: &
     let task = Task { properties: &properties, outcome: contents.outcome, ..task };
     if contents.outcome || !properties.is_empty() {
         let contradicted = |why| object(Flaw { line: None, message: format!("internal error: {why}") });
-        audit::cross_examine(task, &analysis.polarity, true, budget).map_err(contradicted)?;
+        audit::cross_examine(task, true, budget).map_err(contradicted)?;
     }
     budget.check().map_err(Objection::Inconclusive)?;
     Ok(Accepted { contents, solvers })

@@ -3,15 +3,15 @@
 use crate::answer::Statistics;
 use crate::check::view::vacuous::all_unreached;
 use crate::check::view::{first_difference, outcome, violated, violated_properties};
+use crate::prove::grounds;
 use crate::prove::proof::Proof;
-use crate::prove::{grounds, obligations};
 use crate::view;
 use crate::view::{classification, labeled, runs};
-use dedalus::program::{Program, Promise, PropertyKind};
+use dedalus::program::{Promise, PropertyKind};
 use dedalus::source::Span;
-use logic::joining::{Attempt, Steps};
-use logic::runs::{self as axioms, THEOREM};
-use logic::semantic::Semantic;
+
+use logic::runs::{self as axioms, Finding, Story, THEOREM};
+
 use report::document::{Block, Document, Headline, Part, Row, Shown, Text};
 use report::style::Tone;
 use report::words::{counted, listed};
@@ -104,20 +104,58 @@ pub fn document<'a>(proof: &Proof<'a>, statistics: &Statistics, in_full: bool) -
         parts.push(Part::new("runs", vec![Block::Runs(pictures)]));
     }
     parts.push(view::rows("answer", rows(proof)));
-    for (goal, story) in proof.stories().filter(|_| proof.verdict() == Verdict::Inconclusive).take(MAX_STORIES) {
-        let heading = format!("How {} could fail, as far as the solver can tell", quoted(proof, goal));
-        parts.push(Part::new("story", vec![Block::Code(story.texts().collect())]).heading(heading));
+    for (goal, story) in stories(proof) {
+        parts.push(told(
+            story,
+            match &story.obligation {
+                Some(obligation) => format!("The proof of {goal} could not show that {obligation}"),
+                None => format!("How {goal} could fail, as far as the solver can tell"),
+            },
+        ));
     }
-    if let Some(semantic) = found.semantic.as_ref().filter(|_| found.others.counterexample.is_none()) {
-        parts.push(view::rows("attempts", tried(program, semantic)).heading("What was tried to prove it"));
-    }
+    parts.extend(found.cause.iter().flat_map(|story| {
+        Some(told(story, format!("A likely cause: it is not true that {}", story.obligation.as_ref()?)))
+    }));
     if found.own.goals.outcome && found.theorem() != Some(THEOREM) && found.others.counterexample.is_none() {
-        parts.push(classification::polarities(program, sources, &proof.known()));
+        parts.push(classification::polarities(program, sources, proof.analysis));
     }
     parts.extend(view::jobs(program, &found.own.jobs));
     parts.push(Part::new("program", vec![Block::Program(sources, Vec::new())]).shown(Shown::OnPage));
     parts.push(view::next(view::replays(case.shell_words, None, &schedules), &next_steps(proof)));
     Document { headline: headline(proof), summary, parts, statistics: view::statistics(statistics, None) }
+}
+
+/// Iterates over the open goals that the answer explains, with their names. A lemma comes first, since the others may need it.
+fn stories<'a>(proof: &Proof<'a>) -> impl Iterator<Item = (String, &'a Story)> {
+    let lemmas = proof.hints().filter_map(|(span, finding)| match finding {
+        Some(Finding::Open(Some(story))) if story.is_reached.is_none() => {
+            Some((format!("the lemma at {}", proof.sources.place(span)), story))
+        }
+        _ => None,
+    });
+    let goals = proof.stories().map(|(goal, story)| (quoted(proof, goal), story));
+    lemmas.chain(goals).filter(|_| proof.verdict() == Verdict::Inconclusive).take(MAX_STORIES)
+}
+
+fn told<'a>(story: &Story, heading: String) -> Part<'a> {
+    let reached = story.is_reached.map(|is_reached| {
+        format!(
+            "{} simulated run reaches such a state with these updates in flight.",
+            if is_reached { "A" } else { "No" }
+        )
+    });
+    Part::new("story", vec![Block::Code(story.texts().chain(reached).collect())]).heading(heading)
+}
+
+/// Returns what to do about a counterexample of the solver.
+fn advice(story: &Story) -> Option<String> {
+    Some(match (&story.candidate, story.is_reached, &story.obligation) {
+(_, Some(true), _) => "change the rules so that this makes no difference, for example by breaking a tie".to_string(),
+(Some(lemma), ..) => format!("no simulated run violates `lemma never {lemma};`, which would exclude this state; add it to see what its proof lacks"),
+_ if story.lines.is_empty() => return None,
+(.., Some(_)) => "if no run reaches this state, say why: `lemma never` accepts its facts with variables, and `assume never` restricts inputs".to_string(),
+_ => "if some of these facts cannot occur together, say so: with `assume never` for inputs, and else with `lemma never`".to_string(),
+})
 }
 
 /// Returns what is known about each question, and on what the answer rests.
@@ -144,6 +182,16 @@ fn rows(proof: &Proof<'_>) -> Vec<Row> {
     };
     for (index, property) in program.properties.iter().enumerate() {
         rows.push(view::property(program, property, state(Goal::Property(index), "violated")));
+    }
+    for (span, finding) in proof.hints() {
+        let state = match finding {
+            Some(Finding::Proved(_)) => ": proved, given all that the program assumes",
+            Some(Finding::Open(Some(Story { is_reached: Some(true), .. }))) => {
+                ": false in a simulated run, and not used"
+            }
+            _ => ": not proved, and not used",
+        };
+        rows.push(Row::new("lemma", Text::place(sources, span).and(state)));
     }
     if found.own.goals.outcome && !found.own.goals.properties.is_empty() {
         rows.push(Row::new("outcome", state(Goal::Outcome, "diffluent")));
@@ -197,10 +245,14 @@ fn grounds(proof: &Proof<'_>, is_brief: bool) -> Vec<Row> {
         proof.proofs().filter(|_| !is_brief).flat_map(|(_, one)| part(one)).collect()
     };
     rows.extend(labeled("guessed", all(|one| &one.lemmas).into_iter().map(|lemma| format!("lemma {lemma};").into())));
-    rows.extend(labeled("invariant", all(|one| &one.invariants).into_iter().map(|part| part.as_str().into())));
+    rows.extend(labeled(
+        "invariant",
+        all(|one| &one.invariants).into_iter().map(|part| format!("lemma {part};").into()),
+    ));
+    rows.extend(labeled("because", all(|one| &one.reasons).into_iter().map(|reason| reason.as_str().into())));
     let mut covered = Vec::new();
     for (goal, one) in proof.proofs() {
-        if goal == Goal::Outcome && !one.agreed.is_empty() {
+        if goal == Goal::Outcome && !one.agreed.is_empty() && one.reasons.is_empty() {
             let names: Vec<String> = one.agreed.iter().map(|&id| proof.program.relation(id).name.clone()).collect();
             rows.push(Row::new("because", format!("all runs agree on {}", listed(&names, 12))));
         }
@@ -246,67 +298,18 @@ fn next_steps(proof: &Proof<'_>) -> Vec<String> {
     if let Some(&span) = findings.and_then(|findings| findings.unread.first()) {
         steps.push(format!("proofs know nothing about the values at {}", proof.sources.place(span)));
     }
-    if proof.stories().next().is_some() {
+    steps.extend(BTreeSet::from_iter(stories(proof).filter_map(|(_, story)| advice(story))));
+    let is_open = |goal| proof.goal_status(goal) == GoalStatus::Open;
+    if !axioms::covers_fair_runs(proof.program) && is_open(Goal::Outcome) {
         steps.push(
-            "if some of these facts cannot occur together, say so: with `assume never` for inputs, and else with `lemma never`"
+            "confluence can be proved only without faults, `timely` and `must`; `converge` allows all but crashes"
                 .to_string(),
         );
     }
-    let is_fair =
-        |goal| !matches!(goal, Goal::Property(at) if proof.program.properties[at].kind == PropertyKind::Never);
-    if !axioms::covers_fair_runs(proof.program)
-        && proof.found.own.goals.iter().any(|goal| is_fair(goal) && proof.goal_status(goal) == GoalStatus::Open)
-    {
-        steps.push(
-            "with faults, `timely`, `must` or a `may` rule without a limit, only `never` can be proved".to_string(),
-        );
+    let mut eventual =
+        (0..proof.program.properties.len()).filter(|&at| proof.program.properties[at].kind.is_eventual());
+    if proof.program.faults.crashes > 0 && eventual.any(|at| is_open(Goal::Property(at))) {
+        steps.push("with `--crashes`, only `never` can be proved".to_string());
     }
     steps
-}
-
-/// Returns what was tried to prove the program from the meaning of its rules.
-fn tried(program: &Program, semantic: &Semantic) -> Vec<Row> {
-    let mut rows = Vec::new();
-    for apparent in &semantic.apparent {
-        let how = match (apparent.up.is_some(), apparent.down.is_some()) {
-            (true, true) => "never changes",
-            (true, false) => "only grows",
-            _ => "only shrinks",
-        };
-        let name = obligations::names(program, &[apparent.relation]);
-        rows.push(Row::new(
-            "polarity",
-            format!("what the rules of {name} derive together {how}, although they negate"),
-        ));
-    }
-    for attempt in reported(semantic) {
-        let steps = Steps::new(program, &attempt.cell);
-        let cell = obligations::names(program, &attempt.cell.own);
-        let what = if attempt.joins() {
-            let shown = counted(attempt.obligations.len() as u64, "condition");
-            format!("deliveries to {cell} are order-insensitive: {shown} proved")
-        } else {
-            format!("deliveries to {cell} are not known to be order-insensitive")
-        };
-        rows.push(Row::new("tried", what));
-        for invariant in &attempt.invariants {
-            rows.push(Row::new("", format!("in every state, {}", invariant.describe(&steps))));
-        }
-        rows.extend(obligations::trouble(program, attempt).map(|trouble| Row::new("", trouble)));
-        if let Some((failed, failing)) = attempt.failed().zip(attempt.failing.as_ref()) {
-            let lines = obligations::failing(program, failed, failing);
-            rows.extend(lines.into_iter().map(|(what, how)| Row::new(what, how)));
-        }
-    }
-    rows
-}
-
-/// Returns the attempts to report: all that succeeded and, if there is no proof, the most informative one that failed.
-fn reported(semantic: &Semantic) -> Vec<&Attempt> {
-    let mut reported: Vec<&Attempt> = semantic.attempts.iter().filter(|attempt| attempt.joins()).collect();
-    if semantic.proof.is_none() {
-        let failed = || semantic.attempts.iter().filter(|attempt| !attempt.joins());
-        reported.extend(failed().rfind(|attempt| attempt.failing.is_some()).or_else(|| failed().next_back()));
-    }
-    reported
 }

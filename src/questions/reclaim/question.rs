@@ -203,7 +203,9 @@ impl<'p> Version<'p> {
         let is_promise = |item: &Item| {
             matches!(
                 item.kind,
-                ItemKind::Declaration(Declaration::Key(_) | Declaration::Seal(..) | Declaration::Lemma(_))
+                ItemKind::Declaration(
+                    Declaration::Key(_) | Declaration::Seal(..) | Declaration::Lemma(_) | Declaration::Hint(_)
+                )
             )
         };
         let items = items.into_iter().filter(|item| !is_promise(item)).collect();

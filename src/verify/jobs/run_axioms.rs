@@ -6,7 +6,7 @@
 use super::theorem::consequences;
 use crate::knowledge::{Evidence, Reason, Status};
 use crate::plan::{Job, Kind, Method, Report, Request, Resources};
-use crate::problem::{Goal, Goals, Inputs};
+use crate::problem::{Goal, Goals, Inputs, Problem};
 use crate::statistics::SearchStatistics;
 use crate::task::LARGE;
 use analysis::faultless::is_faultless;
@@ -26,6 +26,43 @@ pub const RUN_AXIOMS: Kind = Kind {
 pub const GUESSED_LEMMAS: Kind =
     Kind { name: "guessed lemmas", create: |_| Box::new(Attempt(Limits::LAST)), ..RUN_AXIOMS };
 
+/// A short attempt to prove confluence beside the search of one instance, or to extend the search's answer to all instances.
+pub const PROOF: Kind =
+    Kind { name: "proof", supports: analysis::theorem::supports, create: |_| Box::new(Confluence), ..RUN_AXIOMS };
+
+struct Confluence;
+
+impl Job<'_> for Confluence {
+    fn is_ready(&mut self, request: &Request<'_, '_>) -> bool {
+        let Request { problem, known, .. } = request;
+        let is_wanted = request.open_goals().outcome && known.contested.is_empty() || request.generalizes();
+        is_wanted
+            && problem.program.choices.is_empty()
+            && problem.analysis.theorem.is_none()
+            && (problem.inputs == Inputs::Any || is_covered(problem))
+    }
+
+    fn advance(&mut self, request: &Request<'_, '_>, _: &mut Resources<'_>) -> Report {
+        let work = if request.known.outcome.holds() { request.known.statistics.transitions } else { request.work };
+        let work = (work as u64).clamp(100_000, Limits::FIRST.work);
+        // Updates that do not commute are noticed quickly, so that rule rarely uses up its work without a result.
+        let limits =
+            Limits { work, query: 2 * work, commuting: work.max(4_000_000), simulates: false, ..Limits::FIRST };
+        let found = attempt(request, &Goals { outcome: true, properties: Vec::new() }, limits);
+        // The answer will be about all instances, and has no place for assumptions.
+        let is_general = found.findings[0].is_unconditional();
+        Report::new(
+            if is_general { found } else { Evidence { statistics: found.statistics, ..Evidence::default() } },
+            0,
+        )
+    }
+}
+
+/// Whether a proof for all instances says something about the given one. It does not cover runs in which a rule fails.
+fn is_covered(problem: &Problem<'_>) -> bool {
+    problem.inputs == Inputs::Given && is_faultless(&problem.program) && !is_excluded(&problem.program)
+}
+
 /// An attempt, with its limits if it is for all instances.
 struct Attempt(Limits);
 
@@ -36,10 +73,7 @@ impl Job<'_> for Attempt {
             return provable(request).count() > 0 && budget.check().is_ok();
         }
         let has_given_up = known.statistics.transitions >= LARGE / 4 && known.bound().is_some();
-        // A proof does not cover runs in which a rule fails.
-        let is_covered =
-            || problem.inputs == Inputs::Given && is_faultless(&problem.program) && !is_excluded(&problem.program);
-        has_given_up && provable(request).count() > 0 && is_covered()
+        has_given_up && provable(request).count() > 0 && is_covered(problem)
     }
 
     fn advance(&mut self, request: &Request<'_, '_>, _: &mut Resources<'_>) -> Report {
@@ -47,7 +81,8 @@ impl Job<'_> for Attempt {
         if request.problem.inputs != Inputs::Any {
             let work = limits.work.min(request.work as u64);
             let query = limits.query.min(16 * work);
-            limits = Limits { work, query, guesses: limits.guesses, certifies: false, ..Limits::FIRST };
+            limits =
+                Limits { work, query, commuting: work, guesses: limits.guesses, certifies: false, ..Limits::FIRST };
         }
         Report::new(attempt(request, &provable(request), limits), 0)
     }

@@ -25,4 +25,10 @@ table! {
          took for granted is true of these runs. Here something was not, so the proof was withdrawn and the answer comes from\n\
          other methods. Please report the program. The one case that may not be a bug is a counter that has a bound, but\n\
          needs more than 200 steps to reach it although all integers in the program are below 10.";
+    WRONG_HINT = "E2206", "a lemma about states that the prover cannot read",
+        "A lemma with `kept`, `latest`, `flying`, `sent` or `happened` describes one state of the system, so each relation that\n\
+         changes needs one of these words. A lemma with `earlier` compares the steps of one node instead. In both, an atom has a\n\
+         location and only variables or constants, and a comparison may also use `X + 1` or `X % 2`.\n\n\
+         wrong: go(#a)@1; got()@next :- go(); lemma never kept got(#N), notin go(#N);\n\
+         right: go(#a)@1; got()@next :- go(); lemma never kept got(#N), notin happened go(#N);";
 }

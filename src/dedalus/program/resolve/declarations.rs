@@ -80,6 +80,7 @@ pub fn read(
             | Declaration::Assume(_)
             | Declaration::Premise(_)
             | Declaration::Lemma(_)
+            | Declaration::Hint(_)
             | Declaration::Durable(_)
             | Declaration::Serial(_)
             | Declaration::Fifo(_)

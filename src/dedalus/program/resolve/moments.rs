@@ -23,8 +23,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Rewrites the observer rules on which properties depend, and warns about those that may be ahead of history.
 pub fn align(program: &mut Program, diagnostics: &mut Vec<Diagnostic>) {
-    let properties = program.properties.iter().filter(|property| property.promise != Some(Promise::Lemma));
-    let observed = sources(&program.observers, properties.map(|property| property.relation).collect(), |_| true);
+    let mut observed =
+        sources(&program.observers, program.properties.iter().map(|property| property.relation).collect(), |_| true);
+    let lemmas = program.properties.iter().filter(|property| property.promise == Some(Promise::Lemma));
+    lemmas.map(|lemma| lemma.relation).chain(program.premises.between).for_each(|head| _ = observed.remove(&head));
     let is_wanted = |rule: &Rule| rule.kind == RuleKind::Deductive && observed.contains(&rule.head.relation);
     if !program.observers.iter().any(is_wanted) {
         return;

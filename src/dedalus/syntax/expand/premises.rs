@@ -45,7 +45,11 @@ pub struct Generated {
 }
 
 /// Returns the rules for a program, or `None` if it needs none. Its shorthands must be written out.
-pub fn generate(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> Option<Generated> {
+pub fn generate(
+    trees: &[Ast],
+    is_observer: &dyn Fn(&str) -> bool,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> Option<Generated> {
     let items = || trees.iter().flat_map(|tree| &tree.items);
     let is_wanted =
         |item: &Item| matches!(item.kind, ItemKind::Declaration(Declaration::Premise(_) | Declaration::Lemma(_)));
@@ -73,7 +77,7 @@ pub fn generate(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> Option<Gene
                 };
                 writer.made.assumptions.push((premise.clone(), item.span, head));
             }
-            ItemKind::Declaration(Declaration::Lemma(body)) => writer.lemma(body.clone(), item.span),
+            ItemKind::Declaration(Declaration::Lemma(body)) => writer.lemma(body.clone(), is_observer, item.span),
             _ => {}
         }
     }
@@ -149,7 +153,9 @@ impl<'t> Writer<'t> {
         head
     }
 
-    fn lemma(&mut self, mut body: Vec<Literal>, span: Span) {
+    fn lemma(&mut self, mut body: Vec<Literal>, is_observer: &dyn Fn(&str) -> bool, span: Span) {
+        let reads_snapshot =
+            atoms(&body).any(|atom| self.changing.contains(&*atom.name.text) && is_observer(&atom.name.text));
         let mut is_eventual = false;
         for literal in &mut body {
             let is_negated = matches!(literal.kind, LiteralKind::Negative(_));
@@ -157,6 +163,7 @@ impl<'t> Writer<'t> {
             let name = atom.name.text.clone();
             is_eventual |= is_negated && (self.changing.contains(&*name) || self.history.contains(&*name));
             match (self.relations.arguments(&name), self.ring) {
+                (Some(_), _) if is_observer(&name) => {}
                 (Some(count), _) if self.changing.contains(&*name) && count == atom.arguments.len() => {
                     atom.name.text = self.seen(&name, count, atom.name.span);
                     atom.exact = false;
@@ -166,7 +173,7 @@ impl<'t> Writer<'t> {
             }
         }
         let head = self.forbid(format!("lemma {}", self.made.lemmas.len() + 1), body, span);
-        self.made.lemmas.push((head, span, is_eventual));
+        self.made.lemmas.push((head, span, is_eventual && !reads_snapshot));
     }
 
     /// Returns the relation that remembers all facts of another one, even if the node restarts.

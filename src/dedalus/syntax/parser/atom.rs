@@ -246,13 +246,13 @@ impl Parser<'_> {
         false
     }
 
-    fn is_negation_word(&self) -> bool {
+    pub(super) fn is_negation_word(&self) -> bool {
         self.kind() == TokenKind::Identifier
             && matches!(self.word(), "notin" | "not")
             && self.kind_ahead(1) == TokenKind::Identifier
     }
 
-    fn literal(&mut self) -> Parsed<Literal> {
+    pub(super) fn literal(&mut self) -> Parsed<Literal> {
         let leading = self.take_comments();
         let start = self.span();
         let kind = if self.kind() == TokenKind::Bang || self.is_negation_word() {

@@ -1,7 +1,8 @@
 //! Parses assumptions about instances, and lemmas.
 
 use super::{Parsed, Parser};
-use crate::syntax::ast::{Declaration, Literal, Premise};
+use crate::syntax::aspect::Aspect;
+use crate::syntax::ast::{Declaration, Literal, LiteralKind, Premise, Term};
 use crate::syntax::token::TokenKind;
 
 impl Parser<'_> {
@@ -49,7 +50,43 @@ impl Parser<'_> {
         if self.word() != "never" {
             return Err(self.unexpected("`never`", "say what no run has: `lemma never won(#A), won(#B), A != B;`"));
         }
-        self.forbidden().map(Declaration::Lemma)
+        let is_inside =
+            |&ahead: &usize| !matches!(self.kind_ahead(ahead), TokenKind::Semicolon | TokenKind::Dot | TokenKind::End);
+        if (1..).take_while(is_inside).all(|ahead| self.aspect(ahead).is_none()) {
+            return self.forbidden().map(Declaration::Lemma);
+        }
+        self.advance();
+        self.list(Self::hinted).map(Declaration::Hint)
+    }
+
+    /// Returns the aspect that a token stands for, if an atom follows it.
+    fn aspect(&self, ahead: usize) -> Option<Aspect> {
+        let has_atom =
+            self.kind_ahead(ahead + 1) == TokenKind::Identifier && self.kind_ahead(ahead + 2) == TokenKind::LeftParen;
+        let word = has_atom.then(|| self.text_of(self.tokens[self.at + ahead]))?;
+        Aspect::WRITTEN.into_iter().find(|aspect| aspect.prefix().trim_end() == word)
+    }
+
+    /// Parses a literal such as `notin flying m(#A) from S at T`. Its comments are left to the item.
+    fn hinted(&mut self) -> Parsed<(Aspect, Literal, [Option<Term>; 2])> {
+        let start = self.span();
+        let is_negated = self.kind() == TokenKind::Bang || self.is_negation_word();
+        let Some(aspect) = self.aspect(is_negated.into()) else {
+            let first_comment = self.next_comment;
+            let literal = Literal { leading: Vec::new(), ..self.literal()? };
+            self.next_comment = first_comment;
+            return Ok((Aspect::Plain, literal, [None, None]));
+        };
+        (0..=u8::from(is_negated)).for_each(|_| _ = self.advance());
+        let kind = if is_negated { LiteralKind::Negative } else { LiteralKind::Positive }(self.atom()?);
+        let mut stamp = [None, None];
+        for (word, term) in ["from", "at"].into_iter().zip(&mut stamp) {
+            if self.word() == word {
+                self.advance();
+                *term = Some(self.term("a variable", "for example, write `flying grant(#C) from S at T`")?);
+            }
+        }
+        Ok((aspect, Literal { kind, span: start.to(self.previous_span()), leading: Vec::new() }, stamp))
     }
 
     /// Parses `never` and a body. Its comments are left to the item.

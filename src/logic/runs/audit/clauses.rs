@@ -180,7 +180,7 @@ impl Model<'_> {
                 Some(record.faults.contains(&Fault::Restart).then_some(here).into_iter().collect())
             }
             Role::Derived => self.caused(predicate, at),
-            Role::BuiltIn(_) | Role::Input | Role::Arbitrary => None,
+            Role::BuiltIn(_) | Role::Input | Role::Arbitrary | Role::Subset => None,
         }
     }
 
@@ -247,6 +247,12 @@ impl Model<'_> {
                 Summary::Greatest => *values.last()?,
                 Summary::Count => Value::Int(values.len() as i64),
                 Summary::Sum => Value::Int(values.iter().try_fold(0i64, |sum, one| sum.checked_add(one.integer()?))?),
+                Summary::Join(of) => {
+                    let lattice = self.program.relations[of].lattice.as_ref()?;
+                    let mut admitted = values.into_iter().map(|value| lattice.admit(value).ok()?);
+                    let first = admitted.next()??;
+                    admitted.try_fold(first, |all, one| lattice.join(all, one?).ok())?
+                }
                 Summary::Collection => Value::set(values).ok()?,
             };
             Some([key, &[result]].concat())
@@ -367,7 +373,7 @@ impl Model<'_> {
                 "remainder" => integers(i64::checked_rem),
                 _ => self.rules.constants.iter().find(|constant| constant.term == *term).map(|constant| constant.value),
             },
-            Head::Operator(Operator::Ask(_)) | Head::Exists | Head::ForAll | Head::Pattern => None,
+            Head::Operator(Operator::Ask(_)) | Head::Exists => None,
         }
     }
 }

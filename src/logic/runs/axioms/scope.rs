@@ -30,7 +30,9 @@ impl About<'_, '_> {
         let (row, time) = arguments.split_at(own.sorts.len());
         if matches!(own.role, Role::Aggregate(..)) {
             return self.holds(self.predicate, arguments).asked(0);
-        } else if own.role != Role::Derived || !run.mark.is_empty() && structure.is_common[self.predicate] {
+        } else if !matches!(own.role, Role::Derived | Role::Subset)
+            || !run.mark.is_empty() && structure.is_common[self.predicate]
+        {
             return Term::truth(true);
         }
         let clauses = rules.clauses_of(self.predicate).filter(|clause| clause.kind != RuleKind::Async);
@@ -60,6 +62,7 @@ impl About<'_, '_> {
         Some(match (name, summary) {
             ("member" | "is-element", _) => self.holds(members, &arguments),
             ("result", _) => self.holds(self.predicate, &arguments),
+            ("is-as-good" | "is-fact", Summary::Join(of)) => overloaded(&format!("{name}!{of}"), arguments, result),
             ("is-as-good", Summary::Least) => arguments[0].clone().at_most(arguments[1].clone()),
             ("is-as-good", _) => arguments[1].clone().at_most(arguments[0].clone()),
             ("group", _) | ("value", Summary::Collection) => group(arguments),
@@ -108,7 +111,7 @@ impl Scope for About<'_, '_> {
             ("is-disturbed", _) => self.is_disturbed(&arguments[0], &last),
             ("number", _) => Term::integer(predicate as i64),
             ("r" | "successor", _) => self.holds(predicate, &arguments),
-            ("at", _) => arguments.swap_remove(0),
+            ("at" | "as-element", _) => arguments.swap_remove(0),
             ("is-time", Time::Local) => run.is_step(&arguments[0], &last),
             ("time", Time::Local) => run.global("step", [arguments.swap_remove(0), last]),
             ("is-time" | "time", Time::Global) => run.global("moment", [last]),
@@ -139,7 +142,9 @@ impl Scope for About<'_, '_> {
                 }
                 None => Term::truth(true),
             },
-            ("in" | "size" | "sum" | "is-fixed" | "is-varying" | "matters", _) => overloaded(name, arguments, result),
+            ("in" | "size" | "sum" | "is-set" | "is-fixed" | "is-varying" | "matters", _) => {
+                overloaded(name, arguments, result)
+            }
             _ => self
                 .of_aggregate(name, arguments.clone(), result.clone())
                 .unwrap_or_else(|| run.function(name, predicate, arguments, result)),

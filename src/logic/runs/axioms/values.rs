@@ -2,11 +2,13 @@
 
 use super::{About, Run};
 use crate::runs::sorts::overloaded;
+use crate::runs::translate::{arithmetic, precedes};
 use crate::terms::{Axiom, Function, Head, Sort, Term, Trigger};
 use dedalus::program::Value;
+use dedalus::program::rule::BinaryOperator::{Divide, Multiply, Subtract};
 use std::collections::{BTreeMap, BTreeSet};
 
-const SETS: [&str; 9] = [
+const SETS: [&str; 12] = [
     "all-sets-matter",
     "sizes-are-natural",
     "elements-count",
@@ -14,6 +16,9 @@ const SETS: [&str; 9] = [
     "sizes-have-an-element",
     "sizes-have-two-elements",
     "quorums-intersect",
+    "three-sets-leave-out-faults",
+    "three-sets-intersect",
+    "equal-sets-are-equal",
     "subsets-are-not-larger",
     "proper-subsets-are-smaller",
 ];
@@ -42,6 +47,11 @@ impl Run<'_> {
                     let about = About { run: self, predicate: self.setting.rules.node, cancellation: 0, sets };
                     found.extend(self.schemas(&laws, &about, &format!(".{}", function.name)));
                 }
+                (Some("remainder"), _) => found.extend(
+                    BTreeSet::from_iter(self.setting.rules.divisors.iter().map(|pair| pair.1))
+                        .into_iter()
+                        .map(remainders),
+                ),
                 (Some("tuple"), _) => found.push(tuples_differ(function)),
                 (Some("set"), _) => found.extend(listed_elements(function)),
                 _ => {}
@@ -83,15 +93,28 @@ fn general(function: &Function, letter: &str) -> (Vec<Term>, Term) {
     (row.clone(), Term::apply(&function.name, row, function.result.clone()))
 }
 
+/// Defines the remainder for a positive divisor. Division slows the solver down and is rarely needed, so this has a high cost.
+fn remainders(divisor: i64) -> Axiom {
+    let (dividend, by) = (Term::variable("x", Sort::Int), Term::integer(divisor));
+    let remainder = overloaded("remainder", vec![dividend.clone(), by.clone()], Sort::Int);
+    let value =
+        arithmetic(Subtract, dividend.clone(), arithmetic(Multiply, by.clone(), arithmetic(Divide, dividend, by)));
+    let triggers = vec![Trigger::Present(remainder.clone())];
+    Axiom {
+        cost: 16,
+        ..Axiom::new(format!("remainders.{divisor}"), triggers, Term::truth(true), remainder.equals(value))
+    }
+}
+
+/// Tuples are equal only if their fields are, and they are ordered by their fields.
 fn tuples_differ(function: &Function) -> Axiom {
     let ((fields, one), (others, other)) = (general(function, "x"), general(function, "y"));
     let triggers = [&one, &other].map(|tuple| Trigger::Present(tuple.clone())).to_vec();
-    Axiom::new(
-        format!("tuples-differ.{}", function.name),
-        triggers,
-        one.equals(other),
-        Term::equal_rows(&fields, &others),
-    )
+    let mut laws = vec![one.clone().equals(other.clone()).implies(Term::equal_rows(&fields, &others))];
+    if function.parameters.iter().chain([&function.result]).all(|sort| *sort == Sort::Int) {
+        laws.push(precedes(&fields, &others).implies(one.less(other)));
+    }
+    Axiom::new(format!("tuples-differ.{}", function.name), triggers, Term::truth(true), Term::all(laws))
 }
 
 /// A set that is written as a list has these elements, and no others.

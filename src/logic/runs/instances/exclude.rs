@@ -1,8 +1,10 @@
 //! Suggests an assumption that the program's own instance satisfies, and another one does not.
 
 use super::{Generator, Instance};
-use crate::runs::guess::{Guess, Mode, pairs};
-use crate::runs::samples::{Facts, row};
+use crate::runs::cubes::{self, Facts, Matcher};
+use crate::runs::guess::pairs;
+use crate::runs::samples::row;
+use dedalus::program::cube::{Aspect, Cube};
 use dedalus::program::{Kind, Program, RelationId};
 use semantics::assumptions::{repeated, unshared};
 
@@ -14,37 +16,32 @@ impl Generator {
         let facts = |program: &Program| {
             let mut facts = Facts::default();
             let rows = program.facts.iter().map(|given| row(program, rules, Some(given.node), &given.fact));
-            rows.for_each(|(predicate, values)| facts.add(predicate, values, 0));
+            rows.for_each(|(predicate, values)| facts.add((Aspect::Plain, predicate), values, 0));
             facts
         };
         let (allowed, excluded) = (facts(own), facts(other));
         let declared = |word: &str, kind: Kind, fault: fn(&Program, RelationId) -> Option<String>| {
-            let is_used = |id: RelationId| own.relation(id).kind == kind && !allowed.of(id.0 as usize).is_empty();
+            let is_used = |id: RelationId| {
+                own.relation(id).kind == kind && !allowed.of((Aspect::Plain, id.0 as usize)).is_empty()
+            };
             let id = inputs().find(|&id| is_used(id) && fault(own, id).is_none() && fault(other, id).is_some())?;
             Some(format!("assume {word} {};", own.relation(id).name))
         };
         let both = inputs().flat_map(|one| inputs().map(move |other| (one.0 as usize, other.0 as usize)));
-        let mut guesses: Vec<Guess> = both.flat_map(|(one, other)| pairs(rules, one, other)).collect();
+        let mut guesses: Vec<Cube> = both.flat_map(|(one, other)| pairs(rules, one, other)).collect();
         // A key, then a fact that needs another one, then facts that exclude each other. Each in its weakest form.
-        guesses.sort_by_key(|Guess { atoms, tests }| {
-            let links = atoms[1].2.iter().filter(|&&variable| variable < atoms[0].2.len()).count() as isize;
-            let is_absent = atoms[1].0 == Mode::Absent;
-            (
-                atoms[0].1 != atoms[1].1 || tests.is_empty(),
-                !is_absent,
-                links == 0 && atoms[0].1 != atoms[1].1,
-                if is_absent { links } else { -links },
-            )
+        guesses.sort_by_key(|cube| {
+            let atoms: Vec<_> = cube.atoms().collect();
+            let links = atoms[1].1.iter().filter(|variable| atoms[0].1.contains(variable)).count() as isize;
+            let is_absent = !cube.absent.is_empty();
+            let differ = atoms[0].0 != atoms[1].0;
+            (differ || cube.tests.is_empty(), !is_absent, links == 0 && differ, if is_absent { links } else { -links })
         });
-        let separates =
-            |guess: &Guess| guess.matches(&excluded, guess.tests.len()) && !guess.matches(&allowed, guess.tests.len());
-        let single = inputs().map(|id| Guess {
-            atoms: vec![(Mode::Present, id.0 as usize, (0..rules.predicates[id.0 as usize].classes.len()).collect())],
-            tests: Vec::new(),
-        });
+        let separates = |cube: &Cube| Matcher::new(cube).matches(&excluded) && !Matcher::new(cube).matches(&allowed);
+        let single = inputs().map(|id| cubes::any_fact(rules, (Aspect::Plain, id.0 as usize)));
         let never = || {
             let guess = single.chain(guesses).find(separates)?;
-            Some(format!("assume never {};", guess.show(own, rules, &|at| ("", rules.predicates[at].relation))))
+            Some(format!("assume never {};", cubes::show(&guess, own, rules)))
         };
         let is_shareable = own.nodes.len() > 1;
         declared("once", Kind::Event, repeated)

@@ -1,6 +1,7 @@
 //! Translates one rule.
 
 use super::Translator;
+use super::operations::{arithmetic, bottom, choice, compare, membership};
 use crate::runs::rules::{Atom, Clause, Constant, Literal, Role, Summary, Time, escaped};
 use crate::runs::sorts::{Classes, NODES};
 use crate::terms::{Head, Operator, Sort, Term};
@@ -14,7 +15,7 @@ use dedalus::program::{
 use dedalus::value::Shape;
 use std::collections::BTreeSet;
 
-/// The rule uses a value that the axioms do not describe: a map, a declared function, or the order of sets.
+/// The rule uses a value that the axioms do not describe: for example, the result of a function whose laws are not proved.
 pub struct Unread;
 
 /// Returns a fact as a rule without a body, at one node or at all.
@@ -95,6 +96,9 @@ impl<'b, 'p> Body<'b, 'p> {
                 Term::operation(Operator::Subtract, [Term::integer(0), self.expression(operand, class)?])
             }
             Expr::Binary(operator, left, right) => {
+                if let (BinaryOperator::Remainder, Expr::Constant(Value::Int(divisor @ 1..))) = (operator, &**right) {
+                    self.translator.rules.divisors.push((class, *divisor));
+                }
                 arithmetic(*operator, self.expression(left, class)?, self.expression(right, class)?)
             }
             Expr::Apply(Function::Tuple, parts) => {
@@ -134,8 +138,27 @@ impl<'b, 'p> Body<'b, 'p> {
                 let is_bottom = |value: &Term| value.clone().equals(bottom(sort.clone()));
                 choice(is_bottom(&one), other.clone(), choice(is_bottom(&other), one.clone(), best))
             }
-            Expr::Apply(..) => return Err(Unread),
+            Expr::Apply(function, parts) => self.opaque(function, parts, class)?,
         })
+    }
+
+    /// Applies a function of which the axioms know only that equal arguments give equal results.
+    fn opaque(&mut self, function: &Function, parts: &[Expr], class: usize) -> Result<Term, Unread> {
+        // If a promise of monotonicity is false, a step depends on the early values of a cell, which no clause reads.
+        if matches!(function, Function::Own(own) if own.meaning.role.is_some() && own.meaning.proved.get().is_none()) {
+            return Err(Unread);
+        }
+        let Translator { functions, classes, .. } = self.translator;
+        let key = (function.clone(), parts.len());
+        let number = functions.iter().take_while(|(known, _)| *known != key).count();
+        if number == functions.len() {
+            functions.push((key, (0..=parts.len()).map(|_| classes.fresh()).collect()));
+        }
+        let columns = functions[number].1.clone();
+        classes.unite(columns[parts.len()], class);
+        let arguments =
+            parts.iter().zip(columns).map(|(part, class)| self.expression(part, class)).collect::<Result<_, _>>()?;
+        Ok(Term::apply(format!("function!{number}"), arguments, Classes::pending(class)))
     }
 
     /// Returns the predicate that an atom reads. A lemma reads the relation itself, and not the helper that remembers it.
@@ -383,10 +406,12 @@ impl<'b, 'p> Body<'b, 'p> {
         } else {
             self.aggregate(row, &aggregates)
         };
-        let (mut body, predicate) =
-            ([self.literals.clone(), self.after.clone()].concat(), self.translator.written(head.relation));
+        let predicate = self.translator.written(head.relation);
+        let is_copy = self.copy_parts(&mut arguments).is_some();
+        let mut body = [self.literals.clone(), self.after.clone()].concat();
         let mut rows = Vec::new();
         match (self.translator.parts.get(&(head.relation.0 as usize)).is_some_and(|part| part.1), arguments.pop()) {
+            (_, Some(part)) if is_copy => rows.push([arguments, vec![part]].concat()),
             (true, Some(set)) if matches!(set.head(), Head::Function(function) if function.name == "set") => {
                 rows.extend(set.parts().iter().map(|element| [&arguments[..], std::slice::from_ref(element)].concat()));
             }
@@ -397,11 +422,7 @@ impl<'b, 'p> Body<'b, 'p> {
                 rows.push(arguments);
             }
             (_, last) => {
-                // An input can be `{}`, which is no fact in a column that merges.
-                let merges = program.relation(head.relation).lattice.is_some();
-                let is_number = |term: &HeadTerm| matches!(term, HeadTerm::Expr(expr) if expr.is_arithmetic() || matches!(expr, Expr::Constant(value) if value.compound().is_none()));
-                let value = last.clone().filter(|_| merges && !head.terms.last().is_some_and(is_number));
-                body.extend(value.map(|value| Literal::Test(bottom(value.sort()).equals(value).negated())));
+                body.extend(last.clone().and_then(|value| self.is_fact(value)).map(Literal::Test));
                 rows.push(arguments.into_iter().chain(last).collect());
             }
         }
@@ -410,6 +431,42 @@ impl<'b, 'p> Body<'b, 'p> {
             self.translator.rules.clauses.push(Clause { head, kind, place, step, body: body.clone(), span });
         }
         Ok(())
+    }
+
+    /// Returns the test that the last column of the head is not ⊥, which is no fact if it merges. An input can be `{}`.
+    fn is_fact(&self, value: Term) -> Option<Term> {
+        let head = &self.rule.head;
+        self.translator.program.relation(head.relation).lattice.as_ref()?;
+        if let Role::Aggregate(Summary::Join(of), _) = self.translator.rules.predicates[head.relation.0 as usize].role {
+            return Some(Term::apply(format!("is-fact!{of}"), vec![value], Sort::Bool));
+        }
+        let is_number =
+            |expr: &Expr| expr.is_arithmetic() || matches!(expr, Expr::Constant(value) if value.compound().is_none());
+        (!matches!(head.terms.last(), Some(HeadTerm::Expr(expr)) if is_number(expr)))
+            .then(|| bottom(value.sort()).equals(value).negated())
+    }
+
+    /// If the head merges the value of a cell of the same type, and nothing else reads this value, lets both have a part instead.
+    fn copy_parts(&mut self, row: &mut [Term]) -> Option<()> {
+        let Translator { program, parts, rules, .. } = &*self.translator;
+        let value = row.last().filter(|value| value.is_variable() && !self.observes)?;
+        let mut uses = 0;
+        let terms =
+            self.literals.iter_mut().flat_map(Literal::terms_mut).map(|term| &*term).chain(&*row).chain(&self.place);
+        terms.for_each(|term| term.visit(&mut |part| uses += usize::from(part == value)));
+        let at = self
+            .literals
+            .iter()
+            .position(|literal| matches!(literal, Literal::Positive(atom) if atom.arguments.last() == Some(value)))?;
+        let Atom { predicate: whole, mut arguments } = self.literals[at].atom()?.clone();
+        let &(predicate, _) = parts.get(&whole)?;
+        (uses == 2 && program.relations[whole].lattice == program.relation(self.rule.head.relation).lattice)
+            .then_some(())?;
+        let part = self.fresh("Part", rules.predicates[predicate].classes.last().copied()).0;
+        *arguments.last_mut()? = part.clone();
+        *row.last_mut()? = part;
+        self.literals[at] = Literal::Positive(Atom { predicate, arguments });
+        Some(())
     }
 
     /// Replaces the literals by an atom for each aggregate, and returns the columns of the head. `row` has the other columns.
@@ -500,56 +557,5 @@ impl Translator<'_> {
         };
         self.rules.constants.push(Constant { class, value, term: term.clone() });
         term
-    }
-}
-
-/// Returns the term for `{}` in a column that merges.
-fn bottom(sort: Sort) -> Term {
-    Term::apply("bottom", Vec::new(), sort)
-}
-
-fn choice(condition: Term, if_true: Term, if_false: Term) -> Term {
-    Term::operation(Operator::IfThenElse, [condition, if_true, if_false])
-}
-
-fn membership(element: Term, set: Term) -> Literal {
-    let formula = Term::apply("in", vec![element, set], Sort::Bool);
-    Literal::Match(formula.clone().asked(0), formula)
-}
-
-pub fn compare(comparator: Comparator, left: Term, right: Term) -> Term {
-    match comparator {
-        Comparator::Eq => left.equals(right),
-        Comparator::Ne => left.equals(right).negated(),
-        Comparator::Lt => left.less(right),
-        Comparator::Le => left.at_most(right),
-        Comparator::Gt => right.less(left),
-        Comparator::Ge => right.at_most(left),
-    }
-}
-
-/// Returns an operation of the language. If it is not linear, only equal operands are known to give equal results.
-fn arithmetic(operator: BinaryOperator, left: Term, right: Term) -> Term {
-    let number = |term: &Term| if let Head::Integer(value) = term.head() { Some(*value) } else { None };
-    let minus = |one: Term, other: Term| Term::operation(Operator::Subtract, [one, other]);
-    match (operator, number(&left), number(&right)) {
-        (BinaryOperator::Add, ..) => Term::operation(Operator::Add, [left, right]),
-        (BinaryOperator::Subtract, ..) => minus(left, right),
-        (BinaryOperator::Multiply, Some(_), _) | (BinaryOperator::Multiply, _, Some(_)) => {
-            Term::operation(Operator::Multiply, [left, right])
-        }
-        // The language rounds toward zero.
-        (BinaryOperator::Divide, _, Some(1..)) => {
-            let down = |dividend: Term| Term::operation(Operator::Divide, [dividend, right.clone()]);
-            let up = minus(Term::integer(0), down(minus(Term::integer(0), left.clone())));
-            choice(Term::integer(0).at_most(left.clone()), down(left), up)
-        }
-        (BinaryOperator::Remainder, _, Some(1..)) => {
-            let quotient = arithmetic(BinaryOperator::Divide, left.clone(), right.clone());
-            minus(left, Term::operation(Operator::Multiply, [right, quotient]))
-        }
-        (BinaryOperator::Multiply, ..) => Term::apply("product", vec![left, right], Sort::Int),
-        (BinaryOperator::Divide, ..) => Term::apply("quotient", vec![left, right], Sort::Int),
-        (BinaryOperator::Remainder, ..) => Term::apply("remainder", vec![left, right], Sort::Int),
     }
 }

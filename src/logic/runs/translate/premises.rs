@@ -4,14 +4,15 @@
 //! uses among its assumptions, so it claims nothing about instances that differ in them.
 #![expect(clippy::disallowed_fields, clippy::disallowed_methods, reason = "the instance only suggests assumptions")]
 
+use super::Translator;
 use super::body::Body;
-use super::{LEMMA, Translator};
 use crate::runs::rules::{Assumption, Atom, Clause, Literal, Role, Statement, Time};
 use crate::runs::sorts::NODES;
 use crate::terms::Term;
-use dedalus::program::{Destination, Expr, Kind, Premise, Program, RelationId, Rule, Value};
+use dedalus::program::cube::{Aspect, Cube, Operand};
+use dedalus::program::{Comparator, Destination, Expr, Feature, Kind, Premise, Program, RelationId, Rule, Value};
 use semantics::assumptions::unshared;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns each role with its nodes. Returns none if another instance has replaced their facts by some that are no roles.
 pub fn roles(program: &Program) -> Vec<(RelationId, BTreeSet<Value>)> {
@@ -64,17 +65,46 @@ impl Translator<'_> {
             let columns = std::iter::once(0).chain(key.columns.iter().map(|column| column + 1)).collect();
             self.rules.assumptions.push((Assumption::Key(index), Statement::Key(key.relation.0 as usize, columns)));
         }
-        for property in program.properties.iter().filter(|property| property.promise == Some(LEMMA)) {
-            let rule = program.observers.iter().find(|rule| rule.head.relation == property.relation);
-            match rule.and_then(|rule| self.forbidden(rule)) {
-                Some(body) => self.rules.lemmas.push((property.relation, body)),
-                None => self.rules.predicates[property.relation.0 as usize].role = Role::Arbitrary,
+        for rule in program.observers.iter().filter(|rule| self.is_lemma_about_runs(rule)).collect::<Vec<_>>() {
+            match self.forbidden(rule) {
+                Some(body) => self.rules.lemmas.push((rule.head.relation, body)),
+                None => self.rules.predicates[rule.head.relation.0 as usize].role = Role::Arbitrary,
             }
         }
+        program.premises.hints.iter().for_each(|(cube, _)| self.hint(cube));
         let roles = roles(program);
         self.assume_roles(&roles);
         self.assume_serial(&roles);
         self.assume_no_nodes();
+        self.rules.assumptions.extend(program.has(Feature::Fifo).then_some((Assumption::Fifo, Statement::Fifo)));
+    }
+
+    /// Adds a cube, and gives the columns that it compares the same class.
+    fn hint(&mut self, cube: &Cube) {
+        let mut uses = Vec::new();
+        for ((_, at), row) in cube.atoms() {
+            let classes = self.rules.predicates[*at].classes.iter().copied().chain([NODES]);
+            uses.extend(row.iter().copied().zip(classes));
+        }
+        for &(comparator, left, right) in &cube.tests {
+            let class = self.classes.fresh();
+            uses.extend([(left, class), (right, class)]);
+            let computes = [left, right].iter().any(|side| matches!(side, Operand::Plus(..) | Operand::Remainder(..)));
+            if computes || !matches!(comparator, Comparator::Eq | Comparator::Ne) {
+                self.classes.order(class, computes);
+            }
+        }
+        let mut known = BTreeMap::new();
+        for (operand, class) in uses {
+            if let Operand::Remainder(_, divisor) = operand {
+                self.rules.divisors.push((class, divisor));
+            }
+            match operand {
+                Operand::Constant(value) => _ = self.constant(value, class),
+                _ => self.classes.unite(*known.entry(operand.variable()).or_insert(class), class),
+            }
+        }
+        self.rules.hints.push(cube.clone());
     }
 
     /// Returns the constants that stand where nodes can.
@@ -207,9 +237,34 @@ impl Translator<'_> {
             .into_iter()
             .filter(|atom| shared.contains(&atom.predicate))
             .for_each(|atom| drop(atom.arguments.remove(0)));
+        rules.hints.iter_mut().for_each(|cube| drop_locations(cube, &shared));
         for &predicate in &shared {
             rules.predicates[predicate].classes.remove(0);
             rules.predicates[predicate].is_located = false;
+        }
+    }
+}
+
+/// Drops the locations of shared atoms, unless the cube could lose a match by that. It then fits no predicate, and is not used.
+fn drop_locations(cube: &mut Cube, shared: &BTreeSet<usize>) {
+    let old = cube.clone();
+    let is_unused = |operand: &Operand| {
+        operand.variable().is_some()
+            && old.atoms().flat_map(|(_, row)| row).filter(|other| *other == operand).count() == 1
+    };
+    let stays_bound = |operand: &Operand| {
+        old.present.iter().any(|((_, at), row)| row[shared.contains(at).into()..].contains(operand))
+    };
+    let is_node = |operand: &Operand| {
+        old.present
+            .iter()
+            .any(|((aspect, at), row)| (*aspect != Aspect::Plain || shared.contains(at)) && row[0] == *operand)
+    };
+    for (index, ((_, at), row)) in cube.present.iter_mut().chain(&mut cube.absent).enumerate() {
+        if shared.contains(at)
+            && (is_unused(&row[0]) || if index < old.present.len() { stays_bound(&row[0]) } else { is_node(&row[0]) })
+        {
+            row.remove(0);
         }
     }
 }

@@ -1,0 +1,62 @@
+//! Bodies that a proof forbids: what the prover guesses, and what a lemma about states says (semantics §1, *Lemmas*).
+
+use super::{Comparator, Value};
+pub use crate::syntax::aspect::Aspect;
+use serde::{Deserialize, Serialize};
+
+/// A column of an atom, or a side of a comparison. Variables are numbered from 0.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Operand {
+    /// `X`
+    Variable(usize),
+    /// `3` or `none`
+    Constant(Value),
+    /// `X + 1`, only in a comparison.
+    Plus(usize, i64),
+    /// `X % 2` with a positive divisor, only in a comparison.
+    Remainder(usize, i64),
+}
+
+impl Operand {
+    /// Returns its variable, unless it is a constant.
+    pub fn variable(mut self) -> Option<usize> {
+        self.variable_mut().copied()
+    }
+
+    /// Like [`Self::variable`], for renaming it.
+    pub fn variable_mut(&mut self) -> Option<&mut usize> {
+        match self {
+            Operand::Variable(at) | Operand::Plus(at, _) | Operand::Remainder(at, _) => Some(at),
+            Operand::Constant(_) => None,
+        }
+    }
+}
+
+/// An aspect and the number of a relation.
+pub type Table = (Aspect, usize);
+
+/// A conjunction of literals, which IC3 calls a cube (Bradley 2011, §2).
+///
+/// The row of an atom starts with its location. That of a message which is [`Aspect::Flying`] or [`Aspect::Sent`] ends with
+/// its *stamp*: the sender, and the position of the sending step in the run.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Cube {
+    /// The positive atoms, which bind all variables of the comparisons.
+    pub present: Vec<(Table, Vec<Operand>)>,
+    /// The negated atoms. A variable that no positive atom has stands for any value.
+    pub absent: Vec<(Table, Vec<Operand>)>,
+    /// The comparisons.
+    pub tests: Vec<(Comparator, Operand, Operand)>,
+}
+
+impl Cube {
+    /// Iterates over the positive atoms, and then over the negated ones.
+    pub fn atoms(&self) -> impl Iterator<Item = &(Table, Vec<Operand>)> {
+        self.present.iter().chain(&self.absent)
+    }
+
+    /// Returns whether it describes one state of the system, as opposed to a whole run.
+    pub fn is_about_states(&self) -> bool {
+        self.atoms().any(|((aspect, _), _)| *aspect > Aspect::Earlier)
+    }
+}

@@ -1,0 +1,33 @@
+//! The words that a lemma can put before an atom.
+
+use serde::{Deserialize, Serialize};
+
+/// Which facts of a relation an atom reads. All but [`Aspect::Plain`] are written as a word before the atom.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Aspect {
+    /// The facts of any step. In a lemma about states, the relation must be static or history.
+    Plain,
+    /// The facts that the node of the first atom has in the same step or before it.
+    Earlier,
+    /// The facts that a node carries into its next step. For a view, those that it has in that step if nothing arrives.
+    Kept,
+    /// The facts of the latest step of each node.
+    Latest,
+    /// The messages in flight, or the timers that are set.
+    Flying,
+    /// The messages that were sent so far, whether or not they have arrived.
+    Sent,
+    /// The input events so far.
+    Happened,
+}
+
+impl Aspect {
+    /// The aspects that have a word.
+    pub const WRITTEN: [Aspect; 6] =
+        [Aspect::Earlier, Aspect::Kept, Aspect::Latest, Aspect::Flying, Aspect::Sent, Aspect::Happened];
+
+    /// Returns what is written before the atom, including the space.
+    pub fn prefix(self) -> &'static str {
+        ["", "earlier ", "kept ", "latest ", "flying ", "sent ", "happened "][self as usize]
+    }
+}

@@ -1,0 +1,125 @@
+//! Each side condition of the rule of commuting updates has a wrong program that is proved if the condition is left out.
+
+use super::programs::Sample;
+use super::{is_refuted, task};
+use dedalus::program::resolve::Faults;
+use logic::runs::{Finding, Limits, prove};
+use logic::theory::RUNS;
+use rayon::prelude::*;
+use semantics::budget::Budget;
+use verify::Goal;
+
+/// Abbreviations, of which each may use the later ones.
+const PARTS: [(&str, &str); 9] = [
+    ("SET", "PEERS keep v; v(X)@next :- put(X); m(#P, X)@async :- put(X), peer(P); v(X)@next :- m(X);"),
+    ("GOSSIP", "PEERS keep v; v(X)@next :- put(X); v(X)@next :- m(X);"),
+    ("TIMERS", "timer t, u; t()@async :- peer(_); u()@async :- peer(_);"),
+    (
+        "TELLS",
+        "keep told; told(P, X)@next :- v(X), peer(P); m(#P, X)@async :- v(X), peer(P), notin told(P, X);
+         lemma never kept told(#_, P, X), notin sent m(#P, X);",
+    ),
+    (
+        "PEERS",
+        "nodes r[2]; converge v among r; peer(#N, P) :- r(#N, N), r(#N, P), P != N; item(1); item(2);
+         may 2 put(#N, X) :- r(#N, N), item(#N, X);",
+    ),
+    ("CLIENT", "NETWORK go(#c, 1)@1; go(#c, 2)@2; m(#R, X)@async :- go(#c, X), r(R);"),
+    ("NETWORK", "nodes r[2], c; converge v among r;"),
+    ("COUNTER", "table v(-> n); v(#N, 0)@1 :- node(N); v(T + 1)@next :- m(_), v(T);"),
+    ("RACE", "nodes a, b; output v; go(#a)@1; p(#a)@async :- go(); q(#a)@async :- go();"),
+];
+
+/// An obligation, and a program that needs it. A comment names a fault, or says that no search can refute the program.
+const MUTANTS: [(&str, &str); 35] = [
+    ("idle", "CLIENT v(X)@next :- m(X); v(0)@next :- node(_), notin v(0);"),
+    ("echo", "SET v(0)@next :- put(_);"),
+    ("peel", "CLIENT keep v; two() :- m(X), m(Y), X < Y; v(X)@next :- m(X), notin two();"),
+    ("lag", "CLIENT serial; keep v; busy()@next :- m(_); v(0)@next :- m(_), busy();"),
+    ("rest", "NETWORK m(#R)@async :- r(#c, R); v()@next :- m();"),
+    ("swap", "CLIENT serial; table v(-> x); v(X)@next :- m(X);"),
+    ("again", "CLIENT COUNTER serial; // duplications"),
+    (
+        "finite",
+        "NETWORK keep v; n(#c, 0)@1; n(N + 1)@next :- n(N); m(#R, N)@async :- n(N), r(R); v(N)@next :- m(N); // infinite",
+    ),
+    ("view", "CLIENT timer t; t()@async :- r(_); keep s; s(X)@next :- m(X); v(X) :- s(X), notin t();"),
+    (
+        "snapshot",
+        "nodes r[2]; converge v among r; timer t; keep done; go(#r1)@1; t()@async :- go(); t()@async :- t();
+         odd()@next :- t(), notin odd(); op() :- odd(), notin t(), notin done(); m(#P)@async :- op(#N), r(P), P != N;
+         done()@next :- op(); done()@next :- m(); v(1) :- done(); v(2) :- op();",
+    ),
+    ("faults", "SET // omissions"),
+    ("spread", "NETWORK keep v; go(#c, r1)@1; m(#R)@async :- go(#c, R); v()@next :- m();"),
+    ("alike at first", "SET seed(#r1); v(0)@1 :- seed();"),
+    ("alike", "CLIENT keep v; deaf(#r1); v(X)@next :- m(X), notin deaf();"),
+    ("alike in view", "CLIENT keep m; blind(#r1); v(X) :- m(X), notin blind();"),
+    ("goal", "finally never any; SET any(#A) :- v(#A, X), r(#A, A), v(#B, X);"),
+    // Counted updates.
+    ("duplicates", "CLIENT COUNTER serial; // duplications"),
+    ("brief", "NETWORK serial; m(#R)@async :- r(#c, R); v()@next :- m(), notin v(); v()@next :- v(), notin m();"),
+    ("once", "NETWORK COUNTER go(#c)@1; go(#c)@2; m(#R, 0)@async :- go(#c), r(R);"),
+    (
+        "spread each",
+        "CLIENT COUNTER serial; last(X)@next :- go(#c, X); far(#c, r1); m(#R, X)@async :- last(#c, X), far(R);
+         lemma never kept last(#_, X), r(#_, R), notin sent m(#R, X);",
+    ),
+    ("applied twice", "PEERS COUNTER serial; v(T + 1)@next :- put(_), v(T); m(#P, 0)@async :- put(_), r(P);"),
+    (
+        "fifo",
+        "NETWORK serial; table v(-> x); v(X)@next :- m(X); item(1); item(2); may 2 go(#c, X) :- item(#c, X);
+         m(#R, X)@async :- go(#c, X), r(R); lemma never sent m(#_, X) at T, sent m(#_, Y) at T, X != Y;",
+    ),
+    (
+        "own order",
+        "PEERS serial; fifo; table v(n -> x); m(#P, N, X)@async :- put(#N, X), peer(P); v(N, X)@next :- m(N, X);
+         v(N, 1)@next :- put(#N, 1); m(#N, N, X)@async :- put(#N, X), X != 1;
+         lemma never sent m(#_, _, X) at T, sent m(#_, _, Y) at T, X != Y;",
+    ),
+    // Gossip.
+    ("meet", "GOSSIP m(#P, X)@async :- v(X), peer(P), X > 1;"),
+    ("steady", "GOSSIP TIMERS calm() :- peer(_), notin u(); m(#P, X)@async :- t(), calm(), v(X), peer(P);"),
+    ("one event", "GOSSIP TIMERS m(#P, X)@async :- t(), u(), v(X), peer(P);"),
+    ("cancelled", "GOSSIP TIMERS delete t()@next :- u(); m(#P, X)@async :- t(), v(X), peer(P);"),
+    ("must", "GOSSIP may tell(P) :- peer(P); m(#P, X)@async :- tell(P), v(X);"),
+    ("reliable", "GOSSIP TELLS // omissions"),
+    ("absorbed", "PEERS TELLS v(X)@next :- put(X); v(X)@next :- m(X); v(X)@next :- v(X), notin put(_);"),
+    // Growth.
+    ("grows", "CLIENT serial; v(X) :- m(X); v(X)@next :- v(X), notin m(_); v(X)@next :- m(X);"),
+    ("reaches", "SET v(0)@next :- put(_);"),
+    // Confluence.
+    ("agree", "RACE keep v; m(#b)@async :- p(), q(); v()@next :- m();"),
+    ("same copies", "RACE COUNTER serial; keep s; s()@next :- q(); m(#b, 0)@async :- q(); m(#b, 0)@async :- p(), s();"),
+    (
+        "only arrives",
+        "RACE serial; keep s, v; s()@next :- q(); k(#b)@async :- go(); m(#b)@async :- p(), s(); m() :- k();
+         v()@next :- m(), notin k();",
+    ),
+];
+
+fn is_needed(obligation: &'static str, text: &str) -> Result<(), String> {
+    let has = |comment: &str| u32::from(text.ends_with(comment));
+    let faults = Faults { omissions: has("omissions"), duplications: has("duplications"), ..Faults::default() };
+    let full = PARTS.iter().fold(text.to_string(), |text, (name, part)| text.replace(name, part));
+    let sample = Sample::read(full, faults).ok_or("it is no program")?;
+    let property = (!sample.program.asks_for_outcome()).then_some(0);
+    let is_proved = |without| {
+        let limits =
+            Limits { work: 200_000, query: 200_000, commuting: 1_500_000, simulates: false, without, ..Limits::FIRST };
+        prove(task(&sample, RUNS), limits, &Budget::default()).of(property).and_then(Finding::proof).is_some()
+    };
+    let goal = property.map_or(Goal::Outcome, Goal::Property);
+    let is_wrong = has("infinite") == 1 || is_refuted(&sample.program, &sample.analysis, goal);
+    match (is_wrong, is_proved(None), is_proved(Some(obligation))) {
+        (true, false, true) => Ok(()),
+        found => Err(format!("wrong, proved, and proved without it: {found:?}")),
+    }
+}
+
+#[test]
+fn each_obligation_keeps_a_wrong_program_from_being_proved() {
+    let failure = |&(name, text): &_| is_needed(name, text).err().map(|why| format!("{name}: {why}"));
+    let failures: Vec<String> = MUTANTS.par_iter().filter_map(failure).collect();
+    assert!(failures.is_empty(), "{failures:#?}");
+}
