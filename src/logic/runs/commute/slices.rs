@@ -187,11 +187,8 @@ pub fn plans(induction: &Induction<'_, '_>, claim: usize) -> Vec<Plan> {
         _ => return Vec::new(),
     };
     // The lemma says nothing about history.
-    if structure
-        .cone([goal])
-        .iter()
-        .any(|&at| rules.predicates[at].time == Time::Global && rules.predicates[at].is_kept)
-    {
+    let is_history = |&at: &usize| rules.predicates[at].time == Time::Global && rules.predicates[at].is_kept;
+    if structure.cone([goal]).iter().any(is_history) {
         return Vec::new();
     }
     let observers = &structure.cone([goal]) & &induction.system.observers;
@@ -250,11 +247,8 @@ pub fn plans(induction: &Induction<'_, '_>, claim: usize) -> Vec<Plan> {
     // Messages that never end are probably gossip.
     let ends = |&at: &usize| rules.clauses_of(at).all(|clause| clause.kind != RuleKind::Async || clause.needs(&brief));
     plans.sort_by_key(|plan| plan.way == Way::Operations && !plan.updates.iter().all(ends));
-    plans.extend(
-        plans
-            .first()
-            .filter(|plan| plan.way != Way::Runs && covers_fair_runs(program))
-            .map(|plan| Plan { way: Way::Growth, ..plan.clone() }),
-    );
+    if let Some(first) = plans.first().filter(|plan| plan.way != Way::Runs && covers_fair_runs(program)) {
+        plans.push(Plan { way: Way::Growth, ..first.clone() });
+    }
     plans
 }

@@ -215,14 +215,14 @@ impl Attempt<'_, '_, '_> {
         self.comes_to_rest(own)?;
         self.alike()?;
         self.induction.aspects = &[Aspect::Kept, Aspect::Latest, Aspect::Sent, Aspect::Happened];
-        self.goal(
-            "goal",
-            "the property holds once the replicas are equal",
-            self.any_step(),
-            &self.system.shown,
-            &self.plan.observed,
-        )?;
+        self.holds_when_equal()?;
         Some(format!("{commute}, and every replica gets all of them"))
+    }
+
+    /// Shows that the property holds in any snapshot in which the replicas agree on what it reads.
+    fn holds_when_equal(&mut self) -> Option<()> {
+        let claim = "the property holds once the replicas are equal";
+        self.goal("goal", claim, self.any_step(), &self.system.shown, &self.plan.observed)
     }
 
     pub fn by_growth(&mut self) -> Option<String> {
@@ -235,13 +235,7 @@ impl Attempt<'_, '_, '_> {
         let grows = |&at: &usize| rules.predicates[at].is_kept && structure.is_monotonic[at] || self.skips("grows");
         (stored.iter().all(grows) && (are_finite(rules, &stored, &self.plan.brief) || self.skips("finite")))
             .then_some(())?;
-        self.goal(
-            "goal",
-            "the property holds once the replicas are equal",
-            self.any_step(),
-            &self.system.shown,
-            &self.plan.observed,
-        )?;
+        self.holds_when_equal()?;
         self.induction.outline.needs = self
             .induction
             .prover
