@@ -6,7 +6,7 @@ use super::axioms::{NEGATED, Reading, Run, Setting, integer, late, now};
 use super::cubes::{self, Facts};
 use super::induction::Outline;
 use super::rules::{Atom, Literal, Role, Rules, Statement, Structure, Time};
-use super::samples::{self, Doubts};
+use super::samples::{self, Batch, Doubts};
 use super::translate::translate;
 use super::{Limits, Task};
 use crate::refute::{Effort, Picture, Refutation, Refuted, refute};
@@ -146,8 +146,8 @@ pub struct Prover<'p> {
     pub rules: Rules,
     pub structure: Structure,
     pub entries: Vec<Entry>,
-    /// Simulated states, as soon as they are needed.
-    pub states: Option<Rc<[Facts]>>,
+    /// The simulated states of each batch, as soon as they are needed.
+    pub states: [Option<Rc<[Facts]>>; 2],
     /// What simulated fair runs say, as soon as that is needed.
     pub doubts: Option<Doubts>,
     pub queries: u64,
@@ -181,7 +181,7 @@ impl<'p> Prover<'p> {
             rules,
             structure,
             entries: Vec::new(),
-            states: None,
+            states: [None, None],
             doubts: None,
             queries: 0,
             work: 0,
@@ -215,13 +215,14 @@ impl<'p> Prover<'p> {
             || property.is_some_and(|index| self.task.program.properties[index].promise == Some(Promise::Lemma))
     }
 
-    pub fn sampled_states(&mut self) -> Rc<[Facts]> {
+    pub fn sampled_states(&mut self, batch: Batch) -> Rc<[Facts]> {
         let sample = || {
-            let (states, work) = samples::states(self.task.program, &self.rules, self.limits.work / 8, self.budget);
+            let (states, work) =
+                samples::states(self.task.program, &self.rules, batch, self.limits.work / 8, self.budget);
             self.work += work;
             states.into()
         };
-        self.states.get_or_insert_with(sample).clone()
+        self.states[batch as usize].get_or_insert_with(sample).clone()
     }
 
     /// Adds an open claim, and returns its number.
@@ -438,14 +439,14 @@ fn hypothesis(claim: &Claim, number: usize, runs: &[Run<'_>]) -> Vec<Axiom> {
     let name = format!("hypothesis.{number}");
     match (claim, runs) {
         (Claim::Never(lemma), [run]) => {
-            let (mut reading, position) = violation(lemma, run, true);
-            if let (Some(Literal::Negative(atom)), Some(position), Some(_)) =
-                (lemma.body.last(), &position, lemma.spreads)
+            if let (Some((Literal::Negative(atom), rest)), Some(_)) = (lemma.body.split_last(), lemma.spreads)
+                && let (mut reading, Some(position)) =
+                    violation(&Lemma { body: rest.to_vec(), ..lemma.clone() }, run, true)
             {
-                reading.formulas.pop();
-                reading.formulas.push(position.clone().less(now()));
+                reading.formulas.push(position.less(now()));
                 return reading.implying(name, happens(run, atom)).into_iter().collect();
             }
+            let (reading, position) = violation(lemma, run, true);
             position.and_then(|position| reading.implying(name, now().at_most(position))).into_iter().collect()
         }
         (Claim::Ever(predicate), [one, other]) => {

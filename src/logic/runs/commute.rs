@@ -228,7 +228,7 @@ impl Attempt<'_, '_, '_> {
 
     /// Returns a query about a step of any node.
     fn any_step(&self) -> Obligation {
-        let labels = vec![("then arrives", self.system.batch.clone())];
+        let labels = vec![("trigger", self.system.batch.clone())];
         Obligation {
             title: String::new(),
             encoding: self.system.encoding.clone(),

@@ -243,8 +243,8 @@ impl Encoding {
             && *place == self.is_node(here)
             && atom.arguments == *row
             && row[0] == *here
-// The first column of a shared predicate need not be a node.
-&& self.program.predicates.get(atom.predicate).is_none_or(|own| own.is_located)
+            // The first column of a shared predicate need not be a node.
+            && self.program.predicates.get(atom.predicate).is_none_or(|own| own.is_located)
             && (1..row.len()).all(|at| row[at].is_variable() && !row[..at].contains(&row[at]))
         {
             return Some(atom.predicate);

@@ -4,6 +4,7 @@
 //! them. Each simulated match of a cube violates some of the other conditions, and one of those must be added. So the search is
 //! for a cheapest hitting set, whose sets are found on demand. Its result is only a guess, on which no proof depends.
 
+use super::commute::is_role;
 use super::cubes::{Facts, Matcher, normalized};
 use super::rules::{Rules, STAMP, Time};
 use crate::terms::Sort;
@@ -16,6 +17,9 @@ use std::collections::BTreeSet;
 /// The cost of an atom and of a negated one. Comparisons cost between 1 and 6.
 const ATOM: usize = 4;
 const ABSENCE: usize = 5;
+
+/// The cost of saying that a node has a role, or lacks it. Most proofs need such type invariants, and they are easy to prove.
+const ROLE: usize = 2;
 
 /// Only this many facts of a counterexample are combined, and a negated atom has at most this many forms.
 const MAX_FACTS: usize = 24;
@@ -108,7 +112,8 @@ fn frames(rules: &Rules, model: usize, facts: &Facts) -> Vec<Frame> {
         for (table, values) in subset {
             frame.atoms.present.push((table, (frame.values.len()..).take(values.len()).map(Variable).collect()));
             frame.values.extend(values);
-            frame.cost += ATOM + 2 * usize::from(table.0 == Aspect::Kept && !rules.has_state(table.1));
+            let is_view = table.0 == Aspect::Kept && !rules.has_state(table.1);
+            frame.cost += if is_role(rules, table.1) { ROLE } else { ATOM + 2 * usize::from(is_view) };
         }
         frame
     };
@@ -133,7 +138,7 @@ impl Search<'_> {
         for (one, (class, sort)) in columns.iter().enumerate() {
             for other in of_class(*class).filter(|&other| other != one) {
                 // An equation between numbers usually stands for an inequality, and other orders are rarely of interest.
-                let order = if rules.numbers.contains(class) || rules.compounds.contains(class) {
+                let order = if rules.numbers.contains(class) || rules.compounds.contains_key(class) {
                     1
                 } else if *class == STAMP || *class == rules.node_class {
                     2
@@ -210,6 +215,7 @@ impl Search<'_> {
                     })
                     .count();
                 let cost = ABSENCE + loose + if missed.contains(&table) { 0 } else { 4 };
+                let cost = if is_role(rules, table.1) && loose == 0 { ROLE } else { cost };
                 all.push((cost, Cube { absent: vec![(table, row)], ..Cube::default() }));
             }
         }

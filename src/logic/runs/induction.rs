@@ -17,8 +17,8 @@ use super::cubes::{self, Facts};
 use super::encoding::{Encoding, State, equal, simplified};
 use search::MAX_WORK;
 
-use super::rules::{Literal, Role, Structure, Time};
-use super::story::Story;
+use super::rules::{Literal, Role, Structure, Summary, Time};
+use super::story::{STORES, Story};
 use super::system::{AFTER, BEFORE, START, System};
 use crate::refute::Refutation;
 use crate::terms::{Axiom, Head, Source, Term};
@@ -303,8 +303,11 @@ impl Induction<'_, '_> {
         let rules = &self.system.encoding.program;
         let copy = |(&(aspect, at), versions): (&Table, &[Option<usize>; 3])| {
             let own = &rules.predicates[at];
-            let is_sampled = own.relation.is_some()
-                || at < self.prover.task.program.relations.len() && aspect == Aspect::Kept && rules.has_state(at);
+            let has_elements =
+                rules.predicates.iter().any(|whole| whole.role == Role::Aggregate(Summary::Collection, at));
+            let is_stored = aspect == Aspect::Kept && rules.has_state(at);
+            let is_sampled =
+                own.relation.is_some() || is_stored && (has_elements || at < self.prover.task.program.relations.len());
             let copy = match (aspect, reordered) {
                 _ if !is_sampled || own.role == Role::Arbitrary => None,
                 (Aspect::Plain, None) if own.time == Time::Global && own.is_kept => versions[BEFORE],
@@ -386,8 +389,9 @@ impl Induction<'_, '_> {
                     .filter_map(|(table, _)| Some((table.1, self.system.tables[table][AFTER]?)))
                     .collect();
                 let labels = vec![
-                    ("then arrives", batch.clone()),
+                    ("trigger", batch.clone()),
                     ("it derives", derived),
+                    (STORES, step.carried.clone()),
                     ("it sends", step.sent.clone()),
                     ("the result", violation),
                 ];

@@ -110,7 +110,7 @@ impl Generator {
             if rules.numbers.contains(&class) || known.iter().any(|value| value.integer().is_some()) {
                 let greatest = known.iter().filter_map(|value| value.integer()).max().unwrap_or(2);
                 known.extend([1, 2, greatest.saturating_add(1)].map(Value::Int));
-            } else if !rules.compounds.contains(&class) {
+            } else if !rules.compounds.contains_key(&class) {
                 known.extend(&new[MAX_NODES..][..if known.len() < 2 { NEW_VALUES } else { 1 }]);
             }
             (class != rules.node_class).then(|| known.into_iter().collect())
@@ -158,7 +158,8 @@ impl Generator {
         random: &mut ChaCha8Rng,
     ) -> Option<Instance> {
         let mut nodes: BTreeSet<Value> = program.nodes.into_iter().collect();
-        let new = self.new[MAX_NODES - 1];
+        // An integer comes before all names, so that guesses cannot rely on the order of the program's own nodes.
+        let new = if random.random_bool(0.5) { Value::Int(0) } else { self.new[MAX_NODES - 1] };
         let is_new = nodes.len() < MAX_NODES && nodes.insert(new);
         self.named.extend((is_new && has_outsider).then_some(new));
         inputs.extend(

@@ -230,9 +230,9 @@ pub struct Rules {
     /// The class of nodes, and their sort.
     pub node_class: usize,
     pub node_sort: Option<Sort>,
-    /// The classes whose values are numbers, and those that have tuples or sets.
+    /// The classes whose values are numbers, and those that have tuples or sets, with the classes inside these.
     pub numbers: BTreeSet<usize>,
-    pub compounds: BTreeSet<usize>,
+    pub compounds: BTreeMap<usize, super::sorts::Fields>,
     /// The predicates for `node` and `step`.
     pub node: usize,
     pub step: usize,

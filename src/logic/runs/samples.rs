@@ -3,7 +3,7 @@
 
 use super::cubes::{Facts, Row};
 use super::instances::Generator;
-use super::rules::{Rules, Time};
+use super::rules::{Role, Rules, Summary, Time};
 use super::trace::{Trace, agree};
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Affected, Fact, Fault, Feature, Kind, NodeId, Program, PropertyKind, RelationId, When};
@@ -168,13 +168,32 @@ pub fn row(program: &Program, rules: &Rules, node: Option<NodeId>, fact: &Fact) 
     (predicate, values[values.len() - rules.predicates[predicate].classes.len()..].to_vec())
 }
 
+/// If the last column of a fact merges as a set, returns a row of its parts for each element.
+fn elements(program: &Program, rules: &Rules, node: NodeId, fact: &Fact) -> Vec<(usize, Vec<i64>)> {
+    let Role::Aggregate(Summary::Collection, parts) = rules.predicates[fact.relation.0 as usize].role else {
+        return Vec::new();
+    };
+    let (_, mut key) = row(program, rules, Some(node), fact);
+    key.pop();
+    let set = fact.values.last().and_then(|set| set.compound());
+    let numbers = set.iter().flat_map(|set| set.parts()).map(|&element| Facts::default().number(element));
+    numbers.map(|element| (parts, [&key[..], &[element]].concat())).collect()
+}
+
+/// Guesses are fitted to one batch of states. The other has longer runs, and tests a guess before it is suggested to the user.
+#[derive(Clone, Copy)]
+pub enum Batch {
+    Training,
+    HeldOut,
+}
+
 /// Returns states of random runs, and the work that they took. As in the transition system, `may` rules have no limit, and a
 /// network may have a node without a role.
-pub fn states(program: &Program, rules: &Rules, max_work: u64, budget: &Budget) -> (Vec<Facts>, u64) {
+pub fn states(program: &Program, rules: &Rules, batch: Batch, max_work: u64, budget: &Budget) -> (Vec<Facts>, u64) {
     /// A run ends when a state has this many facts, because matching would take too long.
     const MAX_ROWS: usize = 200;
     let mut generator = Generator::with_rules(program, rules);
-    let random = &mut ChaCha8Rng::seed_from_u64(0);
+    let random = &mut ChaCha8Rng::seed_from_u64(batch as u64);
     let budget = Budget { max_facts: budget.max_facts.min(1 << 10), ..budget.clone() };
     let (mut states, mut work) = (BTreeSet::new(), 0);
     for seed in 0..8 * INSTANCES {
@@ -189,7 +208,8 @@ pub fn states(program: &Program, rules: &Rules, max_work: u64, budget: &Budget) 
         let mut simulation = Simulation::remembering(&instance.program, &budget);
         let (mut past, mut position) = (Facts::default(), 0);
         states.insert(state(&mut simulation, rules, past.clone()));
-        random_run(&mut simulation, STEPS + seed as usize % 7 * 4, seed, &mut |simulation, record| {
+        let steps = (STEPS + seed as usize % 7 * 4) * (1 + batch as usize);
+        random_run(&mut simulation, steps, seed + 8 * INSTANCES * batch as u64, &mut |simulation, record| {
             position += 1;
             remember(&mut past, &instance.program, rules, &record, position);
             let state = state(simulation, rules, past.clone());
@@ -238,6 +258,9 @@ fn state(simulation: &mut Simulation<'_>, rules: &Rules, mut state: Facts) -> Fa
         let mut add = |aspect: Aspect, fact: &Fact| {
             let (at, values) = row(program, rules, Some(node), fact);
             state.add((if rules.predicates[at].time == Time::Static { Aspect::Plain } else { aspect }, at), values, 0);
+            for (at, values) in elements(program, rules, node, fact) {
+                state.add((aspect, at), values, 0);
+            }
         };
         let idle = simulation.idle_facts(node).unwrap_or_default();
         let views = idle.iter().filter(|fact| simulation.boots(node) || !rules.has_state(fact.relation.0 as usize));

@@ -15,12 +15,14 @@ pub const NODES: usize = 0;
 /// Sets in sets get the sorts of their elements up to this depth.
 const MAX_DEPTH: usize = 4;
 
+/// The classes of the fields of tuples, by their number and index. The key (0, 0) is for the elements of sets.
+pub type Fields = BTreeMap<(usize, usize), usize>;
+
 #[derive(Debug, Clone, Default)]
 struct Class {
     is_ordered: bool,
     is_number: bool,
-    /// The classes of the fields of its tuples, by their number and index. The key (0, 0) is for the elements of its sets.
-    parts: BTreeMap<(usize, usize), usize>,
+    parts: Fields,
 }
 
 /// The classes so far. Until they are complete, the sort of a term is the number of its class.
@@ -94,8 +96,10 @@ impl Classes {
         self.classes[self.root(class)].is_number
     }
 
-    pub fn is_compound(&self, class: usize) -> bool {
-        !self.classes[self.root(class)].parts.is_empty()
+    /// Returns the classes inside the values of a class, if it has tuples or sets.
+    pub fn fields(&self, class: usize) -> Option<Fields> {
+        let parts = &self.classes[self.root(class)].parts;
+        (!parts.is_empty()).then(|| parts.iter().map(|(&key, &part)| (key, self.root(part))).collect())
     }
 
     /// Returns what stands for the sort of a class.

@@ -12,6 +12,9 @@ use std::collections::BTreeMap;
 /// The maximum number of lines of a story.
 const MAX_LINES: usize = 16;
 
+/// The label for the facts that a step carries on. Only the new ones are shown.
+pub const STORES: &str = "it stores";
+
 /// A fact with its chain of single causes, or a part of a state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
@@ -86,18 +89,42 @@ impl<'n> Names<'n> {
         name
     }
 
-    /// Returns a row of a table, unless its predicate is a generated one. A stamp is shown only if its order matters.
-    fn atom(&mut self, table @ (aspect, at): Table, values: &[i64]) -> Option<String> {
+    /// Returns what a model says about the elements and the fields of the values that have names so far.
+    fn contents(&mut self, picture: &Picture) -> Vec<String> {
+        let mut texts = Vec::new();
+        for ((class, value), name) in self.known.clone() {
+            let Some(fields) = self.rules.compounds.get(&class) else { continue };
+            let mut columns = self.rules.predicates.iter().flat_map(|own| own.classes.iter().zip(&own.sorts));
+            let sort = columns.find(|column| *column.0 == class).map(|column| column.1);
+            for Shown { function, arguments, value: result, .. } in &picture.facts {
+                let is_member = function.name.starts_with("in/") && *result == 1 && arguments[1..] == [value];
+                let is_tuple = function.name.starts_with("tuple/") && *result == value;
+                if is_member
+                    && function.parameters.last() == sort
+                    && let Some(&elements) = fields.get(&(0, 0))
+                {
+                    texts.push(format!("{} in {name}", self.value(elements, arguments[0])));
+                } else if is_tuple && Some(&function.result) == sort {
+                    let field = |(at, &own)| Some(self.value(*fields.get(&(arguments.len(), at))?, own));
+                    let row: Option<Vec<String>> = arguments.iter().enumerate().map(field).collect();
+                    texts.extend(row.map(|row| format!("{name} == ({})", row.join(", "))));
+                }
+            }
+        }
+        texts
+    }
+
+    /// Returns a row of a table, unless its predicate is a generated one. The step that sent a message is shown only if it matters.
+    fn atom(&mut self, table @ (aspect, at): Table, values: &[i64], facts: &Facts) -> Option<String> {
         let relation = relation(self.program, self.rules, at)?.0 as usize;
-        let width = if self.program.has(Feature::Fifo) && aspect == Aspect::Flying {
-            values.len()
-        } else {
-            self.rules.predicates[at].sorts.len()
-        };
+        let data = self.rules.predicates[at].sorts.len();
+        let copies = facts.of(table).iter().filter(|row| row.values.starts_with(&values[..data])).count();
+        let is_stamped = copies > 1 || self.program.has(Feature::Fifo);
+        let width = if is_stamped { values.len() } else { values.len().min(data + 1) };
         let columns = self.rules.columns(table).into_iter().zip(&values[..width]);
         let mut texts: Vec<String> = columns.map(|((class, _), &value)| self.value(class, value)).collect();
         if self.rules.predicates[relation].role == Role::Aggregate(Summary::Collection, at) {
-            texts[width - 1] = format!("{{{}}}", texts[width - 1]);
+            texts[data - 1] = format!("{{{}}}", texts[data - 1]);
         }
         Some(cubes::show_atom(self.program, self.rules, (aspect, relation), texts))
     }
@@ -202,11 +229,11 @@ pub fn of_step(
 ) -> Story {
     let (program, rules) = (induction.prover.task.program, &*obligation.encoding.program);
     let mut names = Names::new(program, rules, picture);
-    let mut picture = picture.clone();
-    picture
-        .facts
-        .retain(|fact| fact.is_asked || fact.arguments.is_empty() && fact.function.result != crate::terms::Sort::Bool);
-    let facts = |copies: BTreeMap<Table, usize>| Facts::in_model(&obligation.encoding.rules, &copies, &picture);
+    let is_input = |fact: &Shown| owner(rules, fact).is_some_and(|(_, at)| rules.predicates[at].role == Role::Input);
+    let is_relevant =
+        |fact: &&Shown| fact.is_asked || is_input(fact) || fact.function.result != crate::terms::Sort::Bool;
+    let relevant = Picture { facts: picture.facts.iter().filter(is_relevant).cloned().collect() };
+    let facts = |copies: BTreeMap<Table, usize>| Facts::in_model(&obligation.encoding.rules, &copies, &relevant);
     let mut given = facts(induction.readable(obligation.aspects, obligation.reordered.as_ref()));
     let state = Facts { rows: given.rows.split_off(&(Aspect::Kept, 0)), ..Facts::default() };
     let mut parts = vec![("given", given), ("state", state)];
@@ -222,47 +249,59 @@ pub fn of_step(
     // Names follow the order of the values, which may be what matters.
     std::collections::BTreeSet::from_iter(values).into_iter().for_each(|(class, value)| _ = names.value(class, value));
     let mut story = Story::failed(&obligation.title);
-    let width = parts
-        .iter()
-        .filter(|(_, facts)| facts.rows.values().flatten().next().is_some())
-        .map(|(words, _)| words.len())
-        .max();
-    let mut line = |words: &str, text: &str| {
-        story.lines.push(Line { depth: 0, text: format!("{words:0$}  {text}", width.unwrap_or(0)) })
-    };
-    for (words, facts) in parts.iter().filter(|_| parts[1].1.rows.values().flatten().count() <= MAX_LINES) {
+    let mut table: Vec<(&str, Vec<String>)> = Vec::new();
+    for (words, facts) in &parts {
         let rows = facts.rows.iter().flat_map(|(table, rows)| rows.iter().map(move |row| (*table, &row.values)));
-        let texts: Vec<String> = rows.filter_map(|(table, values)| names.atom(table, values)).collect();
-
-        texts
-            .chunks(3)
-            .zip([*words].into_iter().chain(std::iter::repeat("")))
-            .for_each(|(texts, words)| line(words, &texts.join(", ")));
+        let mut texts: Vec<String> = rows.filter_map(|(table, values)| names.atom(table, values, facts)).collect();
+        texts.retain(|text| *words != STORES || !table[1].1.contains(&format!("kept {text}")));
+        table.push((words, texts));
     }
-    if induction.allowance > 0 && obligation.reordered.is_some() && width.is_some() {
+    table.push(("where", names.contents(picture)));
+    if relevant.facts.iter().any(|fact| fact.function.name.starts_with("sum/")) {
+        table.push((
+            "note",
+            vec!["a `sum` can have any value here, because the prover only knows when two are equal".to_string()],
+        ));
+    }
+    story.lines = tabulate(table);
+    if induction.allowance > 0 && obligation.reordered.is_some() && !story.lines.is_empty() {
         let updates = parts
             .iter()
             .filter(|(words, _)| words.starts_with("update") || *words == "other updates")
             .map(|(_, facts)| facts);
-        story.is_reached = Some(induction.is_sampled(&diagram(rules, &parts[1].1, updates)));
+        // After a refutation, any replica shows the race. Without one, an update that only others await would be a false alarm.
+        let cube = diagram(rules, &parts[1].1, updates, induction.prover.limits.guesses);
+        story.is_reached = Some(induction.is_sampled(&cube));
     }
-    Story {
-        candidate: candidate
-            .filter(|cube| cubes::is_writable(cube, rules))
-            .map(|cube| cubes::show(cube, program, rules)),
-        ..story
+    Story { candidate: candidate.map(|cube| cubes::show(cube, program, rules)), ..story }
+}
+
+/// Returns labeled facts as aligned lines, unless they are too many to read.
+fn tabulate(mut table: Vec<(&str, Vec<String>)>) -> Vec<Line> {
+    table.retain(|(_, texts)| !texts.is_empty());
+    let width = table.iter().map(|(words, _)| words.len()).max().unwrap_or(0);
+    let mut lines = Vec::new();
+    for (mut words, texts) in table {
+        for texts in texts.chunks(3) {
+            lines.push(Line { depth: 0, text: format!("{:width$}  {}", std::mem::take(&mut words), texts.join(", ")) });
+        }
     }
+    if lines.len() > MAX_LINES { Vec::new() } else { lines }
 }
 
 /// Returns the cube that has the facts of a state and some updates in flight, with values that compare in the same way.
-fn diagram<'f>(rules: &Rules, state: &'f Facts, updates: impl Iterator<Item = &'f Facts>) -> Cube {
+fn diagram<'f>(
+    rules: &Rules,
+    state: &'f Facts,
+    updates: impl Iterator<Item = &'f Facts>,
+    compares_addressees: bool,
+) -> Cube {
     let flying = updates.flat_map(|facts| &facts.rows).map(|((_, at), rows)| ((Aspect::Flying, *at), rows));
     let (mut cube, mut columns) = (Cube::default(), Vec::<(usize, i64)>::new());
     for (table, rows) in state.rows.iter().map(|(table, rows)| (*table, rows)).chain(flying) {
         for row in rows {
             cube.present.push((table, (columns.len()..).take(row.values.len()).map(Operand::Variable).collect()));
-            // Which replica receives an update rarely matters, so its addressee is compared with nothing.
-            let skipped = usize::from(table.0 == Aspect::Flying);
+            let skipped = usize::from(table.0 == Aspect::Flying && !compares_addressees);
             columns.resize(columns.len() + skipped, (STAMP, 0));
             for ((class, sort), &value) in rules.columns(table).into_iter().zip(&row.values).skip(skipped) {
                 for (other, &(_, known)) in columns.iter().enumerate().filter(|(_, column)| column.0 == class) {

@@ -9,8 +9,9 @@
 //! facts an arrival has changed. The real snapshot results from one of these choices, and a goal must hold for all of them.
 
 use super::encoding::{Encoding, State, Step, anywhere, equal};
-use super::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Time};
+use super::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Summary, Time};
 use super::snapshots::ReadAt;
+use super::sorts::overloaded;
 use crate::terms::{Operator, Sort, Source, Term};
 use dedalus::program::cube::{Aspect, Table};
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
@@ -139,7 +140,19 @@ impl System {
         let row = self.encoding.row(at);
         let is_event = self.encoding.program.predicates[at].role == Role::Input;
         let bound = if is_event { self.encoding.has(Some(&at), &row) } else { self.encoding.is_node(&row[0]) };
-        self.encoding.subset(at, &row, vec![bound])
+        self.encoding.subset(at, &row, [bound].into_iter().chain(self.is_not_bottom(at, &row)).collect())
+    }
+
+    /// If a predicate has what rules merge into a `max` or `min` column, returns the test that a row is not ⊥, which is no fact.
+    fn is_not_bottom(&self, at: usize, row: &[Term]) -> Option<Literal> {
+        let predicates = &self.encoding.program.predicates;
+        let is_best =
+            |role: Role| matches!(role, Role::Aggregate(Summary::Least | Summary::Greatest, parts) if parts == at);
+        let is_merged = predicates[at].is_part
+            && predicates[at].role == Role::Derived
+            && predicates.iter().any(|whole| is_best(whole.role));
+        let value = row.last().filter(|_| is_merged)?;
+        Some(!equal(value, &overloaded("bottom", Vec::new(), value.sort())))
     }
 
     /// Returns a copy with the facts of `new` at the actor, and those of `old` elsewhere.

@@ -307,11 +307,14 @@ impl Translator<'_> {
             predicate.classes.iter_mut().for_each(|class| *class = classes.root(*class));
             predicate.sorts = predicate.classes.iter().map(|&class| classes.sort(class)).collect();
             rules.numbers.extend(predicate.classes.iter().filter(|&&class| classes.is_number(class)));
-            rules.compounds.extend(predicate.classes.iter().filter(|&&class| classes.is_compound(class)));
+            rules.compounds.extend(predicate.classes.iter().filter_map(|&class| Some((class, classes.fields(class)?))));
             if predicate.role == Role::Arbitrary {
                 (predicate.arrival, predicate.is_kept, predicate.ends) = (None, false, false);
             }
         }
+        rules
+            .numbers
+            .extend(rules.compounds.values().flat_map(BTreeMap::values).filter(|&&class| classes.is_number(class)));
         rules.constants.iter_mut().for_each(|constant| constant.class = classes.root(constant.class));
         rules.divisors.iter_mut().for_each(|(class, _)| *class = classes.root(*class));
         rules.constants.sort_by_key(|constant| (constant.class, constant.value));

@@ -149,13 +149,23 @@ fn told<'a>(story: &Story, heading: String) -> Part<'a> {
 
 /// Returns what to do about a counterexample of the solver.
 fn advice(story: &Story) -> Option<String> {
-    Some(match (&story.candidate, story.is_reached, &story.obligation) {
-(_, Some(true), _) => "change the rules so that this makes no difference, for example by breaking a tie".to_string(),
-(Some(lemma), ..) => format!("no simulated run violates `lemma never {lemma};`, which would exclude this state; add it to see what its proof lacks"),
-_ if story.lines.is_empty() => return None,
-(.., Some(_)) => "if no run reaches this state, say why: `lemma never` accepts its facts with variables, and `assume never` restricts inputs".to_string(),
-_ => "if some of these facts cannot occur together, say so: with `assume never` for inputs, and else with `lemma never`".to_string(),
-})
+    let text = if story.is_reached == Some(true) {
+        "change the rules so that this makes no difference, for example by breaking a tie"
+    } else if let Some(lemma) = &story.candidate {
+        return Some(format!(
+            "`lemma never {lemma};` would exclude this state, and no simulated run violates it; \
+             if you agree with it, add it to see what its proof lacks"
+        ));
+    } else if story.lines.is_empty() {
+        return None;
+    } else if story.obligation.is_some() {
+        "if no run reaches this state, say why: `lemma never` accepts its facts with variables, \
+         and `assume never` restricts inputs"
+    } else {
+        "if some of these facts cannot occur together, say so: with `assume never` for inputs, \
+         and else with `lemma never`"
+    };
+    Some(text.to_string())
 }
 
 /// Returns what is known about each question, and on what the answer rests.
@@ -298,7 +308,7 @@ fn next_steps(proof: &Proof<'_>) -> Vec<String> {
     if let Some(&span) = findings.and_then(|findings| findings.unread.first()) {
         steps.push(format!("proofs know nothing about the values at {}", proof.sources.place(span)));
     }
-    steps.extend(BTreeSet::from_iter(stories(proof).filter_map(|(_, story)| advice(story))));
+    steps.extend(stories(proof).find_map(|(_, story)| advice(story)));
     let is_open = |goal| proof.goal_status(goal) == GoalStatus::Open;
     if !axioms::covers_fair_runs(proof.program) && is_open(Goal::Outcome) {
         steps.push(

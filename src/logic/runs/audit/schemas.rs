@@ -132,7 +132,7 @@ impl Writer<'_> {
                 || program.cancellation(id).is_some()
                 || program.relation(id).builtin
                 || matches!(own.role, Role::BuiltIn(_));
-            !is_special && own.classes.iter().all(|class| !rules.compounds.contains(class))
+            !is_special && own.classes.iter().all(|class| !rules.compounds.contains_key(class))
         };
         let relations = (0..program.relations.len() as u32).map(RelationId).filter(is_stated);
         let mut axioms: Vec<Axiom> = relations.clone().map(|id| self.relation(id, trace, &mut roots)).collect();

@@ -292,8 +292,9 @@ impl Attempt<'_, '_, '_> {
         for &at in basis_of(&hard, &agreed).iter().chain(self.plan.cone.iter().filter(is_join)) {
             let mut query = query.clone();
             self.assume_pair(&mut query.encoding);
+            let view = self.with_zeros(&mut query.encoding, view.clone(), at);
             let is_needed = !basis_of(&hard, &agreed).is_subset(&agreed);
-            if is_needed && self.like_peer("meet", title, query, [view.clone(), view.clone()], &[at].into()).is_some() {
+            if is_needed && self.like_peer("meet", title, query, [view.clone(), view], &[at].into()).is_some() {
                 agreed.insert(at);
             }
         }
@@ -304,6 +305,28 @@ impl Attempt<'_, '_, '_> {
         self.induction.story = story.or(self.induction.story.take());
         let rests = if self.plan.updates.is_empty() { "the messages end".to_string() } else { commute };
         met.map(|()| format!("{rests}, so the nodes come to rest, and the property holds in every state of rest"))
+    }
+
+    /// If a predicate has the members of a sum, gives each of its groups the zeros that any node has in it. This changes no sum, and
+    /// nothing else reads these members. Replicas often start their own entry at 0, and send it only once it changes.
+    fn with_zeros(&self, encoding: &mut Encoding, mut view: State, at: usize) -> State {
+        let rules = &self.system.encoding.program;
+        let Some(sum) = rules.predicates.iter().find(|own| own.role == Role::Aggregate(Summary::Sum, at)) else {
+            return view;
+        };
+        let key = sum.sorts.len() - 1;
+        let row = encoding.row(at);
+        let other = rules.general(at, "Y.").arguments;
+        let has = |row: &[Term]| encoding.has(encoding.copy(&view, &at), row);
+        let has_group = if self.skips("has group") {
+            encoding.is_node(&row[0])
+        } else {
+            has(&[&row[..key], &other[key..]].concat())
+        };
+        let is_zero = vec![has(&encoding.row_at(at, &other[0])), equal(&row[key], &Term::integer(0)), has_group];
+        let padded = encoding.union(at, &row, [vec![has(&row)], is_zero]);
+        view.extend(padded.map(|copy| (at, copy)));
+        view
     }
 
     /// Returns a query about a state in which all nodes have come to rest, and the facts that they have from then on.

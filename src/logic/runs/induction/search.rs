@@ -2,15 +2,16 @@
 
 use super::{Induction, Obligation, Part, Proof};
 use crate::refute::{Effort, Picture, Refutation, Refuted};
-use crate::runs::cubes::{Facts, Matcher};
+use crate::runs::cubes::{Facts, Matcher, is_writable};
 use crate::runs::encoding::State;
 use crate::runs::generalize::{Model, generalize, max_cost};
 use crate::runs::rules::{Literal, STAMP};
+use crate::runs::samples::Batch;
 use crate::runs::story;
 use crate::runs::system::{AFTER, BEFORE, START};
 use crate::terms::{Sort, Source, Term};
 use dedalus::program::cube::{Aspect, Cube, Table};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A part is given up after this many counterexamples.
 const MAX_COUNTEREXAMPLES: usize = 40;
@@ -19,17 +20,27 @@ const MAX_COUNTEREXAMPLES: usize = 40;
 const QUICK_WORK: u64 = 200_000;
 pub const MAX_WORK: u64 = 3_000_000;
 
+/// A counterexample to an obligation, the parts that it satisfies, and the number of a cube that would exclude it.
+struct Failure {
+    obligation: Obligation,
+    picture: Picture,
+    assumed: BTreeSet<Part>,
+    guess: Option<usize>,
+}
+
 impl Induction<'_, '_> {
     /// Returns whether a part is proved, along with all that it needs. If not, notes a counterexample in the story.
     pub(super) fn establish(&mut self, root: Part) -> bool {
         let limit = self.prover.work + self.allowance;
         let mut failures = BTreeMap::<Part, usize>::new();
         let mut stories = Vec::new();
+        let mut needed = BTreeSet::<Part>::new();
         let goal = self.cube(root).and_then(|cube| Some((Aspect::Kept, cube.present.first()?.0.1)));
         while !self.dropped.contains(&root) && !self.prover.is_spent() {
             let Some(part) = self.support(vec![root]).into_iter().find(|part| !self.proofs.contains_key(part)) else {
                 return true;
             };
+            needed.insert(part);
             let Some((obligation, picture)) = self.counterexample(part) else { continue };
             *failures.entry(part).or_default() += 1;
             let cube = self.cube(part);
@@ -48,7 +59,7 @@ impl Induction<'_, '_> {
             // That the next idle step would violate the goal explains nothing, so that cube's counterexample is shown instead.
             let is_next = |at: usize| self.outline.cubes[&at].atoms().map(|(table, _)| *table).eq(goal);
             if (part == root || matches!(part, Part::Reached(at) if is_next(at))) && !guess.is_some_and(is_next) {
-                stories.push((obligation, picture.unwrap_or_default(), guess, assumed));
+                stories.push(Failure { obligation, picture: picture.unwrap_or_default(), guess, assumed });
             }
             if guess.is_none() && self.allowance > 0 && self.prover.work >= limit {
                 break;
@@ -56,33 +67,65 @@ impl Induction<'_, '_> {
                 self.drop_part(part);
             }
         }
-        let is_dead_end = |guess: Option<usize>| guess.is_none_or(|at| self.dropped.contains(&Part::Reached(at)));
-        let chosen = stories.iter().position(|story| is_dead_end(story.2)).or(stories.len().checked_sub(1));
-        if let Some((obligation, picture, guess, parts)) = chosen.map(|at| stories.swap_remove(at)) {
-            let mut shown = obligation.clone();
-            if let Some(at) = guess {
-                let state =
-                    obligation.reordered.as_ref().filter(|state| self.is_local(&self.outline.cubes[&at], state));
-                let body = self.body(&mut shown.encoding, at, BEFORE, state);
-                shown.encoding.given.extend(body);
-            }
-            let current = std::mem::replace(&mut self.outline.parts, parts);
-            let small = (self.allowance > 0).then(|| self.small_counterexample(shown, true)).flatten();
-            self.outline.parts = current;
-            let candidate = guess.map(|at| self.outline.cubes[&at].clone());
-            let told = small
-                .into_iter()
-                .chain([picture])
-                .map(|picture| story::of_step(self, &obligation, &picture, candidate.as_ref()));
-            self.story = told.min_by_key(|story| story.is_reached != Some(true));
+        // The best guess to suggest is one that the proof has needed in vain, and of those the one that says the most.
+        let is_missing = |part: Part| {
+            needed.contains(&part) && !self.support(vec![part]).iter().all(|part| self.proofs.contains_key(part))
+        };
+        let rank = |at: usize| {
+            let missing = Some(&self.outline.cubes[&at]).filter(|_| is_missing(Part::Reached(at)));
+            missing.map_or(0, |cube| 2 + cube.present.len().min(2))
+        };
+        stories.reverse();
+        stories.sort_by_key(|failure| failure.guess.map_or(1, rank));
+        let plausible = stories.iter().rposition(|failure| failure.guess.is_none_or(|at| self.is_plausible(at)));
+        if let Some(at) = plausible {
+            self.tell(stories.swap_remove(at));
+        } else if let Some(failure) = stories.pop() {
+            self.tell(Failure { guess: None, ..failure });
         }
         false
+    }
+
+    /// Whether a guess is worth the user's time: it is no variant of a lemma that the program has, and it also survives runs that it
+    /// was not fitted to.
+    fn is_plausible(&mut self, at: usize) -> bool {
+        let cube = self.outline.cubes[&at].clone();
+        let tables = |cube: &Cube| cube.atoms().map(|(table, _)| *table).collect::<BTreeSet<_>>();
+        let is_variant = self.prover.rules.hints.iter().any(|hint| tables(hint) == tables(&cube));
+        let mut matcher = Matcher::new(&cube);
+        !is_variant
+            && is_writable(&cube, &self.system.encoding.program)
+            && !self
+                .prover
+                .sampled_states(Batch::HeldOut)
+                .iter()
+                .any(|state| matcher.visits < 8 * MAX_WORK && matcher.matches(state))
+    }
+
+    /// Notes a failure in the story, with a smaller counterexample if there is one that the same guess excludes.
+    fn tell(&mut self, Failure { obligation, picture, guess, assumed }: Failure) {
+        let mut shown = obligation.clone();
+        if let Some(at) = guess {
+            let state = obligation.reordered.as_ref().filter(|state| self.is_local(&self.outline.cubes[&at], state));
+            let body = self.body(&mut shown.encoding, at, BEFORE, state);
+            shown.encoding.given.extend(body);
+        }
+        let current = std::mem::replace(&mut self.outline.parts, assumed);
+        let small = (self.allowance > 0).then(|| self.small_counterexample(shown, true)).flatten();
+        self.outline.parts = current;
+        let candidate = guess.map(|at| self.outline.cubes[&at].clone());
+        let pictures = small.into_iter().chain([picture]);
+        let told = pictures.map(|picture| story::of_step(self, &obligation, &picture, candidate.as_ref()));
+        self.story = told.min_by_key(|story| (story.is_reached != Some(true), story.lines.is_empty()));
     }
 
     /// Whether a simulated state is found that matches a cube.
     pub fn is_sampled(&mut self, cube: &Cube) -> bool {
         let mut matcher = Matcher::new(cube);
-        self.prover.sampled_states().iter().any(|state| matcher.visits < MAX_WORK && matcher.matches(state))
+        self.prover
+            .sampled_states(Batch::Training)
+            .iter()
+            .any(|state| matcher.visits < MAX_WORK && matcher.matches(state))
     }
 
     /// No cube excludes the counterexample to an obligation, so later guesses treat the state after its step like a simulated one.
@@ -179,7 +222,7 @@ impl Induction<'_, '_> {
 
     /// Adds a cube that excludes a counterexample, and returns its number.
     fn guess(&mut self, obligation: &Obligation, picture: &Picture, max_cost: usize) -> Option<usize> {
-        let samples = (!obligation.aspects.is_empty()).then(|| self.prover.sampled_states())?;
+        let samples = (!obligation.aspects.is_empty()).then(|| self.prover.sampled_states(Batch::Training))?;
         let states: Vec<Option<&State>> = [None].into_iter().chain(obligation.reordered.as_ref().map(Some)).collect();
         let negated = obligation.encoding.negated();
         let model = |&state: &Option<&State>| {
