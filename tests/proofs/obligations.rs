@@ -31,7 +31,7 @@ const PARTS: [(&str, &str); 9] = [
 ];
 
 /// An obligation, and a program that needs it. A comment names a fault, or says that no search can refute the program.
-const MUTANTS: [(&str, &str); 35] = [
+const MUTANTS: [(&str, &str); 36] = [
     ("idle", "CLIENT v(X)@next :- m(X); v(0)@next :- node(_), notin v(0);"),
     ("echo", "SET v(0)@next :- put(_);"),
     ("peel", "CLIENT keep v; two() :- m(X), m(Y), X < Y; v(X)@next :- m(X), notin two();"),
@@ -85,6 +85,11 @@ const MUTANTS: [(&str, &str); 35] = [
     ("must", "GOSSIP may tell(P) :- peer(P); m(#P, X)@async :- tell(P), v(X);"),
     ("reliable", "GOSSIP TELLS // omissions"),
     ("absorbed", "PEERS TELLS v(X)@next :- put(X); v(X)@next :- m(X); v(X)@next :- v(X), notin put(_);"),
+    (
+        "has group",
+        "PEERS keep s; s(X)@next :- put(X); s(X)@next :- m(X); m(#P, X)@async :- s(X), peer(P), X != 0;
+         item(0); v(sum<X>) :- s(X);",
+    ),
     // Growth.
     ("grows", "CLIENT serial; v(X) :- m(X); v(X)@next :- v(X), notin m(_); v(X)@next :- m(X);"),
     ("reaches", "SET v(0)@next :- put(_);"),

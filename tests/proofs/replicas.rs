@@ -31,7 +31,8 @@ const SOURCES: [&str; 4] = [
 ];
 
 /// How they reach the replicas. `STATE` stands for an atom of the state.
-const TRANSPORTS: [&str; 10] = [
+const TRANSPORTS: [&str; 11] = [
+"u(K, X) :- op(K, X);\nm(#P, K, X)@async :- STATE, peer(P), X != 0;",
     "u(K, X) :- op(K, X);\nm(#P, K, X)@async :- op(K, X), peer(P);",
     "m(#P, K, X)@async :- op(K, X), r(P);",
     "m(#P, K, X)@async :- op(K, X), r(P);\nlemma never sent m(#_, _, X) at T, sent m(#_, _, Y) at T, X != Y;",
@@ -46,7 +47,8 @@ lemma never r(#_, N), notin kept t(#N), notin flying t(#N);",
 lemma never kept told(#_, P, K, X), notin sent m(#P, K, X);",
 ];
 
-const VIEWS: [&str; 8] = [
+const VIEWS: [&str; 9] = [
+    "v(sum<X; K>) :- STATE, X <= 9;",
     "v(K, X) :- STATE;",
     "v(K, X) :- STATE;",
     "v(X) :- STATE, notin s(0, _);",
