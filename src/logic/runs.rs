@@ -59,7 +59,7 @@ use analysis::infinite::Extent;
 use analysis::theorem::Known;
 use analysis::{Analysis, Theorem};
 use claims::Prover;
-use dedalus::program::{Feature, Program, RelationId};
+use dedalus::program::{Expr, Feature, Program, RelationId, Rule, RuleKind};
 use dedalus::source::Span;
 use semantics::assumptions::broken;
 use semantics::budget::Budget;
@@ -202,21 +202,35 @@ pub struct Findings {
     pub work: u64,
 }
 
+/// Returns a rule that may derive infinitely many facts within one step or snapshot. The axioms say that each group has a size and
+/// a maximum, so they would rule out such a step, and whatever a query says about it would hold vacuously.
+fn endless_rule(Task { program, analysis, .. }: Task<'_>) -> Option<Span> {
+    let counter = analysis.counters.iter().find(|counter| counter.extent == Extent::OneStep);
+    // The analysis of counters does not read observers, so any new value in their recursions is suspect.
+    let structure = std::cell::LazyCell::new(|| rules::Structure::of(&translate::translate(program)));
+    let is_suspect = |rule: &&Rule| {
+        rule.kind == RuleKind::Deductive
+            && rule.exprs().any(Expr::computes)
+            && structure.is_recursive[rule.head.relation.0 as usize]
+    };
+    let rule = counter.map(|counter| &program.rules[counter.rule.0 as usize]);
+    Some(rule.or_else(|| program.observers.iter().find(is_suspect))?.span)
+}
+
 /// Returns whether the axioms describe the runs of a program, and its assumptions are known to have a model.
-fn is_provable(Task { program, analysis, .. }: Task<'_>) -> bool {
-    let has_endless_step = analysis.counters.iter().any(|counter| counter.extent == Extent::OneStep);
+fn is_provable(task @ Task { program, .. }: Task<'_>) -> bool {
     #[expect(clippy::disallowed_fields, reason = "only the instance shows that the assumptions have a model")]
     let may_be_vacuous =
         program.nodes.is_empty() && !program.premises.assumptions.is_empty() || broken(program).is_some();
     let is_large = program.rules.len() + program.observers.len() + program.premises.facts.len() > MAX_CLAUSES;
-    !is_large && !has_endless_step && !may_be_vacuous && program.synchronous.is_empty()
+    !is_large && !may_be_vacuous && program.synchronous.is_empty() && endless_rule(task).is_none()
 }
 
 /// Tries to prove the goals of a task, for all instances in which no rule fails with a runtime error.
 pub fn prove(task: Task<'_>, limits: Limits, budget: &Budget) -> Findings {
     let program = task.program;
     if !IS_AVAILABLE || !is_provable(task) {
-        return Findings::default();
+        return Findings { unread: Vec::from_iter(endless_rule(task)), ..Findings::default() };
     }
     afresh(|| {
         let theory = Theory::read(task.theory);

@@ -408,12 +408,21 @@ fn happens(run: &Run<'_>, atom: &Atom) -> Term {
     Term::all([ever, run.holds(atom, &first), run.is_step(&atom.arguments[0], &first)])
 }
 
+/// Returns [`Lemma::spreading`] as an axiom that derives the fact at the other node. A hypothesis is about facts before `now`.
+fn spreading(name: String, lemma: &Lemma, run: &Run<'_>, is_hypothesis: bool) -> Option<Axiom> {
+    let (Literal::Negative(elsewhere), rest) = lemma.body.split_last()? else { return None };
+    let (mut reading, position) = violation(&Lemma { body: rest.to_vec(), ..lemma.clone() }, run, true);
+    reading.formulas.extend(is_hypothesis.then_some(position?.less(now())));
+    reading.implying(name, happens(run, elsewhere))
+}
+
 /// Returns a proved claim as axioms.
 fn statement(claim: &Claim, number: usize, runs: &[Run<'_>]) -> Vec<Axiom> {
     let state = |(at, run): (usize, &Run<'_>)| {
         let (name, other, always) = (format!("claim.{number}.{at}"), runs.get(1 - at), Term::truth(true));
         let lazy = |axiom| Some(Axiom { is_lazy: true, ..axiom });
         match *claim {
+            Claim::Never(ref lemma) if lemma.spreads.is_some() => spreading(name, lemma, run, false),
             Claim::Never(ref lemma) => violation(lemma, run, false).0.implying(name, Term::truth(false)),
             Claim::Ever(predicate) => {
                 let other = other?;
@@ -439,12 +448,8 @@ fn hypothesis(claim: &Claim, number: usize, runs: &[Run<'_>]) -> Vec<Axiom> {
     let name = format!("hypothesis.{number}");
     match (claim, runs) {
         (Claim::Never(lemma), [run]) => {
-            if let (Some((Literal::Negative(atom), rest)), Some(_)) = (lemma.body.split_last(), lemma.spreads)
-                && let (mut reading, Some(position)) =
-                    violation(&Lemma { body: rest.to_vec(), ..lemma.clone() }, run, true)
-            {
-                reading.formulas.push(position.less(now()));
-                return reading.implying(name, happens(run, atom)).into_iter().collect();
+            if lemma.spreads.is_some() {
+                return Vec::from_iter(spreading(name, lemma, run, true));
             }
             let (reading, position) = violation(lemma, run, true);
             position.and_then(|position| reading.implying(name, now().at_most(position))).into_iter().collect()

@@ -11,6 +11,7 @@ const MESSAGES: &[&str] = &["arrivals-were-sent", "late-arrivals-are-sent-late",
 const QUORUMS: &[&str] = &["quorums-intersect"];
 const TRIPLES: &[&str] = &["three-sets"];
 const SUBSETS: &[&str] = &["subsets-are", "proper-subsets", "sizes-have", "two-elements", "equal-sets"];
+const CAUSES: &[&str] = &["carried-facts-began", "stretches", "facts-have-causes", "facts-have-a-first-cause"];
 const STRETCHES: &[&str] = &["carried-facts", "stretches", "facts-have-causes", "facts-have-a-first-cause"];
 
 /// The relations that nodes carry from step to step, and whose causes a part leaves out.
@@ -47,6 +48,11 @@ impl Prover<'_> {
     /// Returns the parts of the axioms for a claim, each with its share of the work. The last one has all axioms.
     pub fn parts(&self, claim: usize, axioms: &[Axiom]) -> Vec<(Vec<Axiom>, u64)> {
         let own = self.entries[claim].claim.predicates();
+        // Once it is known what enters a buffer, its causes and the network are best left out, but it must still keep its facts.
+        let spreading =
+            |claim: usize| if let Claim::Never(lemma) = &self.entries[claim].claim { lemma.spreads } else { None };
+        let spreads = spreading(claim).is_some()
+            && self.proved().filter_map(spreading).any(|(at, _)| self.structure.is_carried[at]);
         let lemmas =
             self.proved().map(|other| &self.entries[other].claim).filter(|other| matches!(other, Claim::Never(_)));
         let (known, distances): (Vec<usize>, _) =
@@ -68,7 +74,7 @@ impl Prover<'_> {
                 !own.contains(&at)
                     && match hidden {
                         Hidden::Nothing => false,
-                        Hidden::Known => is_carried && known.contains(&at),
+                        Hidden::Known => (is_carried || spreads) && known.contains(&at),
                         Hidden::Stated => is_carried && known.contains(&at) || subjects.contains(&at),
                         Hidden::Others => is_carried,
                     }
@@ -76,9 +82,11 @@ impl Prover<'_> {
             let is_left_out = |(axiom, about): (&Axiom, Option<usize>)| {
                 laws.iter().any(|names| is_of(axiom, names))
                     || about.is_some_and(|at| {
-                        is_of(axiom, MESSAGES) && distances[at] >= radius || is_of(axiom, STRETCHES) && is_hidden(at)
+                        is_of(axiom, MESSAGES) && distances[at] >= radius
+                            || is_of(axiom, if spreads { CAUSES } else { STRETCHES }) && is_hidden(at)
                     })
             };
+            let share = if spreads && matches!(hidden, Hidden::Known) && radius == 0 { 8 * share } else { share };
             let part: Vec<usize> =
                 (0..axioms.len()).filter(|&at| !is_left_out((&axioms[at], predicates[at]))).collect();
             let before = parts.iter().position(|known| known.0 == part).map_or(0, |at| parts.remove(at).1);

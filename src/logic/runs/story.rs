@@ -257,14 +257,16 @@ pub fn of_step(
         table.push((words, texts));
     }
     table.push(("where", names.contents(picture)));
-    if relevant.facts.iter().any(|fact| fact.function.name.starts_with("sum/")) {
+    if relevant.facts.iter().any(|fact| fact.function.name.starts_with("size/")) {
         table.push((
             "note",
-            vec!["a `sum` can have any value here, because the prover only knows when two are equal".to_string()],
+            vec!["counts and sums may not match these facts, because the prover only compares them".to_string()],
         ));
     }
     story.lines = tabulate(table);
-    if induction.allowance > 0 && obligation.reordered.is_some() && !story.lines.is_empty() {
+    // A simulated state with the same order of values need not give a function the same results.
+    let is_opaque = picture.facts.iter().any(|fact| fact.function.name.starts_with("function!"));
+    if induction.allowance > 0 && obligation.reordered.is_some() && !is_opaque && !story.lines.is_empty() {
         let updates = parts
             .iter()
             .filter(|(words, _)| words.starts_with("update") || *words == "other updates")

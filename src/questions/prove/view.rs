@@ -148,16 +148,17 @@ fn told<'a>(story: &Story, heading: String) -> Part<'a> {
 }
 
 /// Returns what to do about a counterexample of the solver.
-fn advice(story: &Story) -> Option<String> {
+fn advice(story: &Story) -> String {
     let text = if story.is_reached == Some(true) {
         "change the rules so that this makes no difference, for example by breaking a tie"
     } else if let Some(lemma) = &story.candidate {
-        return Some(format!(
-            "`lemma never {lemma};` would exclude this state, and no simulated run violates it; \
+        return format!(
+            "`lemma never {lemma};` would exclude this state, but it is only a guess from random runs; \
              if you agree with it, add it to see what its proof lacks"
-        ));
+        );
     } else if story.lines.is_empty() {
-        return None;
+        "there is no small counterexample to show; a `lemma never` for one part of your own argument gives the prover a \
+         smaller task, and `check` on larger networks may find a bug"
     } else if story.obligation.is_some() {
         "if no run reaches this state, say why: `lemma never` accepts its facts with variables, \
          and `assume never` restricts inputs"
@@ -165,7 +166,7 @@ fn advice(story: &Story) -> Option<String> {
         "if some of these facts cannot occur together, say so: with `assume never` for inputs, \
          and else with `lemma never`"
     };
-    Some(text.to_string())
+    text.to_string()
 }
 
 /// Returns what is known about each question, and on what the answer rests.
@@ -175,9 +176,13 @@ fn rows(proof: &Proof<'_>) -> Vec<Row> {
     let by_axioms = proof.proofs().next().map(|_| THEOREM).filter(|&theorem| found.theorem() != Some(theorem));
     let is_refuted = matches!(proof.verdict(), Verdict::Diffluent | Verdict::Violated);
     if found.theorem().is_some() || by_axioms.is_some() {
-        rows.extend(
-            found.theorem().into_iter().chain(by_axioms).map(|theorem| Row::new("basis", view::theorem(&theorem))),
-        );
+        let scope = if matches!(proof.verdict(), Verdict::Confluent | Verdict::Holds) {
+            ""
+        } else {
+            "only for the goals marked `proved`: "
+        };
+        let theorems = found.theorem().into_iter().chain(by_axioms);
+        rows.extend(theorems.map(|theorem| Row::new("basis", format!("{scope}{}", view::theorem(&theorem)))));
         rows.push(Row::new("inputs", classification::inputs(program)));
         rows.extend(grounds(proof, is_refuted));
         rows.extend(labeled("assumed", proof.assumptions().into_iter().map(Text::from)));
@@ -308,7 +313,7 @@ fn next_steps(proof: &Proof<'_>) -> Vec<String> {
     if let Some(&span) = findings.and_then(|findings| findings.unread.first()) {
         steps.push(format!("proofs know nothing about the values at {}", proof.sources.place(span)));
     }
-    steps.extend(stories(proof).find_map(|(_, story)| advice(story)));
+    steps.extend(stories(proof).next().map(|(_, story)| advice(story)));
     let is_open = |goal| proof.goal_status(goal) == GoalStatus::Open;
     if !axioms::covers_fair_runs(proof.program) && is_open(Goal::Outcome) {
         steps.push(

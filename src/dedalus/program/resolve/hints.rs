@@ -80,7 +80,11 @@ impl<'r> Reader<'r> {
         let id = program
             .relation_named(name)
             .filter(|&id| (program.is_history(id) || !program.relation(id).observer) && !program.relation(id).builtin);
-        let id = id.ok_or((atom.name.span, format!("no node has a relation `{name}`; check its spelling")))?;
+        let fix = match name == "between" || program.relation_named(name).is_some() {
+            true => format!("only a lemma without words such as `kept` can read `{name}`"),
+            false => format!("no node has a relation `{name}`; check its spelling"),
+        };
+        let id = id.ok_or((atom.name.span, fix))?;
         let is_static = program.static_relations()[id.0 as usize] || program.is_history(id);
         let is_sent = program.rules.iter().any(|rule| rule.head.relation == id && rule.kind == RuleKind::Async);
         let (fits, fix) = match aspect {

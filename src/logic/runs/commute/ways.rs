@@ -236,6 +236,14 @@ impl Attempt<'_, '_, '_> {
         (stored.iter().all(grows) && (are_finite(rules, &stored, &self.plan.brief) || self.skips("finite")))
             .then_some(())?;
         self.holds_when_equal()?;
+        // That each update enters every buffer is easy to show, and spares the induction most of its cases.
+        let is_filled = |clause: &Clause| clause.kind != RuleKind::Inductive && clause.step.is_none();
+        let is_buffer = |&at: &usize| structure.is_carried[at] && rules.clauses_of(at).any(is_filled);
+        if self.induction.replayed.is_none() {
+            for buffer in rules.needed(stored.clone(), &BTreeSet::new(), false).into_iter().filter(is_buffer) {
+                self.induction.prover.prove_spreading(&[buffer].into(), self.plan.role, true);
+            }
+        }
         self.induction.outline.needs = self
             .induction
             .prover
