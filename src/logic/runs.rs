@@ -59,8 +59,10 @@ use analysis::infinite::Extent;
 use analysis::theorem::Known;
 use analysis::{Analysis, Theorem};
 use claims::Prover;
-use dedalus::program::{Expr, Feature, Program, RelationId, Rule, RuleKind};
+use dedalus::program::{Condition, Feature, HeadTerm, Program, RelationId, Rule, RuleKind};
 use dedalus::source::Span;
+use petgraph::algo::has_path_connecting;
+use petgraph::graphmap::DiGraphMap;
 use semantics::assumptions::broken;
 use semantics::budget::Budget;
 
@@ -193,6 +195,8 @@ pub struct Findings {
     pub differing: Option<RelationId>,
     /// The rules and declarations that goals depend on, and that the axioms do not describe.
     pub unread: Vec<Span>,
+    /// A recursive rule that may never end within a step or a snapshot. With one, nothing is proved.
+    pub endless: Option<Span>,
     /// The scripts in SMT-LIB that show all proved goals, with [`Limits::certifies`]. In their comments, `@2:17` stands for
     /// the rule at offset 17 of file 2.
     pub certificate: String,
@@ -207,14 +211,17 @@ pub struct Findings {
 fn endless_rule(Task { program, analysis, .. }: Task<'_>) -> Option<Span> {
     let counter = analysis.counters.iter().find(|counter| counter.extent == Extent::OneStep);
     // The analysis of counters does not read observers, so any new value in their recursions is suspect.
-    let structure = std::cell::LazyCell::new(|| rules::Structure::of(&translate::translate(program)));
+    let mut observers = program.observers.iter().filter(|rule| rule.kind == RuleKind::Deductive);
+    let edges = observers.clone().flat_map(|rule| rule.reads().map(|read| (rule.head.relation, read)));
+    let graph = DiGraphMap::<RelationId, ()>::from_edges(edges);
     let is_suspect = |rule: &&Rule| {
-        rule.kind == RuleKind::Deductive
-            && rule.exprs().any(Expr::computes)
-            && structure.is_recursive[rule.head.relation.0 as usize]
+        let in_head = rule.head.terms.iter().any(|term| !matches!(term, HeadTerm::Expr(expr) if !expr.computes()));
+        let binds = |condition: &Condition| matches!(condition, Condition::Bind { value, .. } | Condition::Member { value, .. } if value.computes());
+        let computes = in_head || rule.conditions.iter().any(binds);
+        computes && rule.reads().any(|read| has_path_connecting(&graph, read, rule.head.relation, None))
     };
     let rule = counter.map(|counter| &program.rules[counter.rule.0 as usize]);
-    Some(rule.or_else(|| program.observers.iter().find(is_suspect))?.span)
+    Some(rule.or_else(|| observers.find(is_suspect))?.span)
 }
 
 /// Returns whether the axioms describe the runs of a program, and its assumptions are known to have a model.
@@ -230,7 +237,7 @@ fn is_provable(task @ Task { program, .. }: Task<'_>) -> bool {
 pub fn prove(task: Task<'_>, limits: Limits, budget: &Budget) -> Findings {
     let program = task.program;
     if !IS_AVAILABLE || !is_provable(task) {
-        return Findings { unread: Vec::from_iter(endless_rule(task)), ..Findings::default() };
+        return Findings { endless: endless_rule(task), ..Findings::default() };
     }
     afresh(|| {
         let theory = Theory::read(task.theory);

@@ -310,6 +310,12 @@ fn next_steps(proof: &Proof<'_>) -> Vec<String> {
             proof.program.relation(relation).name
         ));
     }
+    if let Some(span) = findings.and_then(|findings| findings.endless) {
+        steps.push(format!(
+            "no proof was tried, because the recursion at {} may compute new values forever",
+            proof.sources.place(span)
+        ));
+    }
     if let Some(&span) = findings.and_then(|findings| findings.unread.first()) {
         steps.push(format!("proofs know nothing about the values at {}", proof.sources.place(span)));
     }
