@@ -4,10 +4,8 @@
 //! may it rest on the network and the facts that the file happens to have, which `clippy.toml` enforces.
 
 pub mod laws;
-
 mod refute;
 pub mod runs;
-
 pub mod solver;
 pub mod symbolic;
 pub mod terms;

@@ -9,7 +9,6 @@
 
 use super::arena::{Id, Op};
 use super::compile::{Argument, Kind, Pattern};
-
 use super::{Effort, Instances};
 use crate::solver::ground::GroundSolver;
 use crate::terms::{Function, Operator};

@@ -18,7 +18,6 @@ use super::instances::Generator;
 use super::trace::{MAX_ROUNDS, Trace, agree, facts_of};
 use super::{Limits, Task};
 use crate::terms::Theory;
-
 use analysis::polarity::Standing;
 use dedalus::program::rule::BinaryOperator;
 use dedalus::program::{Expr, Fact, InitialFact, Order, Program, Property, RelationId, Value, When};

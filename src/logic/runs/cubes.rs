@@ -8,7 +8,6 @@ use crate::refute::Picture;
 use crate::terms::{Head, Sort, Term};
 use dedalus::program::cube::Operand::{Constant, Plus, Remainder, Variable};
 use dedalus::program::cube::{Aspect, Cube, Operand, Table};
-
 use dedalus::program::{self as checked, Comparator, Expr, HeadTerm, Program, RelationId, Spelling, Value};
 use std::collections::BTreeMap;
 

@@ -113,7 +113,9 @@ fn frames(rules: &Rules, model: usize, facts: &Facts) -> Vec<Frame> {
             frame.atoms.present.push((table, (frame.values.len()..).take(values.len()).map(Variable).collect()));
             frame.values.extend(values);
             let is_view = table.0 == Aspect::Kept && !rules.has_state(table.1);
-            frame.cost += if is_role(rules, table.1) { ROLE } else { ATOM + 2 * usize::from(is_view) };
+            // Further roles cost as much as other atoms, or they would pad known cubes into many useless variants.
+            let roles = frame.atoms.present.iter().filter(|(table, _)| is_role(rules, table.1)).count();
+            frame.cost += if is_role(rules, table.1) && roles == 1 { ROLE } else { ATOM + 2 * usize::from(is_view) };
         }
         frame
     };

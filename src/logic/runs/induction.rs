@@ -15,8 +15,6 @@ use super::axioms::Run;
 use super::claims::{Claim, Entry, Evidence, Prover, assumed, complete};
 use super::cubes::{self, Facts};
 use super::encoding::{Encoding, State, equal, simplified};
-use search::MAX_WORK;
-
 use super::rules::{Literal, Role, Structure, Summary, Time};
 use super::story::{STORES, Story};
 use super::system::{AFTER, BEFORE, START, System};
@@ -24,6 +22,7 @@ use crate::refute::Refutation;
 use crate::terms::{Axiom, Head, Source, Term};
 use dedalus::program::PropertyKind;
 use dedalus::program::cube::{Aspect, Cube, Operand, Table};
+use search::MAX_WORK;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
