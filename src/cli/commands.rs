@@ -321,7 +321,7 @@ pub fn main(arguments: Vec<OsString>, meter: Meter) -> Exit {
     let mut session = Session::new(cli.color, cli.verbosity(), meter);
     let (name, matches) = matches.subcommand().expect("clap requires a subcommand");
     let subcommand = command.find_subcommand(name).expect("clap has parsed this subcommand");
-    session.request = Request::new(name, matches);
+    session.request = Request::new(name, matches, &arguments);
     // An interactive command waits for input and does not look at the flag that a signal sets, so signals end it directly.
     if !cli.command.is_interactive() {
         session.watch();

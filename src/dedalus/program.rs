@@ -6,6 +6,7 @@
 
 pub mod binding;
 pub mod clauses;
+pub mod columns;
 pub mod cube;
 mod delivery;
 pub mod environment;
@@ -116,6 +117,8 @@ pub struct Program {
     pub properties: Vec<Property>,
     /// The assumptions about instances, and what else all instances have in common.
     pub premises: Premises,
+    /// The names of the columns of tables and declared messages.
+    pub columns: std::collections::BTreeMap<RelationId, columns::Columns>,
     /// The declared keys.
     pub keys: Vec<Key>,
     /// The `converge` declarations. Each is among the properties, as `finally never` of a generated relation.

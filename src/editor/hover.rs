@@ -85,6 +85,7 @@ fn facts(checked: &program::Program, sources: &SourceMap, analysis: &Analysis, i
     let relation = checked.relation(id);
     let columns = match relation.arity {
         0 => "no columns".to_string(),
+        _ if checked.columns.contains_key(&id) => format!("`{}`", checked.columns[&id].names.join("`, `")),
         1 => "1 column".to_string(),
         more => format!("{more} columns"),
     };

@@ -192,6 +192,7 @@ impl Names<'_> {
                     self.term(value, Used);
                 }
             }
+            Declaration::Message(name, _) => self.add(Kind::Relation, Declared, name.span),
             Declaration::Table(table) => self.add(Kind::Relation, Declared, table.name.span),
             Declaration::Lattice(lattice) => {
                 self.add(Kind::Relation, Declared, lattice.name.span);

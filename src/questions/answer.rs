@@ -23,7 +23,6 @@ mod reproduce;
 mod run_why;
 mod runs;
 pub mod schema;
-
 mod tests_run;
 mod valuations;
 mod why;
@@ -43,7 +42,7 @@ pub use proof::ProofObject;
 pub use recheck::RecheckObject;
 pub use reclaim::ReclaimObject;
 pub use reproduce::{ArtifactObject, ReproduceObject, RowObject};
-pub use run_why::{RunClaimObject, RunWhyObject};
+pub use run_why::{CitationObject, RunWhyObject};
 pub use runs::{CostObject, ReplayObject, ReplayedRun, RunObject};
 pub use tests_run::{FailureObject, TestObject, TestedProgram};
 pub use valuations::{CaseObject, ValuationsObject};
@@ -300,7 +299,7 @@ impl CheckObject {
                 Basis::Bound(bound) => advice::advice(program, analysis, bound, answer),
                 _ => Vec::new(),
             },
-            why: case.explained.map(|all| all.iter().map(|one| RunWhyObject::new(program, sources, one)).collect()),
+            why: case.in_depth.then(|| crate::view::runs::of_case(case).iter().flat_map(RunWhyObject::all).collect()),
             points: PointsObject::new(case),
             instances: case.instances.map(InstancesObject::new),
             instance: case.instance.map(str::to_string),

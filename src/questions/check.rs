@@ -1,14 +1,12 @@
 //! Answers whether the outcome of a program depends on when messages arrive, and shows the answer.
 
 pub mod environment;
-pub mod explained;
 pub mod points;
 mod replicas;
 pub mod vacuous;
 pub mod view;
 pub mod warnings;
 
-use crate::check::explained::Explained;
 use crate::check::points::{Place, Points, Race};
 use crate::check::vacuous::Vacuity;
 use analysis::Analysis;
@@ -35,8 +33,8 @@ pub struct Case<'a> {
     pub analysis: &'a Analysis,
     /// The answer.
     pub answer: &'a Answer,
-    /// The explanations that `--why` requests.
-    pub explained: Option<&'a [Explained<'a>]>,
+    /// Whether `--why` asks for all reasons.
+    pub in_depth: bool,
     /// The points of order with their races, which `--points` requests.
     pub points: Option<&'a Points>,
     /// A rule in which message order matters, and the messages that race there. `None` if it was not searched or not
@@ -72,7 +70,7 @@ impl<'a> Case<'a> {
             program,
             analysis,
             answer,
-            explained: None,
+            in_depth: false,
             points: None,
             race: None,
             vacuity: None,

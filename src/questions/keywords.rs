@@ -159,17 +159,6 @@ keywords! {
     }
     /// The run that an explanation is about.
     ExplainedRun { Holds = "holds", Lacks = "lacks", Violation = "violation" }
-    /// What an explanation claims about a run.
-    RunClaim {
-        Holds = "holds", Absent = "absent", Fails = "fails", Supplies = "supplies", Later = "later", Lost = "lost",
-        Crashes = "crashes", Instead = "instead", Condition = "condition", Stays = "stays", Needs = "needs",
-        Ends = "ends", Gone = "gone",
-    }
-    /// Why a claim about a run is true.
-    RunCause {
-        Given = "given", Rule = "rule", Sent = "sent", Kept = "kept", Input = "input", Recorded = "recorded",
-        Nothing = "nothing", NoRule = "no-rule", Literal = "literal", Cut = "cut",
-    }
 }
 
 // These have one word more than their source.

@@ -66,7 +66,8 @@ pub fn items(program: &Program, trees: &[Ast]) -> Vec<Item> {
     let mut comments = Vec::new();
     for item in all() {
         let is_left_out = match &item.kind {
-            ItemKind::Include(_) => true,
+            // A rewrite renames messages and adds columns to them, so the names of their columns would no longer fit.
+            ItemKind::Include(_) | ItemKind::Declaration(Declaration::Message(..)) => true,
             ItemKind::Rule(rule) => is_repeated(&rule.head.name, rule.head.span),
             _ => is_network(&item) && !keeps_network || is_output(&item) && !keeps_outputs,
         };

@@ -116,8 +116,11 @@ pub fn replays(shell_words: &[String], finder: Option<&str>, schedules: &[String
             ("Replay".to_string(), format!("watershed replay {program} --schedule witness.json")),
         ];
     }
-    let label =
-        |number: usize| if schedules.len() > 1 { format!("Replay run {}", number + 1) } else { "Replay".to_string() };
+    let label = |number: usize| match schedules.len() {
+        1 => "Replay".to_string(),
+        2 => format!("Replay run {}", ["A", "B"][number]),
+        _ => format!("Replay run {}", number + 1),
+    };
     let command = |schedule| format!("watershed replay {program} --schedule {}", escape::shell(schedule));
     schedules.iter().enumerate().map(|(number, schedule)| (label(number), command(schedule))).collect()
 }

@@ -52,7 +52,7 @@ pub enum Shown {
     /// In the terminal and on a page.
     #[default]
     Always,
-    /// In the terminal only with `--verbose`, and on a page.
+    /// Only with `--verbose`.
     Verbose,
     /// Only on a page.
     OnPage,
@@ -105,7 +105,9 @@ pub enum Block<'a> {
     Code(Vec<String>),
     /// Commands that a reader may run, each after its label.
     Commands(Vec<(String, String)>),
-    /// Runs that are compared with each other, side by side if there is room.
+    /// One asynchronous run or two, with their explanation.
+    Trace(witness::trace::Subject<'a>),
+    /// Synchronous runs that are compared with each other, side by side if there is room.
     Runs(Vec<Run>),
     /// An explanation as a tree.
     Tree(Reasons),

@@ -2,26 +2,47 @@
 //!
 //! To add a format, write its function and add it to [`FORMATS`]. The command line finds it there.
 
-use crate::run::{Recorded, RecordedRounds, Run};
-use crate::{itf, svg};
+use crate::run::RecordedRounds;
+use crate::{itf, svg, trace};
 use dedalus::program::Program;
+use witness::trace::Subject;
 
-/// A run that can be drawn or written as a trace.
+/// The runs of an answer.
 #[derive(Debug)]
 pub enum Drawable<'a> {
-    /// A run of the asynchronous network (semantics §2).
-    Run(Recorded<'a>),
-    /// A run in synchronous rounds, with faults.
-    Rounds(RecordedRounds<'a>),
+    /// Runs of the asynchronous network (semantics §2).
+    Runs(Vec<Subject<'a>>),
+    /// Runs in synchronous rounds, with faults.
+    Rounds(&'a Program, Vec<RecordedRounds<'a>>),
 }
 
 impl Drawable<'_> {
-    /// Returns the run for a picture.
-    pub fn picture(&self, program: &Program) -> Run {
+    /// Returns the number of runs.
+    pub fn count(&self) -> usize {
         match self {
-            Drawable::Run(run) => run.picture(program),
-            Drawable::Rounds(run) => run.picture(program, None),
+            Drawable::Runs(subjects) => subjects.iter().map(|subject| subject.runs.len()).sum(),
+            Drawable::Rounds(_, runs) => runs.len(),
         }
+    }
+}
+
+fn as_svg(runs: &Drawable<'_>, all_steps: bool) -> String {
+    match runs {
+        Drawable::Runs(subjects) => {
+            trace::svg::file(&Vec::from_iter(subjects.iter().map(|subject| subject.trace(all_steps))))
+        }
+        Drawable::Rounds(program, runs) => {
+            svg::file(&Vec::from_iter(runs.iter().map(|run| run.picture(program, None))))
+        }
+    }
+}
+
+fn as_itf(runs: &Drawable<'_>, index: usize) -> String {
+    match runs {
+        Drawable::Runs(subjects) => {
+            itf::trace(subjects[0].program, Vec::from_iter(subjects.iter().flat_map(|subject| &subject.runs))[index])
+        }
+        Drawable::Rounds(program, runs) => itf::rounds(program, &runs[index]),
     }
 }
 
@@ -39,21 +60,18 @@ pub struct RunFormat {
 /// How a format writes runs.
 #[derive(Debug, Clone, Copy)]
 pub enum Write {
-    /// All runs of the answer in one text.
-    All(fn(&[Run]) -> String),
-    /// One run, which the user can select with `--run`.
-    One(fn(&Program, &Drawable<'_>) -> String),
+    /// All runs of the answer in one text. The flag asks for all their steps (`-v`).
+    All(fn(&Drawable<'_>, bool) -> String),
+    /// The run with an index from 0, which the user can select with `--run`.
+    One(fn(&Drawable<'_>, usize) -> String),
 }
 
 /// All formats that show runs, in the order of `--help`.
 pub const FORMATS: [RunFormat; 2] = [
-    RunFormat { name: "svg", about: "A picture of the runs", write: Write::All(svg::file) },
+    RunFormat { name: "svg", about: "A picture of the runs", write: Write::All(as_svg) },
     RunFormat {
         name: "itf",
         about: "One run in the Informal Trace Format, for the trace viewers of TLA+ and Quint",
-        write: Write::One(|program, run| match run {
-            Drawable::Run(run) => itf::trace(program, run),
-            Drawable::Rounds(run) => itf::rounds(program, run),
-        }),
+        write: Write::One(as_itf),
     },
 ];

@@ -14,7 +14,7 @@
 //!
 //! The number of a local step grows forever, so it stands in `#meta` and is not a variable.
 
-use crate::run::{Recorded, RecordedRounds};
+use crate::run::RecordedRounds;
 use dedalus::escape;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, Value};
 use semantics::StepRecord;
@@ -22,6 +22,7 @@ use semantics::budget::Budget;
 use semantics::simulate::Simulation;
 use serde_json::{Map, Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
+use witness::trace::Recorded;
 
 /// The variables of an asynchronous run. Only a program with `may` or `history` has the last two.
 const VARIABLES: [&str; 7] = ["node", "delivered", "sent", "facts", "in_flight", "input", "history"];

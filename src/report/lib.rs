@@ -1,7 +1,7 @@
 //! Answers as documents, and runs as pictures.
 //!
-//! Each question builds a [`document::Document`]. [`terminal`] prints it, and [`page`] writes it as a web page. A [`run::Run`]
-//! is a run for pictures in text ([`picture`]) and SVG ([`svg`]). [`itf`] writes runs as traces for other
+//! Each question builds a [`document::Document`]. [`terminal`] prints it, and [`page`] writes it as a web page. [`trace`]
+//! shows asynchronous runs. A [`run::Run`] has synchronous rounds, for pictures in text ([`picture`]) and SVG ([`svg`]). [`itf`] writes runs as traces for other
 //! tools. [`formats`] lists these formats for the command line. All text from users is escaped where it is written.
 
 pub mod document;
@@ -14,5 +14,6 @@ pub mod run;
 pub mod style;
 pub mod svg;
 pub mod terminal;
+pub mod trace;
 pub mod words;
 pub mod wrap;

@@ -1,7 +1,7 @@
 //! Writes documents as web pages: one file that needs nothing else, for a browser or for paper, light and dark.
 //!
 //! A page is complete without its script: it has all pictures, steps and explanations. The script lets a reader go
-//! through the runs step by step. `maud` escapes all text. The content security policy of a page allows only its own
+//! through synchronous rounds. `maud` escapes all text. The content security policy of a page allows only its own
 //! style and script, by their hashes. So no symbol of a program can run anything, and nothing is loaded.
 
 mod listing;
@@ -10,6 +10,7 @@ mod runs;
 use crate::document::{Block, Document, Part, Piece, Shown, Target, Text};
 use crate::reasons::{Branch, tree};
 use crate::style::{Style, Tone};
+use crate::trace::page as trace;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use dedalus::diagnostic::render::render;
@@ -19,7 +20,8 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest as _, Sha256};
 
 /// The style of all pages.
-pub const STYLE: &str = concat!(include_str!("svg/picture.css"), include_str!("page/page.css"));
+pub const STYLE: &str =
+    concat!(include_str!("svg/picture.css"), include_str!("page/page.css"), include_str!("trace/trace.css"));
 
 /// The script of all pages.
 pub const SCRIPT: &str = include_str!("page/page.js");
@@ -27,8 +29,8 @@ pub const SCRIPT: &str = include_str!("page/page.js");
 /// The maximum number of facts of a list.
 const MAX_FACTS: usize = 400;
 
-/// Returns the page of an answer. `command` and `files` say what the user asked.
-pub fn write(document: &Document<'_>, command: &str, files: &[String]) -> String {
+/// Returns the page of an answer. `command` has the arguments that asked for it, among them the `files`.
+pub fn write(document: &Document<'_>, command: &str, files: &[String], verbose: bool) -> String {
     let policy = format!(
         "default-src 'none'; style-src '{}'; script-src '{}'; base-uri 'none'; form-action 'none'",
         hash(STYLE),
@@ -41,7 +43,9 @@ pub fn write(document: &Document<'_>, command: &str, files: &[String]) -> String
         Tone::Bad => ("bad", "✗"),
         _ => ("open", "?"),
     };
-    let is_shown = |part: &&Part<'_>| part.shown != Shown::InTerminal && !part.blocks.is_empty();
+    let is_shown = |part: &&Part<'_>| {
+        part.shown != Shown::InTerminal && (verbose || part.shown != Shown::Verbose) && !part.blocks.is_empty()
+    };
     let parts = document.parts.iter().filter(is_shown);
     let mut sections: Vec<Vec<&Part<'_>>> = Vec::new();
     for part in parts {
@@ -54,7 +58,7 @@ pub fn write(document: &Document<'_>, command: &str, files: &[String]) -> String
     if sections.first().is_some_and(|first| first[0].name == "runs") {
         sections[1..].sort_by_key(|section| section[0].name != "why");
     }
-    let mut writer = Writer { runs: 0 };
+    let mut writer = Writer { runs: 0, verbose };
     let markup = html! {
         (DOCTYPE)
         html lang="en" {
@@ -69,7 +73,7 @@ pub fn write(document: &Document<'_>, command: &str, files: &[String]) -> String
             }
             body {
                 header {
-                    p .asked { "watershed " (command) " " (escape::line(&files.join(" "))) }
+                    p .asked { "watershed " (escape::line(command)) }
                     div .verdict {
                         h1 class=(class) { span .mark aria-hidden="true" { (mark) } " " (headline.verdict) }
                         p .meaning { (prose(&headline.meaning)) }
@@ -126,7 +130,7 @@ fn prose(words: &str) -> Markup {
     }
 }
 
-fn text(text: &Text) -> Markup {
+pub(crate) fn text(text: &Text) -> Markup {
     html! {
         @for piece in &text.0 {
             @match piece {
@@ -155,6 +159,7 @@ fn anchor(target: Target) -> String {
 /// Writes the content, and counts the runs on the page.
 struct Writer {
     runs: usize,
+    verbose: bool,
 }
 
 impl Writer {
@@ -179,6 +184,11 @@ impl Writer {
                         p .note { (label) }
                         pre .commands { (visible(command)) }
                     }
+                }
+                Block::Trace(subject) => {
+                    @if self.runs == 0 { svg .markers aria-hidden="true" { (trace::markers()) } }
+                    (trace::whole(&subject.trace(self.verbose), subject.sources, self.runs))
+                    @let () = self.runs += 1;
                 }
                 Block::Runs(of) => {
                     (runs::beside(self.runs, of))

@@ -5,7 +5,7 @@
 mod asynchronous;
 mod rounds;
 
-pub use asynchronous::{Picture, brief, of_run, sentence};
+pub use asynchronous::brief;
 pub use rounds::{of_rounds, sentence as sentence_about_round};
 
 use crate::document::Text;

@@ -1,12 +1,7 @@
-//! Runs as data for pictures: a lifeline for each node, the steps on it, and the messages between steps.
-//!
-//! A [`Run`] is made from the records of a replay ([`Recorded`]) or from synchronous rounds ([`RecordedRounds`]). All
-//! pictures use it: text ([`crate::picture`]), web pages ([`crate::page`]) and SVG ([`crate::svg`]).
+//! Synchronous runs as data for pictures in text ([`crate::picture`]), on pages ([`crate::page`]) and in SVG ([`crate::svg`]).
 
-mod asynchronous;
 mod rounds;
 
-pub use asynchronous::Recorded;
 pub use rounds::RecordedRounds;
 
 use dedalus::program::{NodeId, Program};
@@ -28,22 +23,12 @@ pub struct Run {
     pub steps: Vec<Step>,
     /// The messages, in the order in which they are sent.
     pub messages: Vec<Message>,
-    /// The index of the first step that repeats forever.
-    pub loop_start: Option<usize>,
-    /// The index of the step at which the run first differs from the run that it is compared with.
-    pub differs_at: Option<usize>,
-    /// The fact whose truth is marked at each step of its node.
-    pub fact: Option<String>,
-    /// The number of steps at the end that are left out.
-    pub left_out: usize,
-    /// Whether all nodes step at the same time, in rounds.
-    pub in_rounds: bool,
 }
 
-/// A step of one node, or a round of all nodes.
+/// A round of all nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Step {
-    /// The name: `n1:3` is the third step of node `n1`, and `round 3` the third round.
+    /// The name, such as `round 3`.
     pub name: String,
     /// The lifelines on which something happens, by index.
     pub dots: Vec<(usize, Dot)>,
@@ -56,10 +41,6 @@ pub struct Step {
 pub enum Dot {
     /// A step.
     Step,
-    /// A step in which the marked fact is true.
-    True,
-    /// A step in which the marked fact is false.
-    False,
     /// The node crashes.
     Crash,
     /// A step of a crashed node, whose messages are lost.
@@ -82,28 +63,14 @@ pub struct Changes {
 pub enum Kind {
     /// Nodes that crash.
     Crashes,
-    /// Other faults of the step.
-    Faults,
-    /// Messages that the step receives.
-    Delivered,
-    /// The input that the step takes from a `may` rule.
-    Input,
     /// Facts that are true in the step, or that it writes.
     Holds,
     /// Facts that the step deletes, or that were true in the step before and are not any more.
     Gone,
     /// Messages that the step sends.
     Sent,
-    /// Timers that the step sets.
-    Set,
-    /// Timers that the step cancels.
-    Cancelled,
-    /// Facts that the step adds to the history.
-    Recorded,
     /// Messages that are lost.
     Lost,
-    /// Facts that must never be true.
-    Violated,
 }
 
 impl Kind {
@@ -111,17 +78,10 @@ impl Kind {
     pub fn lead(self) -> &'static str {
         match self {
             Kind::Crashes => "crashes:",
-            Kind::Faults => "fault:",
-            Kind::Delivered => "gets",
             Kind::Holds => "+",
             Kind::Gone => "−",
             Kind::Sent => "sends",
-            Kind::Input => "input",
-            Kind::Set => "sets",
-            Kind::Cancelled => "cancels",
-            Kind::Recorded => "history:",
             Kind::Lost => "lost:",
-            Kind::Violated => "violates never:",
         }
     }
 }
@@ -150,7 +110,7 @@ pub struct Message {
     pub from: usize,
     /// The lifeline of the receiver.
     pub to: usize,
-    /// The index of the step that receives it. `None` if it is lost, or still in flight after the last step.
+    /// The index of the step that receives it. `None` if it is lost.
     pub delivered: Option<usize>,
     /// The message as the program spells it.
     pub fact: String,

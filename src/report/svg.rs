@@ -1,4 +1,4 @@
-//! Pictures of runs as SVG. [`bars`] draws charts.
+//! Pictures of synchronous runs as SVG. [`bars`] draws charts.
 //!
 //! A picture needs no script, font or other file, and follows the light or dark mode of the reader's system. Shapes and
 //! words repeat what colors show. `maud` escapes all text, and [`dedalus::escape`] makes hidden characters visible.
@@ -6,20 +6,20 @@
 pub mod bars;
 
 use crate::run::{Dot, Message, Run, Step};
-use crate::wrap::{paragraph, shorten, width_of};
+use crate::wrap::{shorten, width_of, wrap};
 use dedalus::escape::lines as visible;
 use maud::{Markup, PreEscaped, html};
 use std::collections::BTreeMap;
 
 /// The style of all pictures.
-const STYLE: &str = include_str!("svg/picture.css");
+pub(crate) const STYLE: &str = include_str!("svg/picture.css");
 
 /// The width of a character and the height of a line, in pixels.
 const CHARACTER: f32 = 7.25;
 const LINE: f32 = 16.0;
 /// The number of columns for the text beside the lifelines.
 const TEXT_COLUMNS: usize = 44;
-/// The room for the bracket of the loop, left of the first lifeline.
+/// The room left of the first lifeline.
 const MARGIN: f32 = 40.0;
 /// The room for the title and the names of the nodes, above the first row.
 const HEAD: f32 = 56.0;
@@ -83,7 +83,7 @@ pub fn heads(run: &Run) -> Markup {
 }
 
 /// Returns the text of a file with one picture.
-fn standing_alone(svg: Markup) -> String {
+pub(crate) fn standing_alone(svg: Markup) -> String {
     format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{}\n", svg.into_string())
 }
 
@@ -92,24 +92,11 @@ pub fn legend(runs: &[Run]) -> Vec<(&'static str, String)> {
     let has = |dot: Dot| runs.iter().any(|run| run.steps.iter().any(|step| step.dots.iter().any(|&(_, of)| of == dot)));
     let messages = || runs.iter().flat_map(|run| &run.messages);
     let mut marks = Vec::new();
-    if let Some(fact) = runs.iter().find_map(|run| run.fact.as_ref()) {
-        marks.push(("✓", format!("filled: {fact} is true in this step")));
-        marks.push(("✗", "open diamond: it is false".to_string()));
-    }
-    if runs.iter().any(|run| run.differs_at.is_some()) {
-        marks.push(("≠", "first difference".to_string()));
-    }
     if has(Dot::Crash) || has(Dot::Crashed) {
         marks.push(("■", "crash; hollow: crashed, its messages are lost".to_string()));
     }
     if messages().any(|message| message.is_lost) {
         marks.push(("⨯", "lost message".to_string()));
-    }
-    if messages().any(|message| !message.is_lost && message.delivered.is_none()) {
-        marks.push(("⊸", "in flight at the end of the picture".to_string()));
-    }
-    if runs.iter().flat_map(|run| &run.steps).any(|step| step.lines().any(|(lead, _)| lead == "+")) {
-        marks.push(("+ −", "new and lost facts since the step before of the same node".to_string()));
     }
     marks
 }
@@ -149,7 +136,8 @@ impl<'a> Layout<'a> {
             rows.push((y + GAP / 2.0 + LINE / 2.0, y, height));
             y += height;
         }
-        let width = text + TEXT_COLUMNS as f32 * CHARACTER + 8.0;
+        let longest = lines.iter().flatten().map(|line| width_of(line)).fold(TEXT_COLUMNS, usize::max);
+        let width = text + longest as f32 * CHARACTER + 8.0;
         Layout { run, columns, rows, lines, text, width, height: y + 22.0 }
     }
 
@@ -160,11 +148,6 @@ impl<'a> Layout<'a> {
             @for (name, x) in self.run.nodes.iter().zip(&self.columns) {
                 line class="lifeline" x1=(px(*x)) y1=(px(HEAD - 8.0)) x2=(px(*x)) y2=(px(bottom)) {}
                 text class="node" x=(px(*x)) y=(px(HEAD - 14.0)) { (visible(&shorten(name, 14))) }
-            }
-            (self.bracket())
-            @if let Some((_, top, _)) = self.run.differs_at.map(|at| self.rows[at]) {
-                line class="parts" x1="8" y1=(px(top)) x2=(px(self.width - 8.0)) y2=(px(top)) {}
-                text class="parts-mark" x="8" y=(px(top + 16.0)) { "≠" }
             }
             g class="messages" {
                 @for (arrow, facts) in arrows(self.run) { (self.arrow(&arrow, &facts)) }
@@ -177,25 +160,10 @@ impl<'a> Layout<'a> {
         (self.width / (CHARACTER + 0.5)) as usize
     }
 
-    /// Returns the bracket beside the steps that repeat.
-    fn bracket(&self) -> Markup {
-        let Some(first) = self.run.loop_start else { return html! {} };
-        let (_, top, _) = self.rows[first];
-        let (_, last, height) = self.rows[self.rows.len() - 1];
-        let bottom = last + height;
-        html! {
-            path class="loop" d=(format!("M32 {t} H26 V{b} H32", t = px(top + 3.0), b = px(bottom - 3.0))) {}
-            text class="loop-mark" transform=(format!("translate(20 {}) rotate(-90)", px(f32::midpoint(top, bottom)))) { "repeats forever" }
-        }
-    }
-
     fn step(&self, index: usize, step: &Step) -> Markup {
         let (y, top, height) = self.rows[index];
-        let whole = std::iter::once(step.name.clone())
-            .chain(step.lines().map(|(lead, facts)| format!("{lead} {}", facts.join(", "))));
         html! {
             g class="step" data-step=(index) {
-                title { (visible(&whole.collect::<Vec<_>>().join("\n"))) }
                 rect class="row" x="30" y=(px(top)) width=(px(self.width - 32.0)) height=(px(height)) rx="4" {}
                 @for &(node, dot) in &step.dots { (mark(dot, self.columns[node], y)) }
                 @for (number, line) in self.lines[index].iter().enumerate() {
@@ -214,34 +182,22 @@ impl<'a> Layout<'a> {
         let what = visible(&facts.join(", "));
         let Some(delivered) = arrow.delivered else {
             // The line ends a little below the sender, in the direction of the receiver.
-            let towards = if arrow.from == arrow.to { 14.0 } else { (to - from).clamp(-26.0, 26.0) };
+            let towards = (to - from).clamp(-26.0, 26.0);
             let (x, y) = (from + towards, start + 17.0);
             return html! {
                 g class=(class) data-sent=(arrow.sent) {
-                    title { (what) (if arrow.is_lost { ", lost" } else { ", in flight at the end" }) }
+                    title { (what) ", lost" }
                     line x1=(px(from)) y1=(px(start)) x2=(px(x)) y2=(px(y)) {}
-                    @if arrow.is_lost {
-                        path d=(format!("M{} {} l8 8 m0 -8 l-8 8", px(x - 4.0), px(y - 4.0))) {}
-                    } @else {
-                        circle class="open" cx=(px(x)) cy=(px(y)) r="3" {}
-                    }
+                    path d=(format!("M{} {} l8 8 m0 -8 l-8 8", px(x - 4.0), px(y - 4.0))) {}
                 }
             };
         };
         let (end, ..) = self.rows[delivered];
         let away = RADIUS + 1.0;
-        let (shape, tip, along) = if arrow.from == arrow.to {
-            // The line of a message to the sender itself curves to the right and comes back.
-            let (bow, tip) = (px(from + 22.0), (from + away, end));
-            let (x, start, end) = (px(from), px(start), px(end));
-            (format!("M{x} {start} C{bow} {start} {bow} {end} {} {end}", px(tip.0)), tip, (-1.0, 0.0))
-        } else {
-            let (dx, dy) = (to - from, end - start);
-            let length = dx.hypot(dy).max(1.0);
-            let along = (dx / length, dy / length);
-            let tip = (to - along.0 * away, end - along.1 * away);
-            (format!("M{} {} L{} {}", px(from), px(start), px(tip.0), px(tip.1)), tip, along)
-        };
+        let length = (to - from).hypot(end - start).max(1.0);
+        let along = ((to - from) / length, (end - start) / length);
+        let tip = (to - along.0 * away, end - along.1 * away);
+        let shape = format!("M{} {} L{} {}", px(from), px(start), px(tip.0), px(tip.1));
         html! {
             g class=(class) data-sent=(arrow.sent) data-delivered=(delivered) {
                 title { (what) }
@@ -269,15 +225,8 @@ fn head(tip: (f32, f32), along: (f32, f32)) -> String {
 
 /// Returns the text beside a step.
 fn lines_of(step: &Step) -> Vec<String> {
-    let mut lines = Vec::new();
-    for (number, (lead, facts)) in step.lines().enumerate() {
-        let lead = if number == 0 { format!("{} {lead} ", step.name) } else { format!("  {lead} ") };
-        lines.extend(paragraph(&lead, &facts, TEXT_COLUMNS));
-    }
-    if lines.is_empty() {
-        lines.push(step.name.clone());
-    }
-    lines
+    let changes: Vec<String> = step.lines().map(|(lead, facts)| format!("{lead} {}", facts.join(", "))).collect();
+    wrap(&format!("{} {}", step.name, changes.join("; ")), TEXT_COLUMNS)
 }
 
 /// Returns an arrow for each step that receives messages of another step, with these messages.
@@ -292,29 +241,10 @@ fn arrows(run: &Run) -> Vec<(Message, Vec<&str>)> {
 
 /// Returns the mark of a step. Each kind has its own shape.
 fn mark(dot: Dot, x: f32, y: f32) -> Markup {
-    let diamond = |r: f32| {
-        format!(
-            "M{x} {t} L{rt} {y} L{x} {b} L{l} {y} Z",
-            x = px(x),
-            y = px(y),
-            t = px(y - r),
-            b = px(y + r),
-            l = px(x - r),
-            rt = px(x + r)
-        )
-    };
     let square = |r: f32| (px(x - r), px(y - r), px(2.0 * r));
     html! {
         @match dot {
             Dot::Step => { circle class="dot" cx=(px(x)) cy=(px(y)) r=(px(RADIUS - 1.5)) {} }
-            Dot::True => {
-                circle class="dot holds" cx=(px(x)) cy=(px(y)) r=(px(RADIUS + 2.0)) {}
-                path class="tick" d=(format!("M{} {} l3 3 l5 -6", px(x - 4.0), px(y))) {}
-            }
-            Dot::False => {
-                path class="dot lacks" d=(diamond(RADIUS + 4.0)) {}
-                path class="cross" d=(format!("M{} {} l6 6 m0 -6 l-6 6", px(x - 3.0), px(y - 3.0))) {}
-            }
             Dot::Crash => { @let (x, y, side) = square(RADIUS + 1.0); rect class="dot crash" x=(x) y=(y) width=(side) height=(side) {} }
             Dot::Crashed => { @let (x, y, side) = square(RADIUS - 1.0); rect class="dot crashed" x=(x) y=(y) width=(side) height=(side) {} }
         }

@@ -25,10 +25,19 @@ pub fn headline(headline: &Headline, style: Style) -> String {
 pub fn print(document: &Document<'_>, style: Style, verbose: bool) -> String {
     let writer = Writer::new(style, verbose);
     let mut text = headline(&document.headline, style);
+    // If an answer starts with a trace, its claim comes right after the headline.
+    let ([claim, steps], parts) = match document.parts.first().map(|part| &part.blocks[..]) {
+        Some([Block::Trace(subject)]) if subject.runs.len() == 2 || subject.runs[0].title.is_empty() => {
+            (writer.trace(subject), &document.parts[1..])
+        }
+        _ => (Default::default(), &document.parts[..]),
+    };
+    text.push_str(&claim);
     for sentence in &document.summary {
         writer.sentence("  ", sentence, &mut text);
     }
-    let last = writer.parts(&document.parts, &mut text);
+    text.push_str(&steps);
+    let last = writer.parts(parts, &mut text);
     if !document.statistics.is_empty() {
         let gap = if last == NEXT { "" } else { "\n" };
         let _ = writeln!(text, "{gap}{}", style.paint(Tone::Faint, &document.statistics));
@@ -76,6 +85,13 @@ impl Writer {
         last
     }
 
+    fn trace(&self, subject: &witness::trace::Subject<'_>) -> [String; 2] {
+        crate::trace::text(
+            &subject.trace(self.verbose),
+            Style { width: self.style.width.clamp(40, MAX_WIDTH), ..self.style },
+        )
+    }
+
     fn block(&self, block: &Block<'_>, text: &mut String) {
         match block {
             Block::Text(sentence) => self.sentence("", sentence, text),
@@ -105,6 +121,7 @@ impl Writer {
                     let _ = writeln!(text, "{label}: {command}");
                 }
             }
+            Block::Trace(subject) => text.push_str(self.trace(subject).concat().trim_start_matches('\n')),
             Block::Runs(runs) => text.push_str(&picture::draw(runs, self.style.width)),
             Block::Tree(reasons) => {
                 let (branches, is_cut) = tree(reasons, self.verbose);

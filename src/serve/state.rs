@@ -3,7 +3,7 @@
 use crate::offers::{faults, offers, step};
 use crate::reach::current;
 use dedalus::escape::line as visible;
-use dedalus::program::{Fact, Kind, LocatedFact, NodeId, Program, PropertyKind};
+use dedalus::program::{Fact, Kind, NodeId, Program, PropertyKind};
 use dedalus::schedule::{ScheduledStep, show_copy, show_input};
 use dedalus::source::SourceMap;
 use maud::{Markup, html};
@@ -11,7 +11,7 @@ use report::reasons::brief;
 use report::words::{counted, listed, shown};
 use semantics::eval::EvalError;
 use semantics::{Impossible, Simulation, StepRecord};
-use witness::why::firsthand::Firsthand;
+use witness::why::Explainer;
 
 /// The maximum number of facts or messages in a list.
 pub const MAX_LISTED: usize = 200;
@@ -62,12 +62,12 @@ fn facts(simulation: &Simulation<'_>, sources: &SourceMap, records: &[StepRecord
     let Some(at) = records.iter().rposition(|record| record.node == node) else { return html! {} };
     let (holds, carried) = (&records[at].derived, simulation.carried(node));
     let all: Vec<&Fact> = holds.union(carried).filter(|fact| is_shown(program, fact)).collect();
-    let mut reasons = Firsthand::new(program, records);
+    let mut reasons = Explainer::new(program, records);
     html! {
         @for fact in all.iter().copied().take(MAX_LISTED) {
             @let text = visible(&program.show_fact(node, fact));
             @if holds.contains(fact) {
-                @let (how, parts) = reasons.held(&LocatedFact { node, fact: fact.clone() }, at);
+                @let (how, parts) = reasons.present(&semantics::snapshot::located(program, node, fact), at);
                 details .fact {
                     summary title="Why is this true?" { code { (text) } }
                     p .note { (visible(&brief(program, sources, records, how, &parts))) }

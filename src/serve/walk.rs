@@ -10,8 +10,8 @@ use dedalus::schedule::parse::{parse, parse_prefix};
 use dedalus::schedule::{Schedule, ScheduledStep, show_copy, show_input};
 use dedalus::source::SourceMap;
 use maud::{Markup, html};
-use report::run::{MAX_STEPS, Recorded};
-use report::svg;
+use report::run::MAX_STEPS;
+use report::trace::page;
 use report::words::{counted, listed, shown};
 use semantics::budget::Budget;
 use semantics::eval::EvalError;
@@ -19,6 +19,7 @@ use semantics::replay::ImpossibleStep;
 use semantics::{Simulation, StepRecord, check_lasso};
 use serde::{Deserialize, Serialize};
 use witness::run::{End, Rounds, interact};
+use witness::trace::{Recorded, Subject};
 
 /// A state of a run, and what to do there.
 #[derive(Debug, Deserialize)]
@@ -90,10 +91,8 @@ pub fn walk(program: &Program, sources: &SourceMap, request: &Walk, budget: &Bud
     let mistake = walker.replay(&schedule, usize::MAX).or_else(|| walker.outcome(&schedule));
     let steps = walker.records.len();
     let stem = if mistake.is_some() { steps } else { schedule.stem.len() };
-    let records = &walker.records;
-    let run = Recorded { title: String::new(), records, stem, fact: None, differs_at: None, violated: &[] };
-    let run = run.picture(program);
-    let picture = html! { (svg::heads(&run)) (svg::inline(&run)) }.into_string();
+    let trace = Subject::new(program, sources, [Recorded::new(&walker.records, stem)]).trace(true);
+    let picture = html! { svg .markers { (page::markers()) } (page::steps(&trace, 0)) }.into_string();
     mistakes.extend(mistake.or(walker.replay(&schedule, at)));
     let notes = html! {
         @for mistake in mistakes.iter().take(8) {

@@ -14,6 +14,7 @@ use semantics::budget::{Bound, Budget};
 use semantics::divergence::{check_divergence, check_faults};
 use semantics::replay::{ClaimError, HISTORY, LassoError, LassoRun, check_claim, check_lasso};
 use semantics::violation::{Violation, check_violation};
+use witness::reorder::{are_close, neighbors};
 use witness::shrink::{Claim, shrink_loop};
 
 /// The answer to the questions that a program asks (semantics §3).
@@ -388,7 +389,24 @@ fn replay_divergence(program: &Program, divergence: &Divergence, budget: &Budget
     let (holds, holding) = shorten(holds, true)?;
     let (lacks, lacking) = shorten(lacks, false)?;
     check_divergence(program, fact, [&holding, &lacking]).map_err(|error| stop_reason(program, &holds, &error))?;
-    Ok(Witness { fact: fact.clone(), schedules: [holds, lacks], runs: [holding, lacking] })
+    let found = Witness { fact: fact.clone(), schedules: [holds, lacks], runs: [holding, lacking] };
+    // Two runs that are one move apart show the race, and nothing else.
+    let replacing = |side: usize, schedule: Schedule| {
+        let run = check_claim(program, &schedule, fact, side == 0, budget).ok()?;
+        // `check_divergence` does not compare these if only one run has faults.
+        let old = (found.schedules[side].inputs(program), found.runs[side].ultimate_of(&program.choices));
+        ((schedule.inputs(program), run.ultimate_of(&program.choices)) == old).then_some(())?;
+        let mut closer = found.clone();
+        (closer.schedules[side], closer.runs[side]) = shorten(&schedule, side == 0).ok()?;
+        check_divergence(program, fact, closer.runs.each_ref()).ok().map(|()| closer)
+    };
+    let faults = found.schedules.each_ref().map(|schedule| schedule.steps().any(|step| !step.faults.is_empty()));
+    let is_close = faults[0] != faults[1] || !faults[0] && are_close(program, found.schedules.each_ref());
+    let mut sides = [1, 0].into_iter().filter(|_| !is_close);
+    let closer = sides.find_map(|side| {
+        neighbors(program, &found.runs[1 - side], &budget.half()).find_map(|schedule| replacing(side, schedule))
+    });
+    Ok(closer.unwrap_or(found))
 }
 
 /// Moves iterations of a loop to the steps before it, until the loop adds nothing to the history. The run stays the

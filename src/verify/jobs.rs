@@ -4,7 +4,6 @@
 //! here. A job never decides a verdict: it returns evidence, whose runs the scheduler replays and whose proofs it examines.
 
 mod other_instances;
-
 mod random_runs;
 mod run_axioms;
 mod searches;
@@ -15,7 +14,6 @@ use crate::plan::{Kind, Method, Plan, Share, Until};
 use crate::task::{Detail, Options};
 pub use other_instances::SMALL;
 use other_instances::{RANDOM_INSTANCES, SMALL_INSTANCES};
-
 use random_runs::RANDOM_RUNS;
 use run_axioms::{GUESSED_LEMMAS, PROOF, RUN_AXIOMS};
 use searches::{REFERENCE_SEARCH, RELAXED_SEARCH, SEARCH};

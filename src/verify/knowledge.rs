@@ -11,7 +11,6 @@ use dedalus::schedule::Schedule;
 pub use engine::fair::Ending;
 pub use engine::system::asynchronous::profile::StateProfile;
 use engine::tables::End;
-
 use search::system::Stop;
 use semantics::budget::Bound;
 use semantics::replay::ImpossibleStep;

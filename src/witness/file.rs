@@ -145,6 +145,9 @@ pub struct StepObject {
     /// The facts that the step adds to the history. Only if there are any.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub history: Vec<String>,
+    /// For each fact in `deliver` and `sent` that has a `message` declaration, the value of each column by its name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub columns: BTreeMap<String, BTreeMap<String, String>>,
 }
 
 impl StepObject {
@@ -152,7 +155,19 @@ impl StepObject {
     pub fn new(program: &Program, record: &StepRecord) -> Self {
         let show = |fact: &Fact| program.show_fact(record.node, fact);
         let copies = || record.delivered.iter().flat_map(|delivered| (0..delivered.copies).map(move |_| delivered));
+        let named = |(node, fact): (_, &Fact)| {
+            let names = program.columns.get(&fact.relation)?.names.iter().cloned();
+            Some((
+                program.show_fact(node, fact),
+                names.zip(fact.values.iter().map(|&value| program.show_value(value))).collect(),
+            ))
+        };
+        let delivered = record.delivered.iter().map(|delivered| (record.node, &delivered.fact));
         StepObject {
+            columns: delivered
+                .chain(record.sent.iter().map(|message| (message.node, &message.fact)))
+                .filter_map(named)
+                .collect(),
             node: program.show_node(record.node),
             step: record.step,
             deliver: copies().map(|delivered| show(&delivered.fact)).collect(),

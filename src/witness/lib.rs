@@ -8,4 +8,5 @@ pub mod provenance;
 pub mod reorder;
 pub mod run;
 pub mod shrink;
+pub mod trace;
 pub mod why;

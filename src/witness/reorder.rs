@@ -7,12 +7,41 @@
 //! Correctness does not depend on this analysis. Each variation is simulated from the start, and an impossible one is
 //! discarded.
 
+mod closest;
+
+pub use closest::{are_close, neighbors};
+
 use super::run::{Choice, Chooser, NodeChoices};
 use super::why::readings::Arrival;
-use dedalus::program::{Fact, LocatedFact, NodeId, Program};
+use dedalus::program::{Fact, NodeId, Program};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use semantics::simulate::StepRecord;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+/// Returns the messages and timers that each step receives, each with the index of the step that sent it. Copies of a message are
+/// alike, so the oldest one is taken to arrive first.
+pub(crate) fn senders(records: &[StepRecord]) -> Vec<Vec<(&Fact, usize)>> {
+    let mut in_flight: BTreeMap<(NodeId, &Fact), VecDeque<usize>> = BTreeMap::new();
+    let mut all = Vec::new();
+    for (index, record) in records.iter().enumerate() {
+        let mut received = Vec::new();
+        for Delivered { fact, from, copies } in &record.delivered {
+            let waiting = in_flight.entry((record.node, fact)).or_default();
+            let is_its = |sent: &usize| from.is_none_or(|from| records[*sent].node == from);
+            received
+                .extend((0..*copies).map_while(|_| Some((fact, waiting.remove(waiting.iter().position(is_its)?)?))));
+        }
+        all.push(received);
+        record.cancelled.iter().for_each(|timer| drop(in_flight.remove(&(record.node, timer))));
+        for message in &record.sent {
+            in_flight
+                .entry((message.node, &message.fact))
+                .or_default()
+                .extend((0..record.copies(message)).map(|_| index));
+        }
+    }
+    all
+}
 
 /// The direct dependencies of each step of a run, as indices of earlier steps.
 #[derive(Debug)]
@@ -21,29 +50,13 @@ pub struct Causes {
 }
 
 impl Causes {
-    /// Finds the dependencies of the steps of a run. If several copies of a message are in flight, the first one sent
-    /// is assumed to arrive first.
+    /// Finds the dependencies of the steps of a run.
     pub fn of(records: &[StepRecord]) -> Self {
         let mut last: BTreeMap<NodeId, usize> = BTreeMap::new();
-        let mut copies: BTreeMap<LocatedFact, VecDeque<usize>> = BTreeMap::new();
-        let mut before = Vec::new();
-        for (index, record) in records.iter().enumerate() {
-            let mut causes: Vec<usize> = last.insert(record.node, index).into_iter().collect();
-            for delivered in &record.delivered {
-                let message = LocatedFact { node: record.node, fact: delivered.fact.clone() };
-                let Some(in_flight) = copies.get_mut(&message) else { continue };
-                for _ in 0..delivered.copies {
-                    let is_its = |sent: &usize| delivered.from.is_none_or(|from| records[*sent].node == from);
-                    let Some(place) = in_flight.iter().position(is_its) else { break };
-                    causes.extend(in_flight.remove(place));
-                }
-            }
-            before.push(causes);
-            for message in &record.sent {
-                copies.entry(message.clone()).or_default().push_back(index);
-            }
-        }
-        Causes { before }
+        let causes = |(index, received): (usize, Vec<(&Fact, usize)>)| {
+            received.into_iter().map(|(_, sender)| sender).chain(last.insert(records[index].node, index)).collect()
+        };
+        Causes { before: senders(records).into_iter().enumerate().map(causes).collect() }
     }
 
     /// Returns all steps on which a step depends, directly or indirectly, including the step itself.
@@ -210,7 +223,7 @@ impl Chooser for Following<'_> {
             let left: u64 = of.in_flight.iter().filter(is_it).map(|copies| copies.copies).sum();
             Delivered { copies: wanted.copies.min(left), ..wanted.clone() }
         };
-        Choice::Step(ScheduledStep::of(step.node, step.deliver.iter().map(there)))
+        Choice::Step(ScheduledStep::of(step.node, step.deliver.iter().map(there)).with_input(step.input.clone()))
     }
 
     fn refused(&mut self) {

@@ -77,7 +77,7 @@ pub struct QuestionOptions {
     cluster: ClusterOptions,
     #[command(flatten)]
     checkpoint: CheckpointOptions,
-    /// Explain why a property is violated, or why two runs differ
+    /// Give all reasons for a counterexample, and quote every rule
     #[arg(long, help_heading = None)]
     why: bool,
     /// Find the rules where message order matters, with the messages that race there and two runs that prove it
@@ -89,13 +89,6 @@ pub struct QuestionOptions {
     /// Whether the answer is for the page of `serve`.
     #[arg(skip)]
     pub(super) is_served: bool,
-}
-
-impl QuestionOptions {
-    /// Returns whether the answer includes explanations.
-    fn explains(&self) -> bool {
-        self.why || self.page.format == Format::Html
-    }
 }
 
 /// Runs `watershed check`.

@@ -41,7 +41,7 @@ impl Answer for Classified {
         Exit::Yes
     }
 
-    fn document(&self, _: &Statistics, _: bool) -> Document<'_> {
+    fn document(&self, _: &Statistics) -> Document<'_> {
         classification::document(&self.1.program, &self.1.sources, &self.1.analysis)
     }
 

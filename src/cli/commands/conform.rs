@@ -112,7 +112,7 @@ impl Answer for ConformCase<'_> {
         }
     }
 
-    fn document(&self, statistics: &Statistics, _: bool) -> Document<'_> {
+    fn document(&self, statistics: &Statistics) -> Document<'_> {
         document(self, statistics)
     }
 

@@ -173,8 +173,8 @@ impl Answer for Coordinated<'_> {
         }
     }
 
-    fn document(&self, _: &Statistics, is_page: bool) -> Document<'_> {
-        view::document(&self.0, Some(self.1), is_page)
+    fn document(&self, _: &Statistics) -> Document<'_> {
+        view::document(&self.0, Some(self.1))
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {

@@ -92,7 +92,7 @@ impl Answer for EquivCase {
         }
     }
 
-    fn document(&self, statistics: &Statistics, _: bool) -> Document<'_> {
+    fn document(&self, statistics: &Statistics) -> Document<'_> {
         view::document(self, statistics)
     }
 

@@ -303,7 +303,7 @@ impl answer::Answer for Found {
         }
     }
 
-    fn document(&self, _: &Statistics, _: bool) -> Document<'_> {
+    fn document(&self, _: &Statistics) -> Document<'_> {
         let Found { sources, program, question, answer, sweep, why, .. } = self;
         let why = why.as_ref().map(|why| (why.fact.as_str(), why.run == RoundsRun::Counterexample, &why.why));
         view::document(&FaultsCase { sources, program, question, answer, sweep: sweep.as_ref(), why })
@@ -317,9 +317,9 @@ impl answer::Answer for Found {
         FaultsObject { why, ..object.with_sweep(sweep.as_ref()) }
     }
 
-    fn runs(&self) -> Option<(&Program, Vec<Drawable<'_>>)> {
+    fn runs(&self) -> Option<Drawable<'_>> {
         let runs = view::runs(&self.program, &self.question, &self.answer);
-        Some((&self.program, runs.into_iter().map(Drawable::Rounds).collect()))
+        Some(Drawable::Rounds(&self.program, runs))
     }
 
     fn sources(&self) -> Option<&SourceMap> {

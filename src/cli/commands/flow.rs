@@ -78,7 +78,7 @@ impl Answer for Labelled {
         }
     }
 
-    fn document(&self, _: &Statistics, _: bool) -> Document<'_> {
+    fn document(&self, _: &Statistics) -> Document<'_> {
         view::document(&self.described, &self.sources, &self.examined, self.is_verbose)
     }
 

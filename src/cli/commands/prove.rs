@@ -8,7 +8,6 @@ use crate::session::cluster::read_option;
 use crate::session::format::PageOptions;
 use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
 use crate::{Checker, Error};
-use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use questions::answer::{DiagnosticObject, ProofObject, RecheckObject, Statistics};
 use questions::prove::proof::Proof;
@@ -102,7 +101,7 @@ impl Answer for Rechecked {
         self.exit
     }
 
-    fn document(&self, statistics: &Statistics, _: bool) -> Document<'_> {
+    fn document(&self, statistics: &Statistics) -> Document<'_> {
         self.object.document(statistics)
     }
 
@@ -123,17 +122,16 @@ impl Answer for Proof<'_> {
         }
     }
 
-    fn document(&self, statistics: &Statistics, is_page: bool) -> Document<'_> {
-        view::document(self, statistics, is_page)
+    fn document(&self, statistics: &Statistics) -> Document<'_> {
+        view::document(self, statistics)
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
         ProofObject::new(self, diagnostics, statistics)
     }
 
-    fn runs(&self) -> Option<(&Program, Vec<Drawable<'_>>)> {
-        let case = self.case();
-        Some((case.program, runs::of_case(&case).into_iter().map(Drawable::Run).collect()))
+    fn runs(&self) -> Option<Drawable<'_>> {
+        Some(Drawable::Runs(runs::of_case(&self.case())))
     }
 
     fn sources(&self) -> Option<&SourceMap> {

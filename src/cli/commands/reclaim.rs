@@ -84,7 +84,7 @@ impl Answer for ReclaimCase<'_> {
         }
     }
 
-    fn document(&self, _: &Statistics, _: bool) -> Document<'_> {
+    fn document(&self, _: &Statistics) -> Document<'_> {
         view::document(self)
     }
 

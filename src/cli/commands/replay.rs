@@ -22,7 +22,6 @@ use questions::view::advice;
 use questions::view::runs::{Requested, document};
 use report::document::{Document, Headline, Row};
 use report::formats::Drawable;
-use report::run::Recorded;
 use report::style::Tone;
 use report::words::{listed, shown};
 use semantics::budget::{Bound, Budget};
@@ -35,6 +34,7 @@ use verify::read::Model;
 use witness::file;
 use witness::file::restrictions::Restrictions;
 use witness::file::{Claims, check_claimed_violation, read};
+use witness::trace::{Recorded, Subject};
 
 /// The arguments of `watershed replay`.
 #[derive(Debug, clap::Args)]
@@ -161,7 +161,7 @@ fn claimed(program: &Program, claims: &Claims, budget: &Budget) -> Result<Vec<Re
             let failure = failure(program, result.err())?.map(|finding| {
                 finding.about(program.relation(witness.fact.fact.relation).span, "the claim is about this")
             });
-            all.push(Replayed { claim, fact: Some(witness.fact.clone()), failure, ..replayed });
+            all.push(Replayed { claim, fact: Some(witness.fact.clone()), property: None, failure, ..replayed });
         }
         let runs: Vec<&LassoRun> = all.iter().filter_map(|run| run.lasso.as_ref()).collect();
         let together = failure(program, witness.check_together(program, &runs).err())?;
@@ -174,9 +174,10 @@ fn claimed(program: &Program, claims: &Claims, budget: &Budget) -> Result<Vec<Re
         let claim = format!("a run that {verb} `{}`", program.show_property(property));
         let replayed = alone(program, schedule, budget)?;
         let result = check_claimed_violation(program, schedule, property, budget);
+        let shown = result.as_ref().ok().map(|violation| (*property, violation.at));
         let failure =
             failure(program, result.err())?.map(|finding| finding.about(property.span, "the claim is about this"));
-        all.push(Replayed { claim, failure, ..replayed });
+        all.push(Replayed { claim, failure, property: shown, ..replayed });
     }
     Ok(all)
 }
@@ -216,7 +217,7 @@ impl Answer for Replay {
         self.verdict().2
     }
 
-    fn document(&self, _: &Statistics, is_page: bool) -> Document<'_> {
+    fn document(&self, _: &Statistics) -> Document<'_> {
         let Model { sources, program, analysis } = &self.model;
         let mut rows = Vec::new();
         for run in &self.runs {
@@ -235,8 +236,8 @@ impl Answer for Replay {
             self.runs.iter().filter_map(|run| Some(Row::new("failed", run.failure.as_ref()?.message.as_str()))),
         );
         rows.extend(view::network(program));
-        let (headline, runs) = (self.headline(), shown_runs(&self.runs));
-        document(&Requested { headline, runs, rows, commands: Vec::new(), program, sources, analysis }, is_page)
+        let (headline, runs) = (self.headline(), shown_runs(&self.model, &self.runs));
+        document(&Requested { headline, runs, rows, commands: Vec::new(), sources, analysis })
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
@@ -264,8 +265,8 @@ impl Answer for Replay {
         Headline::new(verdict, tone, meaning)
     }
 
-    fn runs(&self) -> Option<(&Program, Vec<Drawable<'_>>)> {
-        Some((&self.model.program, shown_runs(&self.runs).into_iter().map(Drawable::Run).collect()))
+    fn runs(&self) -> Option<Drawable<'_>> {
+        Some(Drawable::Runs(shown_runs(&self.model, &self.runs)))
     }
 
     fn sources(&self) -> Option<&SourceMap> {
@@ -273,27 +274,17 @@ impl Answer for Replay {
     }
 }
 
-/// Returns the runs to show. For two runs about the same fact, also sets the step at which they first differ.
-fn shown_runs(replayed: &[Replayed]) -> Vec<Recorded<'_>> {
-    let marks = match replayed {
-        [first, second] if first.fact.is_some() && first.fact == second.fact => {
-            Some(view::runs::marks([&first.schedule, &second.schedule]))
-        }
-        _ => None,
+/// Returns the runs to show. Two runs about the same fact are compared.
+fn shown_runs<'a>(model: &'a Model, replayed: &'a [Replayed]) -> Vec<Subject<'a>> {
+    let recorded = |run: &'a Replayed| Recorded {
+        title: if replayed.len() > 1 { run.claim.clone() } else { String::new() },
+        fact: run.fact.as_ref().filter(|_| replayed.iter().all(|run| run.failure.is_none())),
+        property: run.property,
+        ..Recorded::new(&run.records, run.lasso.as_ref().map_or(run.records.len(), |lasso| lasso.stem))
     };
-    let title = |run: &Replayed| if replayed.len() > 1 { run.claim.clone() } else { String::new() };
-    replayed
-        .iter()
-        .enumerate()
-        .map(|(number, run)| Recorded {
-            title: title(run),
-            records: &run.records,
-            stem: run.schedule.stem.len(),
-            fact: run.fact.as_ref(),
-            differs_at: marks.map(|marks| marks[number]),
-            violated: &[],
-        })
-        .collect()
+    let groups =
+        replayed.chunk_by(|one, other| one.fact.is_some() && one.fact == other.fact).flat_map(|runs| runs.chunks(2));
+    groups.map(|runs| Subject::new(&model.program, &model.sources, Vec::from_iter(runs.iter().map(recorded)))).collect()
 }
 
 fn object(program: &Program, run: &Replayed) -> ReplayedRun {

@@ -133,7 +133,7 @@ impl Answer for Results {
         self.1
     }
 
-    fn document(&self, _: &Statistics, _: bool) -> Document<'_> {
+    fn document(&self, _: &Statistics) -> Document<'_> {
         view::summary(&self.0, self.1 == Exit::Interrupted)
     }
 

@@ -12,14 +12,12 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, gap};
 use dedalus::source::SourceMap;
 use questions::answer::{CostObject, DiagnosticObject, RunObject, Statistics, nodes, outputs};
-use questions::check::view::violated;
 use questions::keywords::{RunSemantics, RunVerdict};
 use questions::view;
 use questions::view::advice;
 use questions::view::runs::{Requested, document};
 use report::document::{Document, Headline, Row};
 use report::formats::Drawable;
-use report::run::Recorded;
 use report::style::Tone;
 use report::words::{counted, listed, shown};
 use search::system::Stop;
@@ -34,6 +32,7 @@ use verify::answer::ReplayedViolation;
 use verify::read::Model;
 use witness::file::{InvariantObject, StepObject};
 use witness::run::{End, Policy, Run, run as take};
+use witness::trace::{Recorded, Subject};
 
 /// The arguments of `watershed run`.
 #[derive(Debug, clap::Args)]
@@ -196,9 +195,13 @@ impl Ran<'_> {
         Some(shown(&self.model.program, &lasso.ultimate_model(&self.model.program)))
     }
 
-    fn recorded(&self) -> Recorded<'_> {
-        let (records, stem) = (&self.run.records, self.stem());
-        Recorded { title: String::new(), records, stem, fact: None, differs_at: None, violated: &[] }
+    /// Returns the part of the run that violates each property, preceded by the whole run unless one of them is all of it.
+    fn subjects(&self) -> Vec<Subject<'_>> {
+        let Model { program, sources, .. } = &self.model;
+        let violating: Vec<_> = self.violations.iter().map(|found| view::runs::violation(program, found)).collect();
+        let is_longer = violating.iter().all(|part| part.records.len() < self.run.records.len());
+        let whole = is_longer.then(|| Recorded::new(&self.run.records, self.stem()));
+        whole.into_iter().chain(violating).map(|run| Subject::new(program, sources, [run])).collect()
     }
 
     /// Returns the verdict, its tone, its meaning and the exit code.
@@ -238,21 +241,18 @@ impl Answer for Ran<'_> {
         self.verdict().3
     }
 
-    fn document(&self, _: &Statistics, is_page: bool) -> Document<'_> {
+    fn document(&self, _: &Statistics) -> Document<'_> {
         let Model { sources, program, analysis } = &self.model;
         let outcome = |facts| Row::new("outcome", view::facts(facts, "permanently true at the end of this run"));
         let requested = Requested {
             headline: self.headline(),
-            runs: vec![self.recorded()],
+            runs: self.subjects(),
             rows: self.outcome().map(outcome).into_iter().chain(view::network(program)).collect(),
             commands: view::replays(&self.arguments.program.shell_words(), None, &[self.run.schedule.show(program)]),
-            program,
             sources,
             analysis,
         };
-        let mut document = document(&requested, is_page);
-        document.summary.extend(self.violations.iter().flat_map(|found| violated(program, found)));
-        document
+        document(&requested)
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
@@ -280,8 +280,9 @@ impl Answer for Ran<'_> {
         Headline::new(verdict, tone, meaning)
     }
 
-    fn runs(&self) -> Option<(&Program, Vec<Drawable<'_>>)> {
-        Some((&self.model.program, vec![Drawable::Run(self.recorded())]))
+    fn runs(&self) -> Option<Drawable<'_>> {
+        let whole = Recorded::new(&self.run.records, self.stem());
+        Some(Drawable::Runs(vec![Subject::new(&self.model.program, &self.model.sources, [whole])]))
     }
 
     fn sources(&self) -> Option<&SourceMap> {

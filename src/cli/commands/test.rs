@@ -169,7 +169,7 @@ impl Answer for Tested {
         self.stopped.unwrap_or(if self.count(TestResult::NotMet) == 0 { Exit::Yes } else { Exit::No })
     }
 
-    fn document(&self, _: &Statistics, _: bool) -> Document<'_> {
+    fn document(&self, _: &Statistics) -> Document<'_> {
         let [met, failed, none] =
             [TestResult::Met, TestResult::NotMet, TestResult::None].map(|result| self.count(result));
         let rest = if none == 0 { String::new() } else { format!(", {none} without expectations") };

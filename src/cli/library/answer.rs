@@ -156,7 +156,7 @@ impl Answer {
 
     pub(crate) fn of_case(case: &Case<'_>, warnings: &[Diagnostic], start: Instant) -> Self {
         let statistics = machine::statistics(&case.answer.known.statistics, start, || 0);
-        let document = view::document(case, &statistics, false);
+        let document = view::document(case, &statistics);
         Answer::new(case, |goal| case.answer.goal_status(goal).holds(), warnings, statistics, document)
     }
 
@@ -167,7 +167,7 @@ impl Answer {
         start: Instant,
     ) -> Self {
         let statistics = machine::statistics(&proof.search_statistics(), start, || 0);
-        let document = prove::view::document(proof, &statistics, false);
+        let document = prove::view::document(proof, &statistics);
         let answer = Answer::new(&proof.case(), |goal| proof.goal_status(goal).holds(), warnings, statistics, document);
         // The outcomes of one instance say nothing about the others, which the scope of a proof includes.
         Answer {

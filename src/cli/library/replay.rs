@@ -17,6 +17,8 @@ pub struct Replayed {
     pub schedule: Schedule,
     pub records: Vec<StepRecord>,
     pub fact: Option<LocatedFact>,
+    /// The first property whose witness is the whole run, with the index of the step after which it is.
+    pub property: Option<(Property, usize)>,
     /// The run, if it is fair.
     pub lasso: Option<LassoRun>,
     /// The facts that violate a property, or the property if it is violated because there is no fact.
@@ -38,6 +40,7 @@ pub fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<
     let records = replay(program, schedule, budget).map_err(|step| stop(program, &step))?;
     let mut violations = Vec::new();
     let mut reached = Vec::new();
+    let mut shown = None;
     for declared in &program.properties {
         let property = &declared.as_searched();
         let part = match violating_part(program, schedule, property, budget) {
@@ -47,7 +50,10 @@ pub fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<
             // If the loop cannot be repeated, `check_lasso` says why.
             Ok(None) | Err(_) => continue,
         };
-        match check_violation(program, &part, property, budget) {
+        let checked = check_violation(program, &part, property, budget);
+        let whole = checked.as_ref().ok().filter(|found| found.records.len() == records.len());
+        shown = shown.or(whole.map(|found| (*declared, found.at)));
+        match checked {
             Ok(example) if declared.kind == PropertyKind::Reachable => reached.extend(example.facts),
             Ok(violation) if violation.facts.is_empty() => violations.push(program.show_property(property)),
             Ok(violation) => violations.extend(violation.facts),
@@ -66,7 +72,17 @@ pub fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<
         }
     };
     let schedule = schedule.clone();
-    Ok(Replayed { claim: claim.to_string(), schedule, records, fact: None, lasso, violations, reached, failure })
+    Ok(Replayed {
+        claim: claim.to_string(),
+        schedule,
+        records,
+        fact: None,
+        property: shown,
+        lasso,
+        violations,
+        reached,
+        failure,
+    })
 }
 
 /// Returns why a step is impossible: a limit was reached, or the schedule or the program has a mistake.

@@ -8,7 +8,6 @@ use crate::session::format::Format;
 use crate::session::{Session, json_text, quantity};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
-use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use questions::answer::{DiagnosticObject, Refusal, Statistics};
 use questions::sarif::{self, Finding};
@@ -23,15 +22,15 @@ pub trait Answer {
     /// Returns the exit code.
     fn exit(&self) -> Exit;
 
-    /// Returns the answer for people. `is_page` adds the details that only a web page shows.
-    fn document(&self, statistics: &Statistics, is_page: bool) -> Document<'_>;
+    /// Returns the answer for people.
+    fn document(&self, statistics: &Statistics) -> Document<'_>;
 
     /// Returns the JSON object (docs/interface.md, *JSON*).
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize;
 
     /// Returns the first line. An answer with a large document has a cheaper way.
     fn headline(&self) -> Headline {
-        self.document(&Statistics::default(), false).headline
+        self.document(&Statistics::default()).headline
     }
 
     /// Returns a text that replaces the document in a terminal, such as a rewritten program.
@@ -49,8 +48,8 @@ pub trait Answer {
         Vec::new()
     }
 
-    /// Returns the runs to draw, with their program.
-    fn runs(&self) -> Option<(&Program, Vec<Drawable<'_>>)> {
+    /// Returns the runs to draw.
+    fn runs(&self) -> Option<Drawable<'_>> {
         None
     }
 
@@ -96,25 +95,23 @@ impl Session {
         Ok(match self.request.format {
             Format::Text if self.verbosity == Verbosity::Quiet => terminal::headline(&answer.headline(), self.style()),
             Format::Text => answer.text(self).unwrap_or_else(|| {
-                terminal::print(
-                    &answer.document(&statistics, false),
-                    self.style(),
-                    self.verbosity == Verbosity::Verbose,
-                )
+                terminal::print(&answer.document(&statistics), self.style(), self.verbosity == Verbosity::Verbose)
             }),
             Format::Json => self.request.json(answer.object(self.diagnostics(), statistics)),
             Format::Sarif => json_text(&sarif::log(&self.diagnostics(), answer.findings())),
             Format::Html => {
-                let mut document = answer.document(&statistics, true);
+                let mut document = answer.document(&statistics);
                 document.parts.extend(warnings(answer.sources().unwrap_or(&SourceMap::new()), &self.diagnostics()));
-                page::write(&document, &self.request.title, &self.request.files)
+                page::write(&document, &self.request.title, &self.request.files, self.verbosity == Verbosity::Verbose)
             }
             Format::Graph => answer.graph().ok_or_else(nothing_to_draw)?,
             Format::Runs(format) => {
-                let (program, runs) = answer.runs().filter(|(_, runs)| !runs.is_empty()).ok_or_else(nothing_to_draw)?;
+                let runs = answer.runs().filter(|runs| runs.count() > 0).ok_or_else(nothing_to_draw)?;
                 match FORMATS[format].write {
-                    Write::All(write) => write(&runs.iter().map(|run| run.picture(program)).collect::<Vec<_>>()),
-                    Write::One(write) => write(program, chosen(&runs, self.request.run.as_deref().unwrap_or("1"))?),
+                    Write::All(write) => write(&runs, self.verbosity == Verbosity::Verbose),
+                    Write::One(write) => {
+                        write(&runs, chosen(runs.count(), self.request.run.as_deref().unwrap_or("1"))?)
+                    }
                 }
             }
         })
@@ -140,10 +137,10 @@ fn nothing_to_draw() -> Box<Diagnostic> {
     Box::new(finding.help("`watershed run` can draw a run of any program"))
 }
 
-fn chosen<'r, 'a>(runs: &'r [Drawable<'a>], asked: &str) -> Result<&'r Drawable<'a>, Box<Diagnostic>> {
+fn chosen(count: usize, asked: &str) -> Result<usize, Box<Diagnostic>> {
     let number = quantity::number(asked).and_then(|number| usize::try_from(number).ok());
-    number.and_then(|number| runs.get(number.checked_sub(1)?)).ok_or_else(|| {
-        let message = format!("expected the number of a run, 1 to {}, after `--run`, found `{asked}`", runs.len());
+    number.and_then(|number| number.checked_sub(1)).filter(|&index| index < count).ok_or_else(|| {
+        let message = format!("expected the number of a run, 1 to {count}, after `--run`, found `{asked}`");
         Box::new(Diagnostic::new(codes::NO_SUCH_RUN, message))
     })
 }

@@ -51,7 +51,7 @@ impl Color {
     }
 }
 
-/// The width of output if there is no terminal. Two runs of a small program fit side by side.
+/// The width of output if there is no terminal.
 const DEFAULT_WIDTH: usize = 120;
 
 /// Returns the number of columns to use for output.

@@ -94,7 +94,7 @@ pub struct PageOptions {
 pub struct Request {
     /// The name of the subcommand.
     pub command: String,
-    /// The command with the options that change its question, for the title of a page.
+    /// The arguments, quoted for a shell, for the header of a page.
     pub title: String,
     /// The input files, as the user wrote them.
     pub files: Vec<String>,
@@ -110,9 +110,20 @@ pub struct Request {
     pub denied: Vec<String>,
 }
 
+/// Returns a command line without the name of the program, and without the options that cannot change the answer.
+fn title(arguments: &[std::ffi::OsString]) -> String {
+    const LEFT_OUT: [&str; 4] = ["--format", "-o", "--output-file", "--threads"];
+    let words: Vec<_> = arguments.iter().map(|word| word.to_string_lossy()).collect();
+    let is_kept = |pair: &&[std::borrow::Cow<'_, str>]| {
+        !pair[1].starts_with("-o")
+            && !LEFT_OUT.iter().any(|&option| pair[0] == option || pair[1].split('=').next() == Some(option))
+    };
+    Vec::from_iter(words.windows(2).filter(is_kept).map(|pair| dedalus::escape::shell(&pair[1]))).join(" ")
+}
+
 impl Request {
     /// Reads the request from the arguments of a subcommand.
-    pub fn new(command: &str, matches: &ArgMatches) -> Self {
+    pub fn new(command: &str, matches: &ArgMatches, arguments: &[std::ffi::OsString]) -> Self {
         let values = |id: &str| -> Vec<String> {
             let values = matches.try_get_raw(id).ok().flatten().into_iter().flatten();
             values.map(|value| value.to_string_lossy().into_owned()).collect()
@@ -123,7 +134,7 @@ impl Request {
         let is_for_program = ["coordinate", "reclaim"].contains(&command) && format != Format::Html;
         Request {
             command: command.to_string(),
-            title: command.to_string(),
+            title: title(arguments),
             files: ["files", "file", "first", "second"].into_iter().flat_map(values).map(named).collect(),
             format,
             output_file: matches.try_get_one("output_file").ok().flatten().cloned().filter(|_| !is_for_program),

@@ -127,6 +127,9 @@ pub fn resolve(sources: &SourceMap, trees: &[Ast], options: &Options) -> (Option
     program.environment.events = program.find_events();
     // Lemmas are about the steps that a run has taken, and a crashed node never takes its next one.
     program.environment.events.extend(program.premises.seen.iter().map(|&(helper, _)| helper));
+    if !any_error(&diagnostics) {
+        super::columns::read(&mut program, trees, &mut diagnostics);
+    }
     if !options.synchronous && !any_error(&diagnostics) {
         diagnostics.extend(environment::impossible_inputs(&program));
         hints::read(&mut program, trees, &mut diagnostics);
@@ -233,6 +236,7 @@ fn checked(
         properties: declared.properties,
         premises: Premises { facts: written, seen, ..Premises::default() },
         keys,
+        columns: Default::default(),
         convergences: trees.iter().flat_map(|tree| tree.convergences.clone()).collect(),
         strata,
         observer_strata,

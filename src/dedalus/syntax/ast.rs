@@ -55,6 +55,8 @@ pub struct Ast {
     pub absent: Vec<Atom>,
     /// The `converge` declarations of the program, after they were written out. Only its first tree has them.
     pub convergences: Vec<Convergence>,
+    /// The tables that this file declared, after they were written out, each with the helpers that its rules derive.
+    pub tables: Vec<(Table, Vec<(String, super::expand::Change)>)>,
 }
 
 /// An item of a program, with its comments.
@@ -163,6 +165,8 @@ pub enum Declaration {
     Keep(Vec<Name>),
     /// `table account(owner -> balance, tier);`: state with a key.
     Table(Table),
+    /// `message append(leader, term);`: the names of the columns of a message.
+    Message(Name, Vec<Name>),
     /// `lattice votes(Poll, Who: set);`: a relation whose last column merges.
     Lattice(Lattice),
     /// `lattice rights = read < all, write < all;`: a type by its order.

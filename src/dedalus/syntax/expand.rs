@@ -27,6 +27,7 @@ pub use converge::Convergence;
 pub use roles::Role;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+pub use table::Change;
 use table::Tables;
 
 /// How much the `const` declarations of a file count: the number of the input, and how many includes lead to the file
@@ -92,6 +93,7 @@ pub fn expand(trees: &mut [Ast], ranks: &[Rank], given: &[&str]) -> Vec<Diagnost
         for item in items {
             match &item.kind {
                 ItemKind::Declaration(Declaration::Table(table)) => {
+                    tree.tables.push((table.clone(), tables.helpers(&table.name.text)));
                     let text = tables.text(&table.name.text);
                     let rules = plain_at(&text, item.span);
                     replace(&mut tree.items, item, rules);

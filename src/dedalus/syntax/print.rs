@@ -180,6 +180,11 @@ impl Display for Declaration {
                 separated(f, list.iter().map(|(name, value)| format!("{name} = {value}")))
             }
             Declaration::Keep(names) => declared(f, "keep", names),
+            Declaration::Message(name, columns) => {
+                write!(f, "message {name}(")?;
+                separated(f, columns)?;
+                f.write_str(")")
+            }
             Declaration::Table(table) => table.fmt(f),
             Declaration::Order(name, chains) => {
                 let chain = |chain: &Vec<Term>| chain.iter().map(Term::to_string).collect::<Vec<_>>().join(" < ");

@@ -143,10 +143,7 @@ macro_rules! traversal {
                             self.each(IntoIterator::into_iter(relations).chain(role), Self::relation);
                         }
                         Declaration::Input(relations) => {
-                            for (relation, columns) in relations {
-                                self.relation(relation);
-                                self.each(columns, Self::name);
-                            }
+                            self.each(relations, |visitor, (name, columns)| visitor.signature(name, columns));
                         }
                         Declaration::Key(atoms) => self.each(atoms, Self::atom),
                         Declaration::Seal(left, right) => {
@@ -159,14 +156,13 @@ macro_rules! traversal {
                                 self.term(value);
                             }
                         }
+                        Declaration::Message(name, columns) => self.signature(name, columns),
                         Declaration::Table(Table { name, keys, columns }) => {
-                            self.relation(name);
-                            self.each(keys, Self::name);
+                            self.signature(name, keys);
                             self.each(columns, Self::name);
                         }
                         Declaration::Lattice(Lattice { name, keys, column, merge }) => {
-                            self.relation(name);
-                            self.each(keys, Self::name);
+                            self.signature(name, keys);
                             self.name(column);
                             self.merge(merge);
                         }
@@ -185,6 +181,11 @@ macro_rules! traversal {
                         }
                         Declaration::Clause(clause) => self.clause(clause),
                     }
+                }
+
+                fn signature(&mut self, relation: &'a $($mutable)? Name, columns: &'a $($mutable)? [Name]) {
+                    self.relation(relation);
+                    self.each(columns, Self::name);
                 }
 
                 fn member(&mut self, member: &'a $($mutable)? Member) {

@@ -7,18 +7,12 @@ mod valuations;
 
 use crate::answer::Statistics;
 use crate::check::Case;
-use crate::check::explained::Explained;
-use crate::keywords::ExplainedRun;
 use crate::view;
 use crate::view::{advice, classification, runs};
 use dedalus::program::{Program, Promise, Property, PropertyKind, gap};
-use dedalus::schedule::{Schedule, ScheduledStep, show_input};
 use report::document::{Block, Document, Headline, Part, Row, Shown, Text};
-use report::reasons::{Picture, of_run};
 use report::style::Tone;
 use report::words::{counted, listed, shown, shown_models};
-use std::collections::BTreeSet;
-use verify::answer::ReplayedViolation;
 use verify::knowledge::Reason;
 use verify::{Basis, Goal, GoalStatus, Scope, Verdict};
 
@@ -132,11 +126,14 @@ fn properties(program: &Program, properties: &[&Property]) -> (String, String) {
     (noun.to_string(), listed(&names, MAX_FACTS))
 }
 
-/// Returns the answer. `in_full` adds the details of each step, which only a page shows.
-pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> Document<'a> {
+/// Returns the answer.
+pub fn document<'a>(case: &Case<'a>, statistics: &Statistics) -> Document<'a> {
     let search = &case.answer.known.statistics;
-    let mut parts = pictures(case, in_full);
+    let mut parts = traces(case);
     parts.push(view::rows("answer", rows(case)));
+    let class = is_about_outcome(case).then(|| classification::row(case.sources, case.analysis));
+    let shown = if case.command == "explore" { Shown::Always } else { Shown::Verbose };
+    parts.push(view::rows("answer", background(case).into_iter().chain(class).collect()).shown(shown));
     parts.extend(size::part(case));
     parts.extend(models(case));
     let is_about_outcome = is_about_outcome(case);
@@ -144,7 +141,7 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics, in_full: bool) -> 
         parts.extend(classification::details(case.sources, case.analysis, Shown::Verbose));
     }
     parts.extend(vacuous::counts(case));
-    parts.extend(explanations(case));
+
     if let Some(points) = case.points {
         parts.push(points::part(case, points));
     }
@@ -169,7 +166,6 @@ fn is_about_outcome(case: &Case<'_>) -> bool {
 
 /// Returns the sentences below the headline: what happens, and where.
 fn summary(case: &Case<'_>) -> Vec<Text> {
-    let examples = case.answer.property_runs().iter().filter(|run| run.property.kind == PropertyKind::Reachable);
     let mut sentences = vacuous::all_unreached(case);
     sentences.extend(refutation_or_limit(case));
     if case.answer.violations.iter().flat_map(|found| &found.schedule.cycle).any(|step| !step.waiting_loops.is_empty())
@@ -177,32 +173,32 @@ fn summary(case: &Case<'_>) -> Vec<Text> {
         sentences.push("The system can stay busy forever, so `timely` does not hold its timers back.".into());
     }
     sentences.extend(vacuous::limit_of_violation(case));
-    sentences.extend(examples.map(|found| format!("In some run, {}", last_step(case.program, found)).into()));
     sentences
 }
 
 /// Returns the sentences about the runs that refute a goal, or about the limit that was reached.
 fn refutation_or_limit(case: &Case<'_>) -> Vec<Text> {
     let (program, answer) = (case.program, case.answer);
-    if let Some(found) = answer.violations.first() {
-        return violated(program, found);
+    if !answer.violations.is_empty() {
+        return Vec::new();
     }
-    if let Some(witness) = &answer.witness {
-        let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
-        let mut sentences = vec![format!("{fact} becomes permanently true in run 1, but not in run 2.").into()];
-        sentences.push(first_difference(program, &witness.schedules).into());
+    if answer.witness.is_some() {
+        let mut sentences = Vec::new();
         if let Some((place, race)) = case.race {
             let rule = Text::from("The order matters at ").and(Text::place(case.sources, place.spans()[0]));
             sentences.push(rule.and(format!(": {}.", points::races(program, race))));
         }
         // The runs fill a screen, and the answers to these questions follow them.
-        let kept = with_status(case, |status| matches!(status, GoalStatus::Holds(_)));
+        let stated = |is_wanted| {
+            Vec::from_iter(with_status(case, is_wanted).into_iter().filter(|one| !program.is_implicit_key(one)))
+        };
+        let kept = stated(|status| matches!(status, GoalStatus::Holds(_)));
         if !kept.is_empty() {
             let verb = if kept.len() == 1 { "holds" } else { "hold" };
             let (noun, names) = properties(program, &kept);
             sentences.push(format!("The {noun} {names} {verb}.").into());
         }
-        let open = with_status(case, |status| status == GoalStatus::Open);
+        let open = stated(|status| status == GoalStatus::Open);
         if !open.is_empty() {
             let (noun, names) = properties(program, &open);
             let why =
@@ -226,112 +222,11 @@ fn refutation_or_limit(case: &Case<'_>) -> Vec<Text> {
     sentences
 }
 
-/// Returns the sentences that say where a run violates a property.
-pub fn violated(program: &Program, found: &ReplayedViolation) -> Vec<Text> {
-    let records = &found.violation.records;
-    if let Some(replicas @ [(one, _), (other, _)]) = &found.violation.difference {
-        let at = found.violation.at + 1;
-        let first = format!(
-            "In a fair run, {one} and {other} differ after step {at}, and again in each repetition of the loop."
-        );
-        let having = replicas.iter().filter(|(_, facts)| !facts.is_empty());
-        let details = having.map(|(node, facts)| format!("Of the two, only {node} has {}.", listed(facts, MAX_FACTS)));
-        return std::iter::once(first).chain(details).map(Text::from).collect();
-    }
-    if found.property.kind.is_eventual() {
-        let facts = listed(&found.violation.facts, MAX_FACTS);
-        let what = match &found.violation.facts[..] {
-            [] => format!("`{}` has no fact", program.relation(found.property.relation).name),
-            [_] => format!("{facts} is true"),
-            _ => format!("{facts} are true"),
-        };
-        let at = found.violation.at + 1;
-        return vec![
-            format!("In a fair run, {what} after step {at}, and again in each repetition of the loop.").into(),
-        ];
-    }
-    let mut sentences = vec![last_step(program, found).into()];
-    let picture = runs::violation(program, found).picture(program);
-    let late: BTreeSet<&String> = (picture.messages.iter())
-        .filter(|message| message.delivered.is_none() && !message.is_lost && message.sent + 1 < records.len())
-        .map(|message| &message.fact)
-        .collect();
-    if !late.is_empty() {
-        let late: Vec<String> = late.into_iter().cloned().collect();
-        let is = if late.len() == 1 { "is" } else { "are" };
-        sentences.push(format!("At that point, {} {is} still in flight.", listed(&late, 4)).into());
-    }
-    sentences
-}
-
-/// Returns a sentence about the facts of a property that are true at the end of a finite run.
-fn last_step(program: &Program, found: &ReplayedViolation) -> String {
-    let facts = listed(&found.violation.facts, MAX_FACTS);
-    let is_one = found.violation.facts.len() == 1;
-    // "lemma 1(a) is true" would read as if the lemma held.
-    let facts = match found.property.promise == Some(dedalus::program::Promise::Lemma) {
-        true if is_one => format!("The forbidden case {facts}"),
-        true => format!("The forbidden cases {facts}"),
-        false => facts,
-    };
-    if found.violation.records.is_empty() {
-        return format!(
-            "{facts} {} already true in the initial state, before any node takes a step.",
-            if is_one { "is" } else { "are" }
-        );
-    }
-    let becomes = if is_one { "becomes" } else { "become" };
-    let last = found.schedule.steps().last().map(|step| gets(program, step));
-    let last = last.map_or_else(String::new, |(node, messages)| match messages.as_str() {
-        "nothing" => format!(", a step of {node} without messages"),
-        _ => format!(", when {node} gets {}", messages.trim_start_matches('{').trim_end_matches('}')),
-    });
-    format!("{facts} {becomes} true at step {}{last}.", found.violation.records.len())
-}
-
-/// Returns a sentence about the first step of a node that receives different messages in two runs.
-pub fn first_difference(program: &Program, schedules: &[Schedule; 2]) -> String {
-    let Some((taken, steps)) = runs::first_difference(schedules.each_ref()) else {
-        return format!(
-            "The runs first differ at step {}.",
-            dedalus::schedule::critical(&schedules[0], &schedules[1]) + 1
-        );
-    };
-    let [(node, first), (_, second)] = steps.map(|(_, step)| gets(program, step));
-    format!("First difference, step {taken} of {node}: it gets {first} in run 1, {second} in run 2.")
-}
-
-/// Returns the node that takes a step, and the messages that it receives.
-fn gets(program: &Program, step: &ScheduledStep) -> (String, String) {
-    let without_faults = ScheduledStep::of(step.node, step.deliver.clone());
-    let messages = Schedule { stem: vec![without_faults], cycle: Vec::new() }.show(program);
-    let node = program.show_node(step.node);
-    let messages = messages.strip_prefix(&node).unwrap_or_default();
-    let mut messages = if messages.is_empty() { "nothing".to_string() } else { messages.to_string() };
-    if let Some(offer) = &step.input {
-        messages = format!("the input {}", show_input(program, step.node, offer));
-    }
-    if !step.faults.is_empty() {
-        let faults: Vec<String> = step.faults.iter().map(|fault| fault.show(program)).collect();
-        messages.push_str(&format!(" (fault: {})", faults.join(", ")));
-    }
-    (node, messages)
-}
-
-/// Returns the pictures of the runs. If an invariant is violated, the runs with different outcomes are details.
-fn pictures<'a>(case: &Case<'a>, in_full: bool) -> Vec<Part<'a>> {
-    let (program, sources) = (case.program, case.sources);
-    let violations = runs::violations(case);
-    let draw = |run: &report::run::Recorded<'a>, other: Option<&_>| {
-        if in_full { run.in_full(program, sources, other) } else { run.picture(program) }
-    };
-    let drawn = violations.iter().filter(|run| in_full || !run.records.is_empty());
-    let mut parts: Vec<Part<'a>> =
-        drawn.map(|run| Part::new("runs", vec![Block::Runs(vec![draw(run, None)])])).collect();
-    if let Some([first, second]) = runs::witness(case) {
-        let pair = vec![draw(&first, Some(&second)), draw(&second, Some(&first))];
-        let shown = if violations.is_empty() { Shown::Always } else { Shown::Verbose };
-        parts.push(Part::new("runs", vec![Block::Runs(pair)]).shown(shown));
+/// Returns the traces. If a property is violated, the runs with different outcomes are details.
+fn traces<'a>(case: &Case<'a>) -> Vec<Part<'a>> {
+    let mut parts: Vec<Part<'a>> = runs::of_case(case).into_iter().map(runs::part).collect();
+    if let ([_, .., last], Some(_)) = (&mut parts[..], &case.answer.witness) {
+        last.shown = Shown::Verbose;
     }
     parts
 }
@@ -340,6 +235,7 @@ fn pictures<'a>(case: &Case<'a>, in_full: bool) -> Vec<Part<'a>> {
 pub fn rows(case: &Case<'_>) -> Vec<Row> {
     let mut rows = questions(case);
     rows.extend(outcome(case));
+
     if case.instances.is_none() || case.instance.is_some() {
         rows.extend(view::network(case.program));
     }
@@ -354,7 +250,7 @@ pub fn rows(case: &Case<'_>) -> Vec<Row> {
     if case.answer.scope == Scope::AllInstances {
         rows.push(Row::new("inputs", classification::inputs(case.program)));
     }
-    rows.extend(is_about_outcome(case).then(|| classification::row(case.sources, case.analysis)));
+
     rows
 }
 
@@ -372,14 +268,7 @@ fn questions(case: &Case<'_>) -> Vec<Row> {
         GoalStatus::Fails => fails.to_string(),
         GoalStatus::FailsFor(other) => format!("{fails} for `{other}`"),
     };
-    let row = |(index, property): (usize, &Property)| {
-        let holds = match property.kind {
-            PropertyKind::Finally => "holds (from some step on, it always has a fact)",
-            PropertyKind::Reachable => "holds (some run has a fact)",
-            PropertyKind::Never | PropertyKind::FinallyNever => "holds",
-        };
-        view::property(program, property, &state(Goal::Property(index), holds, "violated"))
-    };
+    let row = |(index, property)| view::property(program, property, &state(Goal::Property(index), "holds", "violated"));
     let mut rows: Vec<Row> = program.properties.iter().enumerate().map(row).collect();
     let hints = program.premises.hints.iter().map(|(_, span)| Text::place(case.sources, *span));
     rows.extend(hints.map(|place| Row::new("lemma", place.and(": not checked, because only `prove` reads it"))));
@@ -389,7 +278,7 @@ fn questions(case: &Case<'_>) -> Vec<Row> {
     rows
 }
 
-/// Returns the rows about the facts that become permanently true.
+/// Returns the rows about the facts on which runs differ.
 pub fn outcome(case: &Case<'_>) -> Vec<Row> {
     let (program, findings) = (case.program, &case.answer.known);
     let mut rows = Vec::new();
@@ -397,8 +286,7 @@ pub fn outcome(case: &Case<'_>) -> Vec<Row> {
         return Vec::new();
     }
     if !findings.contested.is_empty() {
-        let what = "permanently true in some fair runs, not in others";
-        rows.push(Row::new("contested", view::facts(shown(program, &findings.contested), what)));
+        rows.push(Row::new("contested", Text::facts(shown(program, &findings.contested))));
     }
     if !findings.chosen.is_empty() {
         let names: Vec<&str> = program.choices.iter().map(|&choice| program.relation(choice).name.as_str()).collect();
@@ -411,6 +299,13 @@ pub fn outcome(case: &Case<'_>) -> Vec<Row> {
     if !findings.undecided.is_empty() {
         rows.push(Row::new("undecided", view::facts(shown(program, &findings.undecided), "perhaps contested")));
     }
+    rows
+}
+
+/// Returns the rows about the outcome that only `explore` and `--verbose` show.
+pub fn background(case: &Case<'_>) -> Vec<Row> {
+    let (program, findings) = (case.program, &case.answer.known);
+    let mut rows = Vec::new();
     if let Some(certain) = &findings.certain {
         let what = match program.faults.crashes {
             0 => "permanently true in every fair run",
@@ -473,51 +368,23 @@ fn basis(case: &Case<'_>) -> String {
     }
 }
 
-/// Returns the explanations that `--why` requests. Violations come first, like in the rest of the answer.
-fn explanations<'a>(case: &Case<'a>) -> Vec<Part<'a>> {
-    let mut violations = 0;
-    let violating = case.answer.property_runs().len();
-    let mut part = |explained: &Explained<'a>| {
-        let fact = &explained.fact;
-        let (run, heading) = match explained.run {
-            ExplainedRun::Holds => (violating, format!("Why {fact} becomes permanently true in run 1")),
-            ExplainedRun::Lacks => (violating + 1, format!("Why {fact} does not become permanently true in run 2")),
-            _ => {
-                violations += 1;
-                let heading = match explained.why.holds() {
-                    true if fact.ends_with(')') => format!("Why {fact} is true"),
-                    true => format!("Why `{fact}` is violated"),
-                    false => format!("Why `{fact}` has no fact"),
-                };
-                (violations - 1, heading)
-            }
-        };
-        let reasons = of_run(
-            case.program,
-            case.sources,
-            &explained.records,
-            Picture { run, steps: explained.steps },
-            &explained.why,
-        );
-        Part::new("why", vec![Block::Tree(reasons)]).heading(heading)
-    };
-    let explained = case.explained.unwrap_or_default().iter();
-    let (outcomes, violated): (Vec<_>, Vec<_>) = explained.partition(|one| one.run != ExplainedRun::Violation);
-    violated.into_iter().chain(outcomes).map(&mut part).collect()
-}
-
 /// Returns the commands that replay the runs, and what to try next.
 fn next<'a>(case: &Case<'_>) -> Part<'a> {
     let (program, answer) = (case.program, case.answer);
     let violating: Vec<String> = answer.property_runs().iter().map(|found| found.schedule.show(program)).collect();
     let pair = answer.witness.iter().flat_map(|witness| witness.schedules.each_ref().map(|run| run.show(program)));
     let schedules: Vec<String> = if violating.is_empty() { pair.collect() } else { violating };
-    let commands = if schedules.is_empty() {
+    let mut commands = if schedules.is_empty() {
         Vec::new()
     } else {
         let finder = format!("{}{}", case.command, view::fault_options(program));
         view::replays(case.shell_words, Some(&finder), &schedules)
     };
+    for ((label, _), found) in commands.iter_mut().zip(answer.property_runs()) {
+        if label.starts_with("Replay run") {
+            *label = format!("Replay {}", program.show_property(&found.property));
+        }
+    }
     view::next(commands, &next_steps(case))
 }
 
@@ -525,34 +392,20 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
     let (program, answer) = (case.program, case.answer);
     let mut steps = Vec::from_iter(view::wrong_lemma(case));
     match answer.verdict {
-        Verdict::Diffluent if has_faults(case) => {
-            steps.push("`--why` explains how the fault changes the outcome".to_string());
-        }
-        Verdict::Diffluent => {
-            if gap::POINTS.refusal(program).is_some() {
-                steps.extend(case.explained.is_none().then(|| "`--why` explains the difference".to_string()));
-            } else if case.points.is_none() {
+        Verdict::Diffluent if !has_faults(case) => {
+            if gap::POINTS.refusal(program).is_none() && case.points.is_none() {
                 steps.push("`--points` finds the rules where message order matters".to_string());
             }
             if gap::COORDINATE.refusal(program).is_none() {
                 steps.push("`watershed coordinate` looks for a fix".to_string());
             }
         }
-        Verdict::Violated if case.explained.is_none() => {
-            if let Some(found) = answer.violations.first() {
-                let what = match found.violation.facts.first() {
-                    Some(_) if found.violation.difference.is_some() => "the replicas differ".to_string(),
-                    Some(fact) => format!("{fact} is true"),
-                    None => format!("`{}` has no fact", program.relation(found.property.relation).name),
-                };
-                steps.push(format!("`--why` explains why {what}"));
-            }
-            if answer.violations.iter().any(|found| matches!(found.property.promise, Some(Promise::Key(_)))) {
-                steps.push(
-                    "if two messages in one step break the key, declare `serial`, or write a rule for both together"
-                        .to_string(),
-                );
-            }
+        Verdict::Violated
+            if answer.violations.iter().any(|found| matches!(found.property.promise, Some(Promise::Key(_)))) =>
+        {
+            let advice =
+                "if two messages in one step break the key, declare `serial`, or write a rule for both together";
+            steps.push(advice.to_string());
         }
         // With faults, `prove` covers only `never`.
         Verdict::Confluent
@@ -565,6 +418,9 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
             steps.push("`watershed prove` looks for a proof for every network and every input".to_string());
         }
         _ => {}
+    }
+    if !case.in_depth && (answer.witness.is_some() || !answer.violations.is_empty()) {
+        steps.push("`--why` gives more reasons, and `-v` all steps".to_string());
     }
     if case.needs_timely {
         steps.push(

@@ -42,7 +42,7 @@ pub fn headline(case: &CoordinateCase<'_>) -> Headline {
 pub fn program(case: &CoordinateCase<'_>) -> String {
     let style = Style { color: false, width: 117 };
     let mut text = String::new();
-    for line in terminal::print(&document(case, None, false), style, false).lines() {
+    for line in terminal::print(&document(case, None), style, false).lines() {
         let _ = writeln!(text, "{}", format!("// {line}").trim_end());
     }
     if let Some(program) = case.text() {
@@ -51,15 +51,15 @@ pub fn program(case: &CoordinateCase<'_>) -> String {
     text
 }
 
-/// Returns the answer. `in_full` adds the details of each step, which only a page shows, and `analysis` the program
+/// Returns the answer. `analysis` adds the program
 /// with its points of order.
-pub fn document<'a>(case: &'a CoordinateCase<'a>, analysis: Option<&'a Analysis>, in_full: bool) -> Document<'a> {
+pub fn document<'a>(case: &'a CoordinateCase<'a>, analysis: Option<&'a Analysis>) -> Document<'a> {
     let mut parts = vec![view::rows("answer", rows(case))];
     if let Some(chosen) = case.chosen() {
         parts.push(plan(case, chosen));
     }
     parts.extend(rejected(case));
-    parts.extend(before(case, in_full));
+    parts.extend(before(case));
     if let Some(analysis) = analysis {
         let points = analysis.points_of_order.iter().map(|point| point.span).collect();
         parts.push(Part::new("program", vec![Block::Program(case.sources, points)]).shown(Shown::OnPage));
@@ -151,7 +151,7 @@ fn rejected<'a>(case: &CoordinateCase<'_>) -> Option<Part<'a>> {
 }
 
 /// Returns the two runs of the program without the plan.
-fn before<'a>(case: &'a CoordinateCase<'a>, in_full: bool) -> Vec<Part<'a>> {
+fn before<'a>(case: &'a CoordinateCase<'a>) -> Vec<Part<'a>> {
     let Some(witness) = &case.answered.before.witness else { return Vec::new() };
     let schedules = witness.schedules.each_ref().map(|schedule: &Schedule| schedule.show(case.program));
     let fact = case.program.show_fact(witness.fact.node, &witness.fact.fact);
@@ -159,14 +159,10 @@ fn before<'a>(case: &'a CoordinateCase<'a>, in_full: bool) -> Vec<Part<'a>> {
     let items = runs.map(|(ends, schedule)| format!("{fact} {ends}: {schedule}").into()).collect();
     let heading = "Two runs of the program without the plan";
     let text = Part::new("runs", vec![Block::List(items)]).heading(heading).shown(Shown::InTerminal);
-    if !in_full {
-        return vec![text];
-    }
-    let [first, second] = runs::of_witness(case.program, witness);
-    let draw = |run: &report::run::Recorded<'_>, other| run.in_full(case.program, case.sources, Some(other));
-    let pictures = Block::Runs(vec![draw(&first, &second), draw(&second, &first)]);
+    let pictures =
+        Block::Trace(witness::trace::Subject::new(case.program, case.sources, runs::of_witness(case.program, witness)));
     let commands = Block::Commands(view::replays(case.shell_words, Some("check"), &schedules));
-    vec![Part::new("runs", vec![pictures, commands]).heading(heading).shown(Shown::OnPage)]
+    vec![text, Part::new("runs", vec![pictures, commands]).heading(heading).shown(Shown::OnPage)]
 }
 
 /// Returns the numbers of the lines that the original program does not have, counted from 1.

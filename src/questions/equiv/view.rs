@@ -6,10 +6,10 @@ use crate::keywords::EquivVerdict;
 use crate::view;
 use crate::view::advice;
 use dedalus::escape;
-use report::document::{Block, Document, Headline, Part, Row};
-use report::run::Recorded;
+use report::document::{Document, Headline, Part, Row};
 use report::style::Tone;
 use report::words::{counted, shown};
+use witness::trace::{Recorded, Subject};
 
 /// Returns the first line of the answer.
 pub fn headline(case: &EquivCase) -> Headline {
@@ -61,12 +61,11 @@ pub fn document<'a>(case: &'a EquivCase, statistics: &crate::answer::Statistics)
     Document { headline: headline(case), parts, statistics: view::statistics(statistics, None), ..Document::default() }
 }
 
-fn run<'a>(case: &EquivCase, difference: &Difference) -> Part<'a> {
-    let program = &case.sides[difference.side].program;
+fn run<'a>(case: &'a EquivCase, difference: &'a Difference) -> Part<'a> {
+    let side = &case.sides[difference.side];
     let title = format!("A run of {}", files(case, difference.side));
-    let (records, stem) = (&difference.run.records[..], difference.run.stem);
-    let run = Recorded { title, records, stem, fact: None, differs_at: None, violated: &[] };
-    Part::new("runs", vec![Block::Runs(vec![run.picture(program)])])
+    let run = Recorded { title, ..Recorded::new(&difference.run.records, difference.run.stem) };
+    view::runs::part(Subject::new(&side.program, &side.sources, [run]))
 }
 
 /// Returns the files of a program, for people.

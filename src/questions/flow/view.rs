@@ -87,7 +87,7 @@ pub fn document<'a>(
         let blocks = vec![Block::List(items), Block::Text(after.into())];
         parts.push(Part::new("coordination", blocks).heading("Where to seal or to order"));
     }
-    let (evidence, commands) = contents::parts(described, examined, verbose);
+    let (evidence, commands) = contents::parts(described, sources, examined, verbose);
     parts.extend(evidence);
     parts.push(view::next(commands, &[]));
     Document { headline: headline(graph, examined), parts, ..Document::default() }

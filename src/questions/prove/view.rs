@@ -1,17 +1,17 @@
 //! The answer of `prove` as a document.
 
+mod argument;
+
 use crate::answer::Statistics;
 use crate::check::view::vacuous::all_unreached;
-use crate::check::view::{first_difference, outcome, violated, violated_properties};
+use crate::check::view::{background, outcome, violated_properties};
 use crate::prove::grounds;
 use crate::prove::proof::Proof;
 use crate::view;
 use crate::view::{classification, labeled, runs};
 use dedalus::program::{Promise, PropertyKind};
 use dedalus::source::Span;
-
 use logic::runs::{self as axioms, Finding, Story, THEOREM};
-
 use report::document::{Block, Document, Headline, Part, Row, Shown, Text};
 use report::style::Tone;
 use report::words::{counted, listed};
@@ -79,31 +79,21 @@ fn proved(proof: &Proof<'_>) -> String {
 }
 
 /// Returns the answer.
-pub fn document<'a>(proof: &Proof<'a>, statistics: &Statistics, in_full: bool) -> Document<'a> {
+pub fn document<'a>(proof: &Proof<'a>, statistics: &Statistics) -> Document<'a> {
     let Proof { program, sources, found, .. } = *proof;
     let case = proof.case();
-    let draw = |run: &report::run::Recorded<'a>, other: Option<&_>| {
-        if in_full { run.in_full(case.program, case.sources, other) } else { run.picture(case.program) }
-    };
-    let (mut summary, mut pictures, mut schedules) = (all_unreached(&case), Vec::new(), Vec::new());
-    if let Some(violation) = case.answer.violations.first() {
-        summary.extend(violated(case.program, violation));
-        if in_full || !violation.violation.records.is_empty() {
-            pictures.push(draw(&runs::violation(case.program, violation), None));
+    let summary = all_unreached(&case);
+    let schedules: Vec<String> = match (case.answer.violations.first(), &case.answer.witness) {
+        (Some(violation), _) => vec![violation.schedule.show(case.program)],
+        (_, witness) => {
+            witness.iter().flat_map(|witness| &witness.schedules).map(|run| run.show(case.program)).collect()
         }
-        schedules.push(violation.schedule.show(case.program));
-    } else if let Some((witness, pair)) = case.answer.witness.as_ref().zip(runs::witness(&case)) {
-        let fact = case.program.show_fact(witness.fact.node, &witness.fact.fact);
-        summary.push(format!("{fact} becomes permanently true in run 1, but not in run 2.").into());
-        summary.push(first_difference(case.program, &witness.schedules).into());
-        pictures.extend([draw(&pair[0], Some(&pair[1])), draw(&pair[1], Some(&pair[0]))]);
-        schedules.extend(witness.schedules.each_ref().map(|schedule| schedule.show(case.program)));
-    }
-    let mut parts = Vec::new();
-    if !pictures.is_empty() {
-        parts.push(Part::new("runs", vec![Block::Runs(pictures)]));
-    }
+    };
+    let mut parts = Vec::from_iter(runs::of_case(&case).into_iter().take(schedules.len().min(1)).map(runs::part));
+    parts.extend(argument::parts(proof));
     parts.push(view::rows("answer", rows(proof)));
+    let class = found.own.goals.outcome.then(|| classification::row(sources, proof.analysis));
+    parts.push(view::rows("answer", background(&case).into_iter().chain(class).collect()).shown(Shown::Verbose));
     for (goal, story) in stories(proof) {
         parts.push(told(
             story,
@@ -171,7 +161,7 @@ fn advice(story: &Story) -> String {
 
 /// Returns what is known about each question, and on what the answer rests.
 fn rows(proof: &Proof<'_>) -> Vec<Row> {
-    let Proof { program, analysis, sources, found, .. } = *proof;
+    let Proof { program, sources, found, .. } = *proof;
     let mut rows = Vec::new();
     let by_axioms = proof.proofs().next().map(|_| THEOREM).filter(|&theorem| found.theorem() != Some(theorem));
     let is_refuted = matches!(proof.verdict(), Verdict::Diffluent | Verdict::Violated);
@@ -245,7 +235,7 @@ fn rows(proof: &Proof<'_>) -> Vec<Row> {
     if is_searched || case.instance.is_some() || !found.own.goals.outcome {
         rows.extend(outcome(&case));
     }
-    rows.extend(found.own.goals.outcome.then(|| classification::row(sources, analysis)));
+
     rows
 }
 

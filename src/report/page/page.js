@@ -1,44 +1,31 @@
 "use strict";
-// Lets a reader step through the runs of a page. The runs of a block are aligned at their first difference. After its last step, a
-// run with a loop repeats the loop forever.
+// Lets a reader step through the rounds of synchronous runs.
 const blocks = [...document.querySelectorAll(".runs")].map((element) => {
   const runs = [...element.querySelectorAll(".run")].map((run) => ({
     steps: Number(run.dataset.steps),
-    loop: run.dataset.loop === undefined ? null : Number(run.dataset.loop),
-    parts: run.dataset.parts === undefined ? null : Number(run.dataset.parts),
     frame: run.querySelector(".scroll"),
     rows: [...run.querySelectorAll("g.step")],
     messages: [...run.querySelectorAll("g.message")],
     entries: [...run.querySelectorAll(".steps > li")],
   }));
-  const parts = runs.every((run) => run.parts === null) ? null : Math.max(...runs.map((run) => run.parts));
-  runs.forEach((run) => { run.delay = run.parts === null ? 0 : parts - run.parts; });
-  const last = Math.max(...runs.map((run) => run.steps + run.delay)) - 1;
-  return { element, runs, last, at: parts ?? last, parts };
+  const last = Math.max(...runs.map((run) => run.steps)) - 1;
+  return { element, runs, last, at: last };
 });
 
-// Returns the step of a run that is shown at a position.
-const stepAt = (run, position) => {
-  const at = Math.max(position - run.delay, 0);
-  if (at < run.steps) return at;
-  return run.loop === null ? run.steps - 1 : run.loop + ((at - run.loop) % (run.steps - run.loop));
-};
-
-const runOf = (block, inner) => block.runs.find((run) => run.frame.parentElement.contains(inner));
+const stepAt = (run, position) => Math.min(position, run.steps - 1);
 
 const select = (run, step) => run.entries.forEach((entry, index) => entry.classList.toggle("now", index === step));
 
 const show = (block, scroll) => {
   const names = block.runs.map((run) => {
     const step = stepAt(run, block.at);
-    const round = block.at - run.delay >= run.steps;
     run.rows.forEach((row, index) => {
       row.classList.toggle("now", index === step);
-      row.classList.toggle("later", !round && index > step);
+      row.classList.toggle("later", index > step);
     });
     run.messages.forEach((message) => {
       const sent = Number(message.dataset.sent);
-      message.classList.toggle("later", !round && sent > step);
+      message.classList.toggle("later", sent > step);
       message.classList.toggle("now", message.dataset.delivered === String(step));
     });
     select(run, step);
@@ -68,9 +55,8 @@ const moves = {
   back: (block) => block.at - 1,
   on: (block) => block.at + 1,
   last: (block) => block.last,
-  parts: (block) => (block.parts === null ? block.at : block.parts),
 };
-const keys = { Home: "first", ArrowLeft: "back", ArrowRight: "on", End: "last", d: "parts" };
+const keys = { Home: "first", ArrowLeft: "back", ArrowRight: "on", End: "last" };
 
 // The block that keys control: the last one that was used, or else the first visible one.
 let used = null;
@@ -94,7 +80,7 @@ for (const block of blocks) {
     const button = event.target.closest("button[data-go]");
     if (button) return goTo(block, moves[button.dataset.go](block));
     const row = event.target.closest("g.step");
-    if (row) goTo(block, Number(row.dataset.step) + runOf(block, row).delay);
+    if (row) goTo(block, Number(row.dataset.step));
   });
   block.element.querySelectorAll(".scroll").forEach((frame) => {
     // Show the names of the lifelines above the picture when the picture's own names are scrolled away.
@@ -128,7 +114,7 @@ const follow = () => {
   const block = target && blocks.find((block) => block.element.contains(target));
   if (!block || target.dataset.step === undefined) return;
   used = block;
-  goTo(block, Number(target.dataset.step) + runOf(block, target).delay);
+  goTo(block, Number(target.dataset.step));
 };
 window.addEventListener("hashchange", follow);
 follow();

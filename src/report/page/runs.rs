@@ -1,9 +1,8 @@
-//! Runs on a page: their pictures side by side, and below each picture what happens in its steps.
+//! Synchronous runs on a page: their pictures side by side, and below each picture what happens in its steps.
 
 use crate::page::visible;
 use crate::run::{Changes, Kind, Run, Step};
 use crate::svg;
-use crate::words::counted;
 use maud::{Markup, html};
 
 /// Returns the target of links to a step. Both numbers count from 0: the run on the page, and the step in the run.
@@ -13,7 +12,6 @@ pub fn anchor(run: usize, step: usize) -> String {
 
 /// Returns runs side by side. `first` is the number of the first one on the page, counted from 0.
 pub fn beside(first: usize, runs: &[Run]) -> Markup {
-    let differs = runs.iter().find_map(|run| run.differs_at);
     // On paper, pictures with many lifelines stand below each other.
     let is_wide = runs.iter().any(|run| run.nodes.len() > 3);
     html! {
@@ -23,9 +21,8 @@ pub fn beside(first: usize, runs: &[Run]) -> Markup {
                 button type="button" data-go="back" title="Arrow left" { "◀ back" }
                 button type="button" data-go="on" title="Arrow right" { "next ▶" }
                 button type="button" data-go="last" title="End" { "last ▶|" }
-                @if differs.is_some() { button type="button" data-go="parts" title="d" { "≠ first difference" } }
                 output aria-live="polite" {}
-                span .note { "Keys: ← → Home End" @if differs.is_some() { " d" } ". Click a step to select it." }
+                span .note { "Keys: ← → Home End. Click a step to select it." }
             }
             ul .legend {
                 @for (mark, meaning) in svg::legend(runs) { li { b { (mark) } " " (visible(&meaning)) } }
@@ -41,12 +38,8 @@ pub fn beside(first: usize, runs: &[Run]) -> Markup {
 fn figure(number: usize, place: usize, run: &Run) -> Markup {
     let class = if place == 0 { "run one" } else { "run two" };
     html! {
-        figure class=(class) data-steps=(run.steps.len()) data-loop=[run.loop_start] data-parts=[run.differs_at] {
-            @if run.differs_at.is_some() { figcaption { (visible(&run.title)) } }
+        figure class=(class) data-steps=(run.steps.len()) {
             div .scroll tabindex="0" { (svg::heads(run)) (svg::inline(run)) }
-            @if run.left_out > 0 {
-                p .note { "The page leaves out " (counted(run.left_out as u64, "step")) " at the end. " code { "--format itf" } " and " code { "json" } " have the whole run." }
-            }
             ol .steps aria-label="Steps" {
                 @for (index, step) in run.steps.iter().enumerate() {
                     li id=(anchor(number, index)) data-step=(index) { (details(step)) }
@@ -82,16 +75,9 @@ fn details(step: &Step) -> Markup {
 fn name(kind: Kind) -> &'static str {
     match kind {
         Kind::Crashes => "crashes",
-        Kind::Faults => "fault",
-        Kind::Delivered => "gets",
         Kind::Holds => "true",
         Kind::Gone => "no longer",
         Kind::Sent => "sends",
-        Kind::Input => "input",
-        Kind::Set => "sets",
-        Kind::Cancelled => "cancels",
-        Kind::Recorded => "history",
         Kind::Lost => "lost",
-        Kind::Violated => "violates never",
     }
 }

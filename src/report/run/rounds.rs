@@ -54,17 +54,7 @@ impl RecordedRounds<'_> {
             dots: program.node_ids().filter_map(|node| Some((index(node), dot(node, time)?))).collect(),
             changes: self.changes(program, round, &always, other),
         };
-        Run {
-            title: title.clone(),
-            nodes: names(program),
-            steps: (0..last).zip(1u64..).map(step).collect(),
-            messages,
-            loop_start: None,
-            differs_at: None,
-            fact: None,
-            left_out: 0,
-            in_rounds: true,
-        }
+        Run { title: title.clone(), nodes: names(program), steps: (0..last).zip(1u64..).map(step).collect(), messages }
     }
 
     fn changes(

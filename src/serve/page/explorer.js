@@ -131,11 +131,7 @@ const showRun = (view) => {
   $("where").value = `step ${view.at} of ${view.steps}`;
   $("back").disabled = view.at === 0;
   $("next").disabled = view.at === view.steps;
-  for (const part of $("picture").querySelectorAll("g.step, g.message")) {
-    const { step, sent, delivered } = part.dataset;
-    part.classList.toggle("later", Number(step ?? sent) >= view.at);
-    part.classList.toggle("now", Number(step ?? delivered) === view.at - 1);
-  }
+  $("picture").querySelector(`[data-step="${view.at - 1}"]`)?.classList.add("now");
   const row = $("picture").querySelector(".step.now")?.getBoundingClientRect(), frame = $("picture").getBoundingClientRect();
   if (row && (row.top < frame.top || row.bottom > frame.bottom)) $("picture").scrollTop += row.top - frame.top - frame.height / 2;
 };
@@ -251,7 +247,7 @@ $("back").onclick = () => jump(Math.min(place.at, $("position").max) - 1);
 $("next").onclick = () => jump(place.at + 1);
 $("position").oninput = () => jump(Number($("position").value));
 $("picture").onclick = ({ target }) => {
-  const row = target.closest("g.step");
+  const row = target.closest(".step");
   if (row) jump(Number(row.dataset.step) + 1);
 };
 $("undo").onclick = () => restore(earlier, later);

@@ -51,6 +51,11 @@ impl Pattern {
         Some((location, Pattern { relation: self.relation, values: rest.to_vec(), equal }))
     }
 
+    /// Returns whether two patterns agree in each column that both of them fix.
+    pub fn overlaps(&self, other: &Pattern) -> bool {
+        self.values.iter().zip(&other.values).all(|(own, its)| own.is_none() || its.is_none() || own == its)
+    }
+
     /// Returns whether the pattern matches a fact.
     pub fn matches(&self, fact: &Fact) -> bool {
         self.relation == fact.relation
@@ -272,7 +277,7 @@ fn of_term(term: &Term, binding: &Binding) -> Option<Value> {
 }
 
 /// Returns the pattern of facts that a negated atom forbids. Existential variables match any value.
-fn of_negated(atom: &NegatedAtom, binding: &Binding) -> Option<Pattern> {
+pub(crate) fn of_negated(atom: &NegatedAtom, binding: &Binding) -> Option<Pattern> {
     let values = atom.terms.iter().map(|term| match term {
         NegatedTerm::Expr(expr) => evaluate(expr, binding).map(Some),
         NegatedTerm::Existential(_) => Some(None),

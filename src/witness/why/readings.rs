@@ -6,15 +6,12 @@
 //! through facts that hold, from step to step, until each ends in the program text or in a delivery. The reasons for
 //! which a message was sent do not count.
 
-use super::{Claim, Explainer, How, Moments, Pattern, located, without_location};
+use super::{Claim, Explainer, How, MAX_REASONS, Pattern, located, without_location};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RuleId};
 use dedalus::source::Span;
 use semantics::StepRecord;
 use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Maximum number of claims of an explanation that are considered.
-const MAX_REASONS: usize = 1_000;
 
 /// A rule that matters for a fact, and the step in which it fires or fails.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -69,38 +66,31 @@ impl<'p> Reader<'p> {
     /// Returns the readings that explain why a fact holds in a step of its node, or why it does not. The order is that
     /// of the explanation, so the most direct reasons come first.
     pub fn readings(&mut self, fact: &LocatedFact, step: usize) -> Vec<Reading> {
-        let records = self.explainer.records;
-        let at = located(self.explainer.program, fact.node, &fact.fact);
-        let claim = if records[step].derived.contains(&fact.fact) {
-            Claim::Holds(at, Moments::Step(step))
-        } else {
-            Claim::Absent(Pattern::of(&at), Moments::Step(step))
-        };
-        let why = self.explainer.explain(claim, MAX_REASONS, self.budget);
+        let reasons = self.explainer.explain(fact, step, self.budget);
         let reading = |reason: &super::Reason| match (&reason.claim, reason.how) {
             (Claim::Holds(head, _), How::Rule(span) | How::Sent(_, span)) => {
                 let mut at = None;
                 let mut holding = BTreeSet::new();
                 for &part in &reason.parts {
-                    match &why.reasons[part].claim {
-                        Claim::Holds(fact, Moments::Step(step)) => {
+                    match &reasons[part].claim {
+                        Claim::Holds(fact, step) => {
                             at = Some(*step);
                             holding.insert(without_location(fact));
                         }
-                        Claim::Absent(_, Moments::Step(step)) => at = Some(*step),
+                        Claim::Absent(_, step) => at = Some(*step),
                         _ => {}
                     }
                 }
                 let does = Does::Fires { head: without_location(head), holding };
                 Some(Reading { step: at?, rule: *self.rules.get(&span)?, does })
             }
-            (Claim::Fails(rule, wanted, Moments::Step(step)), _) => {
+            (Claim::Fails(rule, wanted, step), _) => {
                 let does = Does::Fails(wanted.split_location()?.1);
                 Some(Reading { step: *step, rule: RuleId(*rule as u32), does })
             }
             _ => None,
         };
-        why.reasons.iter().filter_map(reading).collect()
+        reasons.iter().filter_map(reading).collect()
     }
 
     /// Returns the deliveries on which a fact of a step depends directly.
@@ -112,14 +102,14 @@ impl<'p> Reader<'p> {
             if met.len() >= MAX_REASONS || !met.insert((step, fact.clone())) {
                 continue;
             }
-            let claim = Claim::Holds(located(self.explainer.program, node, &fact), Moments::Step(step));
+            let claim = Claim::Holds(located(self.explainer.program, node, &fact), step);
             let (how, parts) = self.explainer.explained(&claim);
             if let How::Sent(sent, _) = how {
                 found.insert(Arrival { at: step, sent, message: LocatedFact { node, fact } });
                 continue;
             }
             for part in parts {
-                if let Claim::Holds(fact, Moments::Step(step)) = part {
+                if let Claim::Holds(fact, step) = part {
                     open.push((step, without_location(&fact)));
                 }
             }

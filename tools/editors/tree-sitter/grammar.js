@@ -9,7 +9,7 @@ const declarations = [
 
 // All words that start an item. They are also names of relations and symbols.
 const words = [
-  ...declarations, "include", "table", "lattice", "join", "function", "monotone", "morphism", "seal", "maybe", "once",
+  ...declarations, "include", "table", "message", "lattice", "join", "function", "monotone", "morphism", "seal", "maybe", "once",
   "delete", "may", "must", "converge", "shared", "ring", "forall",
 ];
 
@@ -26,7 +26,7 @@ module.exports = grammar({
     program: ($) => repeat(seq($._item, choice(";", "."))),
 
     _item: ($) =>
-      choice($.include, $.declaration, $.converge, $.table, $.lattice, $.clause, $.seal, $.may, $.must, $.rule, $.fact),
+      choice($.include, $.declaration, $.converge, $.table, $.message, $.lattice, $.clause, $.seal, $.may, $.must, $.rule, $.fact),
 
     include: ($) => seq("include", $.string),
 
@@ -41,6 +41,7 @@ module.exports = grammar({
 
     role: ($) => seq(field("name", $._name), "[", field("size", $._constant), "]"),
 
+    message: ($) => seq("message", $.identifier, "(", optional($._names), ")"),
     table: ($) => seq("table", $.identifier, "(", optional($._names), optional(seq("->", $._names)), ")"),
 
     _names: ($) => list($.identifier),

@@ -11,11 +11,10 @@ use crate::session::format::Format;
 use crate::session::options::ProgramOptions;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
-use dedalus::program::{Program, gap};
+use dedalus::program::gap;
 use dedalus::source::SourceMap;
 use questions::answer::{self, CheckObject, DiagnosticObject, Statistics};
 use questions::check::environment::needs_timely;
-use questions::check::explained::explained;
 use questions::check::points::{first_race, points, unsearched};
 use questions::check::vacuous::{doubtful, examine, unreached};
 use questions::check::warnings::warnings;
@@ -49,6 +48,11 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided<'_>, session: &mut Session
     let Asking { command, question, ref budget, .. } = *asking;
     let names = [asking.program.names(), instance_options(&decided, &asking.program).shell_words()];
     let is_refuted = matches!(decided.answer.verdict, Verdict::Diffluent | Verdict::Violated);
+    if is_refuted {
+        // The verdict stands, even if a limit ends the command while it looks for the race.
+        let headline = decided.case(command, &names).headline();
+        session.output().headline = Some((terminal::headline(&headline, session.style()), Exit::No));
+    }
     let is_single = decided.instances.is_none() && decided.valuations.is_none();
     let Model { program, analysis, .. } = &*decided.model;
     let is_verbose = session.verbosity == Verbosity::Verbose;
@@ -56,7 +60,7 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided<'_>, session: &mut Session
         || !unreached(program, &decided.answer).is_empty();
     // Beside a small search, preparing the answer for the watchdog would cost more than the examination.
     let may_be_ended = budget.deadline.is_some() || decided.answer.known.statistics.transitions > SMALL;
-    if examines && may_be_ended || is_refuted && (question.explains() || question.points) {
+    if examines && may_be_ended || is_refuted && question.points {
         secure(asking, &decided.case(command, &names), session);
     }
     // Without a counterexample, an answer about many instances has no instance to run.
@@ -72,11 +76,10 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided<'_>, session: &mut Session
     let race = (is_single && is_read && points.is_none() && gap::POINTS.refusal(program).is_none())
         .then(|| first_race(program, analysis, answer, budget))
         .flatten();
-    let explained = question.explains().then(|| explained(program, answer, is_verbose, budget));
     let reductions = asking.checker.limits.reductions;
     let vacuity = examines.then(|| examine(&decided.case(command, &names), reductions, is_verbose, budget));
     let case = Case {
-        explained: explained.as_deref(),
+        in_depth: question.why,
         points: points.as_ref(),
         race: race.as_ref(),
         vacuity: vacuity.as_ref(),
@@ -129,8 +132,8 @@ impl Answer for Case<'_> {
         }
     }
 
-    fn document(&self, statistics: &Statistics, is_page: bool) -> Document<'_> {
-        view::document(self, statistics, is_page)
+    fn document(&self, statistics: &Statistics) -> Document<'_> {
+        view::document(self, statistics)
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
@@ -149,8 +152,8 @@ impl Answer for Case<'_> {
         sarif::of_verdict(self)
     }
 
-    fn runs(&self) -> Option<(&Program, Vec<Drawable<'_>>)> {
-        Some((self.program, runs::of_case(self).into_iter().map(Drawable::Run).collect()))
+    fn runs(&self) -> Option<Drawable<'_>> {
+        Some(Drawable::Runs(runs::of_case(self)))
     }
 
     fn sources(&self) -> Option<&SourceMap> {

@@ -49,7 +49,7 @@ pub fn run(arguments: &Arguments, model: &Model, budget: &Budget, session: &mut 
         let finding = Diagnostic::at(codes::PROPERTIES_UNCHECKED, property.span, message, "not checked");
         session.report(&model.sources, &[finding.help("`watershed check` checks them")]);
     }
-    session.request.title = "run --semantics stratified".to_string();
+
     Ok(session.answer(&Evaluated { arguments, model, outcome }))
 }
 
@@ -70,7 +70,7 @@ impl Answer for Evaluated<'_> {
         self.outcome.as_ref().map_or_else(|&bound| Exit::at(bound), |_| Exit::Yes)
     }
 
-    fn document(&self, _: &Statistics, is_page: bool) -> Document<'_> {
+    fn document(&self, _: &Statistics) -> Document<'_> {
         let Model { sources, program, analysis } = self.model;
         let headline = match self.outcome {
             Ok(_) => Headline::new(
@@ -87,10 +87,7 @@ impl Answer for Evaluated<'_> {
         let outcome =
             self.outcome.iter().map(|facts| Row::new("outcome", view::facts(facts.clone(), "in the stratified model")));
         let rows = outcome.chain(view::network(program)).collect();
-        document(
-            &Requested { headline, runs: Vec::new(), rows, commands: Vec::new(), program, sources, analysis },
-            is_page,
-        )
+        document(&Requested { headline, runs: Vec::new(), rows, commands: Vec::new(), sources, analysis })
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {

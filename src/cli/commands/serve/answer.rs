@@ -49,9 +49,8 @@ pub fn run(limits: &[String], budget: &Budget, session: &mut Session) -> Exit {
 
 fn respond(limits: &[String], budget: &Budget, session: &mut Session) -> Result<Exit, Error> {
     let invalid = |reason| Diagnostic::new(codes::BAD_REQUEST, format!("invalid request: {reason}"));
-    let (arguments, request) = read(limits).map_err(invalid)?;
+    let (arguments, request) = read(limits, &mut session.request.title).map_err(invalid)?;
     let Some(request) = request else {
-        session.request.title = "check".to_string();
         session.request.files = arguments.program.names();
         session.request.format = format::Format::Html;
         return check::run(&arguments, session);
@@ -61,17 +60,19 @@ fn respond(limits: &[String], budget: &Budget, session: &mut Session) -> Result<
     Ok(session.print_json(&json!({ "diagnostics": session.diagnostics(), "view": view }), Exit::Yes))
 }
 
-/// Reads a request, and returns its program and options as arguments of `check`.
-fn read(limits: &[String]) -> Result<(check::Arguments, Option<Walk>), String> {
+/// Reads a request, and returns its program and options as arguments of `check`. `title` gets them as a command line.
+fn read(limits: &[String], title: &mut String) -> Result<(check::Arguments, Option<Walk>), String> {
     let request: Request = serde_json::from_reader(std::io::stdin().lock()).map_err(|error| error.to_string())?;
     let mut files = request.files.into_iter();
     let (name, text) = files.next().ok_or("there is no program")?;
     let mut words = [&["check".to_string(), "--format=html".to_string()], limits].concat();
+    *title = format!("check {}", escape::shell(&name));
     for (option, value) in &request.options {
         if !OPTIONS.contains(&option.as_str()) {
             return Err(format!("the page has no option `{option}`"));
         }
         words.push(format!("--{option}={value}"));
+        title.push_str(&format!(" --{option} {}", escape::shell(value)));
     }
     words.extend(["--".to_string(), name.clone()]);
     let Check { mut arguments } = Check::try_parse_from(words).map_err(|error| error.kind().to_string())?;
@@ -83,6 +84,7 @@ fn read(limits: &[String]) -> Result<(check::Arguments, Option<Walk>), String> {
 /// Returns the answer to a request for the verdict. `report` is the web page of `check`.
 pub fn verdict(case: &Case<'_>, statistics: &Statistics, report: &str, session: &Session) -> String {
     let run = |label: String, schedule: &Schedule, at: Option<usize>| json!({ "label": label, "schedule": schedule.show(case.program), "at": at });
+    let trace = questions::view::runs::of_case(case).first().map(|subject| subject.trace(false));
     let mut runs = Vec::new();
     for found in case.answer.property_runs() {
         let verb = if found.property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
@@ -92,10 +94,15 @@ pub fn verdict(case: &Case<'_>, statistics: &Statistics, report: &str, session: 
     if let Some([first, second]) = case.answer.witness.as_ref().map(|witness| &witness.schedules)
         && runs.is_empty()
     {
-        let [one, other] = questions::view::runs::marks([first, second]).map(|index| Some(index + 1));
-        runs.extend([run("Load run 1".to_string(), first, one), run("Load run 2".to_string(), second, other)]);
+        let [one, other] = [0, 1].map(|run| Some(trace.as_ref()?.parting?[run] + 1));
+        runs.extend([run("Load run A".to_string(), first, one), run("Load run B".to_string(), second, other)]);
     }
-    let document = view::document(case, statistics, false);
+    let document = view::document(case, statistics);
+    let claim = trace.iter().flat_map(|trace| [&trace.conditions, &trace.race]).filter(|parts| !parts.is_empty());
+    let rule = trace.iter().flat_map(|trace| &trace.rule).map(|rule| rule.text.clone());
+    let summary = rule
+        .chain(claim.map(|parts| parts.join("; ")))
+        .chain(document.summary.iter().map(|sentence| sentence.plain(8)));
     let verdict = json!({
         "headline": escape::line(&format!("{}: {}", document.headline.verdict, document.headline.meaning)),
         "tone": match document.headline.tone {
@@ -103,7 +110,7 @@ pub fn verdict(case: &Case<'_>, statistics: &Statistics, report: &str, session: 
             Tone::Bad => "bad",
             _ => "open",
         },
-        "summary": document.summary.iter().map(|sentence| escape::line(&sentence.plain(8))).collect::<Vec<_>>(),
+        "summary": summary.map(|sentence| escape::line(&sentence)).collect::<Vec<_>>(),
         "statistics": document.statistics,
         "runs": runs,
         "valuation": case.valuations.and_then(Searched::valuation),

@@ -12,7 +12,8 @@ table! {
         "`key r(K, _)` names the columns that identify a fact of r, each with a variable of its own, and writes `_`\n\
          for all others. At least one column must be `_`. The variables on the right side of a `seal` occur on its\n\
          left side, and both sides are at one node. A rule for a table gives all columns of the key in order, and\n\
-         then either all other columns in order or some of them by name.\n\n\
+         then either all other columns in order or some of them by name. A `message` declaration names\n\
+         each column of a relation that some rule sends.\n\n\
          wrong: key r(K, K); r(a, b);\n\
          right: key r(K, _); r(a, b);";
     TABLE_NOW = "E1803", "a change to a table that is not for the next step",

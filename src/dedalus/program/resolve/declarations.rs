@@ -94,6 +94,7 @@ pub fn read(
             | Declaration::Converge(..)
             | Declaration::Keep(_)
             | Declaration::Table(_)
+            | Declaration::Message(..)
             | Declaration::Lattice(_)
             | Declaration::Order(..)
             | Declaration::Record(..)

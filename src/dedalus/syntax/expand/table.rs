@@ -25,6 +25,17 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The tables of a program, by name.
 pub struct Tables(BTreeMap<String, Changes>);
 
+/// What a rule does to a table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub enum Change {
+    /// It writes a whole row.
+    Row,
+    /// It removes the row of a key.
+    Deletion,
+    /// It writes one column, whose index counts from the end of the key.
+    Column(usize),
+}
+
 /// A table, and how its rules change it.
 struct Changes {
     /// The variables of generated rules for the key, and for the other columns.
@@ -144,6 +155,12 @@ impl Tables {
             Some(_) => vec![derive(table.removed.get_or_insert_with(|| table.unused[1].clone()), None)],
             None => vec![derive(table.rows.get_or_insert_with(|| table.unused[0].clone()), None)],
         }
+    }
+
+    /// Returns the names of the helpers that rules for a table can derive.
+    pub fn helpers(&self, name: &str) -> Vec<(String, Change)> {
+        let changes = [Change::Row, Change::Deletion].into_iter().chain((0..).map(Change::Column));
+        self.0[name].unused.iter().cloned().zip(changes).collect()
     }
 
     /// Returns the rules for the next step of a table, and its key. All rules that change it must have been seen.

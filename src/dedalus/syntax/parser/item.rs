@@ -12,7 +12,7 @@ use crate::syntax::token::TokenKind;
 
 const ITEM: &str = "an include, a declaration, a fact or a rule";
 /// The words that start an item other than a fact or a rule.
-pub const DECLARATIONS: [&str; 34] = [
+pub const DECLARATIONS: [&str; 35] = [
     "include",
     "nodes",
     "output",
@@ -33,6 +33,7 @@ pub const DECLARATIONS: [&str; 34] = [
     "const",
     "keep",
     "table",
+    "message",
     "once",
     "delete",
     "lattice",
@@ -81,6 +82,7 @@ impl Parser<'_> {
                 "seal" => self.seal().map(ItemKind::Declaration),
                 "const" => self.constants().map(ItemKind::Declaration),
                 "keep" => self.names().map(Declaration::Keep).map(ItemKind::Declaration),
+                "message" => self.message().map(ItemKind::Declaration),
                 "table" => self.table().map(ItemKind::Declaration),
                 "lattice" => self.lattice().map(ItemKind::Declaration),
                 "join" | "function" | "monotone" | "morphism" => self.clause().map(ItemKind::Declaration),
@@ -357,6 +359,19 @@ impl Parser<'_> {
             Ok((name, parser.constant("a value")?))
         })
         .map(Declaration::Const)
+    }
+
+    fn message(&mut self) -> Parsed<Declaration> {
+        const HELP: &str = "name the columns in lower case: `message append(leader, term);`";
+        self.advance();
+        let name = self.name("the name of a message", HELP)?;
+        self.expect(TokenKind::LeftParen, "`(`", HELP)?;
+        let columns = match self.kind() {
+            TokenKind::RightParen => Vec::new(),
+            _ => self.list(|parser| parser.name("the name of a column", HELP))?,
+        };
+        self.expect(TokenKind::RightParen, "`,` or `)`", HELP)?;
+        Ok(Declaration::Message(name, columns))
     }
 
     fn table(&mut self) -> Parsed<Declaration> {

@@ -118,7 +118,7 @@ fn messages(program: &Program, messages: &BTreeSet<Message>) -> String {
 fn label(program: &Program, place: &Place, race: &Race) -> String {
     let step = |run: usize| {
         let record = &race.witness.runs[run].records[race.steps[run]];
-        format!("in {}:{} of run {}", program.show_node(record.node), record.step, run + 1)
+        format!("at {} in run {}", program.show_node(record.node), ["A", "B"][run])
     };
     let (fires, other) = (race.fires, 1 - race.fires);
     match place {
@@ -129,7 +129,7 @@ fn label(program: &Program, place: &Place, race: &Race) -> String {
             format!("read {}; {} the value is another one", step(fires), step(other))
         }
         Place::Literal(_) => format!("read {}; {} the group has other facts", step(fires), step(other)),
-        Place::Meeting(_) => format!("they meet {}, and never in run {}", step(fires), other + 1),
+        Place::Meeting(_) => format!("they meet {}, and never in run {}", step(fires), ["A", "B"][other]),
     }
 }
 
@@ -137,7 +137,7 @@ fn label(program: &Program, place: &Place, race: &Race) -> String {
 pub fn outcome(program: &Program, race: &Race) -> String {
     let fact = &race.witness.fact;
     let fact = program.show_fact(fact.node, &fact.fact);
-    format!("{fact} becomes permanently true in run 1, but not in run 2")
+    format!("{fact} becomes permanently true in run A, but not in run B")
 }
 
 /// Returns what it means that no race was found.

@@ -107,8 +107,8 @@ pub fn reached_limits(case: &Case<'_>) -> Option<Diagnostic> {
 
 /// Returns the sentence about a limit that the first violating run reaches.
 pub(super) fn limit_of_violation(case: &Case<'_>) -> Option<Text> {
-    let (step, limit) = limit_in_run(case, case.answer.violations.first()?)?;
-    let start = format!("In step {}, a counter has reached its limit {} at ", step + 1, quoted(case.sources, limit));
+    let (_, limit) = limit_in_run(case, case.answer.violations.first()?)?;
+    let start = format!("In this run, a counter reaches its limit {} at ", quoted(case.sources, limit));
     let end = ". If the real system has no such limit, it may recover from this run.";
     Some(Text::from(start).and(Text::place(case.sources, limit)).and(end))
 }

@@ -7,16 +7,17 @@ use crate::view;
 use crate::view::advice;
 use dedalus::escape;
 use dedalus::program::Program;
-use dedalus::schedule::critical;
-use report::document::{Block, Part, Row};
-use report::run::Recorded;
+use dedalus::source::SourceMap;
+use report::document::{Part, Row};
 use verify::Basis;
+use witness::trace::{Recorded, Subject};
 
 const ONLY: &str = "the label follows only from the form of the rules";
 
 /// Returns the evidence for all labels, and the commands that replay the runs. A graph without a program has neither.
 pub fn parts<'a>(
     described: &'a Described,
+    sources: &'a SourceMap,
     examined: &'a Examined,
     verbose: bool,
 ) -> (Vec<Part<'a>>, Vec<(String, String)>) {
@@ -42,7 +43,7 @@ pub fn parts<'a>(
         rows.push(Row::new(stream.name.as_str(), format!("differs{refuted}: {how}")));
         rows.extend(copies(program, label, evidence, numbers).into_iter().map(|line| Row::new("", line)));
         if verbose {
-            pictures.push(picture(program, difference, numbers));
+            pictures.push(picture(program, sources, difference, numbers));
         }
     }
     let mut parts = vec![view::rows("contents", rows).heading("In the runs of the program")];
@@ -85,20 +86,25 @@ fn same(label: &Label, found: &Found) -> String {
     }
 }
 
-fn picture<'a>(program: &Program, difference: &Difference, [first, second]: [usize; 2]) -> Part<'a> {
+fn picture<'a>(
+    program: &'a Program,
+    sources: &'a SourceMap,
+    difference: &'a Difference,
+    [first, second]: [usize; 2],
+) -> Part<'a> {
     let fact = program.show_fact(difference.fact.node, &difference.fact.fact);
     let titles = match difference.claim {
-        Claim::Carried => [format!("Run {first}: {fact} is carried"), format!("Run {second}: it never is")],
+        Claim::Carried => [format!("Run {first} (A): {fact} is carried"), format!("Run {second} (B): it never is")],
         Claim::Ultimate => {
-            [format!("Run {first}: {fact} becomes permanently true"), format!("Run {second}: it does not")]
+            [format!("Run {first} (A): {fact} becomes permanently true"), format!("Run {second} (B): it does not")]
         }
     };
-    let differs_at = Some(critical(&difference.schedules[0], &difference.schedules[1]));
-    let runs = difference.runs.iter().zip(titles).map(|(run, title)| {
-        let (records, stem, fact) = (&run.records[..], run.stem, Some(&difference.fact));
-        Recorded { title, records, stem, fact, differs_at, violated: &[] }.picture(program)
-    });
-    Part::new("runs", vec![Block::Runs(runs.collect())])
+    let runs = difference
+        .runs
+        .iter()
+        .zip(titles)
+        .map(|(run, title)| Recorded { title, ..Recorded::new(&run.records, run.stem) });
+    view::runs::part(Subject::new(program, sources, Vec::from_iter(runs)))
 }
 
 /// Returns how copies of a component differ in the runs, if the label is about copies.

@@ -13,6 +13,7 @@
 
 (include "include" @keyword)
 (table "table" @keyword)
+(message "message" @keyword)
 (lattice "lattice" @keyword)
 (seal "seal" @keyword)
 (fact "maybe" @keyword)

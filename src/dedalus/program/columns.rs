@@ -1,0 +1,71 @@
+//! The names that `table` and `message` give to columns (semantics §1, *Shorthands*). They do not change what a program means.
+
+use super::{Program, RelationId, RuleKind, Spelling};
+use crate::diagnostic::{Diagnostic, codes};
+use crate::syntax::ast::{Ast, Declaration, ItemKind, Name};
+pub use crate::syntax::expand::Change;
+use std::collections::BTreeMap;
+
+/// The columns of a table or a message.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Columns {
+    /// Their names, without the location.
+    pub names: Vec<String>,
+    /// For a table, how many of them are its key.
+    pub keys: Option<usize>,
+    /// For a table, the helpers that its rules derive.
+    pub changes: BTreeMap<RelationId, Change>,
+}
+
+/// Fills in [`Program::columns`], and checks the `message` declarations.
+pub(super) fn read(program: &mut Program, trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) {
+    let location = usize::from(program.spelling != Spelling::Hash);
+    let texts = |names: &[Name]| names.iter().skip(location).map(|name| name.text.clone()).collect();
+    for (table, helpers) in trees.iter().flat_map(|tree| &tree.tables) {
+        let changes =
+            helpers.iter().filter_map(|(name, change)| Some((program.relation_named(name)?, *change))).collect();
+        let columns = Columns {
+            names: texts(&[&table.keys[..], &table.columns].concat()),
+            keys: table.keys.len().checked_sub(location),
+            changes,
+        };
+        let id =
+            program.relation_named(&table.name.text).filter(|&id| program.relation(id).arity == columns.names.len());
+        program.columns.extend(id.map(|id| (id, columns)));
+    }
+    for item in trees.iter().flat_map(|tree| &tree.items) {
+        let ItemKind::Declaration(Declaration::Message(name, names)) = &item.kind else { continue };
+        match message(program, name, names, location) {
+            Ok(id) => {
+                _ = program.columns.insert(id, Columns { names: texts(names), keys: None, changes: BTreeMap::new() })
+            }
+            Err([problem, fix]) => {
+                diagnostics.push(Diagnostic::at(codes::WRONG_COLUMNS, item.span, problem, "declared here").help(fix))
+            }
+        }
+    }
+}
+
+/// Returns the relation of a `message` declaration, or else a problem and its fix. `location` is 1 if that is a column.
+fn message(program: &Program, name: &Name, names: &[Name], location: usize) -> Result<RelationId, [String; 2]> {
+    let mut sending = program.rules.iter().chain(&program.synchronous).filter(|rule| rule.kind == RuleKind::Async);
+    let Some(id) = program.relation_named(&name.text).filter(|&id| sending.any(|rule| rule.head.relation == id)) else {
+        return Err([format!("no rule sends `{name}`"), "check its spelling, or add a rule with `@async`".to_string()]);
+    };
+    let arity = program.relation(id).arity + location;
+    let repeated = (0..names.len()).find(|&at| names[..at].iter().any(|earlier| earlier.text == names[at].text));
+    if names.len() != arity {
+        let fix = ["name each column, but not the location after `#`", "name each column, starting with the addressee"]
+            [location];
+        Err([
+            format!("the rules give `{name}` {arity} column(s), but this declaration names {}", names.len()),
+            fix.to_string(),
+        ])
+    } else if let Some(at) = repeated {
+        Err([format!("`{name}` has two columns `{}`", names[at]), "rename one of them".to_string()])
+    } else if program.columns.contains_key(&id) {
+        Err([format!("the columns of `{name}` are declared twice"), "remove one of the declarations".to_string()])
+    } else {
+        Ok(id)
+    }
+}

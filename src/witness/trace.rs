@@ -1,0 +1,201 @@
+//! Turns replayed runs into a trace that people can read: the claim, one row for each step that matters, the final state, and a
+//! few reasons that each cite a step and a rule.
+//!
+//! | File | Part |
+//! |---|---|
+//! | `clauses` | the rules as the user wrote them, before shorthands were written out |
+//! | `steps` | what each step receives, writes and sends |
+//! | `support` | on which stored facts a derivation rests, and which condition turned a message away |
+//! | `claim`, `reasons` | the conditions of the property, and the steps that brought them about |
+//! | `selection` | which steps get a row, and which of them two runs share |
+//! | `rows`, `words` | the text |
+//!
+//! Everything that a trace states is read from the records of the reference evaluator. Which steps and reasons it picks is a
+//! heuristic, on which no verdict depends. In these files, the first value of a fact or pattern is always its location.
+
+mod claim;
+mod clauses;
+mod reasons;
+mod rows;
+mod selection;
+mod steps;
+mod support;
+mod words;
+
+use dedalus::program::{LocatedFact, Program, Property};
+use dedalus::source::{SourceMap, Span};
+use semantics::StepRecord;
+
+/// A replayed run.
+#[derive(Debug, Clone)]
+pub struct Recorded<'a> {
+    /// What the run shows. Empty if the text around it says so.
+    pub title: String,
+    /// The steps, from the start of the run.
+    pub records: &'a [StepRecord],
+    /// The number of steps before the loop, or of all steps if there is none.
+    pub stem: usize,
+    /// The fact that becomes permanently true in only one of two runs.
+    pub fact: Option<&'a LocatedFact>,
+    /// The property that the run violates or reaches, with the index of the step after which it does.
+    pub property: Option<(Property, usize)>,
+}
+
+impl<'a> Recorded<'a> {
+    /// Creates a run without a title or a claim.
+    pub fn new(records: &'a [StepRecord], stem: usize) -> Self {
+        Recorded { title: String::new(), records, stem, fact: None, property: None }
+    }
+}
+
+/// One run, or two that are compared, with their program.
+#[derive(Debug, Clone)]
+pub struct Subject<'a> {
+    /// The program.
+    pub program: &'a Program,
+    /// Its text, from which rules are quoted.
+    pub sources: &'a SourceMap,
+    /// One or two runs.
+    pub runs: Vec<Recorded<'a>>,
+    /// Whether to give all reasons instead of six, and to quote every rule between a trigger and its effect (`--why`).
+    pub in_depth: bool,
+}
+
+impl<'a> Subject<'a> {
+    /// Creates a subject with the short explanation.
+    pub fn new(program: &'a Program, sources: &'a SourceMap, runs: impl Into<Vec<Recorded<'a>>>) -> Self {
+        Subject { program, sources, runs: runs.into(), in_depth: false }
+    }
+
+    /// Returns the trace. With `all_steps`, every step gets a row, even an idle one.
+    pub fn trace(&self, all_steps: bool) -> Trace {
+        let clauses = clauses::Clauses::new(self.program, self.sources);
+        let runs: Vec<steps::Run<'_>> = self.runs.iter().map(|run| steps::Run::new(&clauses, run)).collect();
+        let mut explanation = reasons::Explanation::new(&clauses, &runs, self.in_depth);
+        let claim = claim::Claim::state(&mut explanation);
+        explanation.answer_questions();
+        let selection = selection::Selection::new(&mut explanation, &claim, all_steps);
+        rows::Writer::new(&explanation, &claim, &selection).trace()
+    }
+}
+
+/// One or two runs in words, for the terminal, the page and SVG alike.
+#[derive(Debug, Clone)]
+pub struct Trace {
+    /// The title of a single run, which may be empty.
+    pub title: String,
+    /// The names of the nodes, by [`dedalus::program::NodeId`].
+    pub nodes: Vec<String>,
+    /// The rule of the property.
+    pub rule: Option<Quote>,
+    /// Its conditions with their values, or the fact on which two runs differ.
+    pub conditions: Vec<String>,
+    /// Where two runs part, and what each of them takes there. Empty for one run.
+    pub race: Vec<String>,
+    /// The index of that step in each run.
+    pub parting: Option<[usize; 2]>,
+    /// One run, or else the steps that two runs share followed by the rest of each.
+    pub sections: Vec<Section>,
+    /// The node and the relation of each column in the table of state.
+    pub columns: Vec<(usize, String)>,
+    /// The heading of the final state, which says whether facts that all nodes share are left out.
+    pub final_heading: String,
+    /// Nodes with equal final states, and their facts.
+    pub final_state: Vec<(String, Vec<String>)>,
+    /// The conditions for which there are reasons.
+    pub topics: Vec<Topic>,
+}
+
+/// A rule as the program has it.
+#[derive(Debug, Clone)]
+pub struct Quote {
+    /// Its position.
+    pub span: Span,
+    /// `line 7`, or `file.ded:7` if it is not in the first file.
+    pub place: String,
+    /// Its text, on one line.
+    pub text: String,
+}
+
+/// Successive steps.
+#[derive(Debug, Clone, Default)]
+pub struct Section {
+    /// Its heading, which may be empty.
+    pub title: String,
+    /// The steps that are shown.
+    pub rows: Vec<Row>,
+    /// Sentences about the other steps, and about the loop.
+    pub ending: Vec<String>,
+    /// The final state by [`Trace::columns`], in which the conditions are marked. Empty for shared steps, and if the
+    /// loop keeps changing it.
+    pub last: Vec<Cell>,
+}
+
+/// A step.
+#[derive(Debug, Clone)]
+pub struct Row {
+    /// Its number among the rows, such as `7` or `7a`.
+    pub label: String,
+    /// The index of its node.
+    pub node: usize,
+    /// The input, the timer or the messages that it handles.
+    pub trigger: String,
+    /// The labels of the rows from which these messages come.
+    pub senders: Vec<String>,
+    /// What it does.
+    pub effects: Vec<(Effect, String)>,
+    /// Whether a reason cites it.
+    pub is_cited: bool,
+    /// Whether it is the first row of the loop.
+    pub starts_loop: bool,
+    /// The state after it by [`Trace::columns`], in which its changes are marked.
+    pub cells: Vec<Cell>,
+}
+
+/// The kind of an effect.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Effect {
+    /// A write or a message.
+    Plain,
+    /// A condition turns the trigger away.
+    Refusal,
+    /// A crash, a restart, or a lost or duplicated message.
+    Fault,
+}
+
+/// The facts of one relation at one node.
+#[derive(Debug, Clone)]
+pub struct Cell {
+    /// The columns of each fact.
+    pub facts: Vec<String>,
+    /// Whether to highlight it.
+    pub is_marked: bool,
+}
+
+/// A condition with its reasons.
+#[derive(Debug, Clone)]
+pub struct Topic {
+    /// The condition, such as `s2 has no log(_, 1)`.
+    pub condition: String,
+    /// Whether it says that there is a fact, as opposed to none.
+    pub holds: bool,
+    /// The index of its run.
+    pub run: usize,
+    /// The reasons, the most direct one first.
+    pub reasons: Vec<Reason>,
+}
+
+/// What one step contributes to a condition.
+#[derive(Debug, Clone)]
+pub struct Reason {
+    /// The index of the step among all steps of its run.
+    pub step: usize,
+    /// The label of its row.
+    pub label: String,
+    /// A sentence that starts with the node.
+    pub text: String,
+    /// The rules to quote. No rule is quoted twice in a trace.
+    pub quoted: Vec<Quote>,
+    /// The other rules that take part.
+    pub mentioned: Vec<Quote>,
+}

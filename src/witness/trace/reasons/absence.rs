@@ -1,0 +1,183 @@
+//! Why a fact is missing: it was lost, removed or refused, or what it needs is missing in turn.
+
+use super::{Explanation, Question, Search};
+use crate::provenance::Pattern;
+use crate::trace::clauses::{Action, Clause, matching};
+use crate::trace::steps::Step;
+use crate::trace::support::Refusal;
+use dedalus::program::Fact;
+
+impl<'a> Explanation<'a> {
+    pub(super) fn lacks(&mut self, pattern: &Pattern, mut search: Search) {
+        let clauses = self.clauses;
+        let (steps, later) = self.run().steps.split_at(search.end);
+        for step in steps.iter().rev() {
+            if let Some(lost) = step.lost().find(|message| pattern.matches(message)) {
+                self.cite_loss(step, lost);
+            } else if matching(&step.after, pattern).next().is_some() {
+                break;
+            } else if let Some(gone) =
+                matching(&step.before, pattern).chain(step.forgotten()).find(|fact| pattern.matches(fact))
+            {
+                self.removed(step, gone);
+                search.is_deep = false;
+            } else {
+                continue;
+            }
+            search.begin = step.index + 1;
+            break;
+        }
+        let brings = |step: &&Step<'_>| step.received.iter().any(|(message, _)| pattern.matches(message));
+        if let Some(step) = later.iter().skip(1).find(brings).filter(|_| search.begin == 0) {
+            self.cite(step, format!("receives {}, too late", clauses.pattern(pattern)), Vec::new());
+        }
+        let sources: Vec<&Clause> =
+            clauses.of(pattern.relation).filter(|clause| clause.action != Action::Delete).collect();
+        self.refused(pattern, &sources, search);
+        let last = steps.iter().rfind(brings).filter(|step| !step.in_loop && !step.has_effect() && search.is_deep);
+        if let Some(step) = last.filter(|_| self.citations.is_empty()) {
+            self.cite(
+                step,
+                format!("receives {} for the last time, and stores nothing", clauses.pattern(pattern)),
+                Vec::new(),
+            );
+        }
+    }
+
+    pub(super) fn removed(&mut self, step: &Step<'_>, fact: &Fact) {
+        let clauses = self.clauses;
+        let slot = clauses.slot(fact);
+        let new = matching(&step.written, &slot).next();
+        if step.written.contains(fact) {
+            self.forgot(&slot, step.index + 1);
+        } else if let Some(support) = self.support(step, fact, &[Action::Delete]) {
+            self.cite_effect(step, &format!("deletes {}", clauses.pattern(&slot)), &support);
+        } else if let Some(support) = new.and_then(|new| self.support(step, new, &[Action::Write, Action::Derive])) {
+            self.cite_effect(step, &format!("overwrites {}", clauses.fact(fact)), &support);
+        } else {
+            let carrying = clauses.of(fact.relation).find(|clause| clause.reads().any(|read| read == fact.relation));
+            self.cite(
+                step,
+                format!("drops {}{}", clauses.fact(fact), clauses.on(&step.triggers)),
+                Vec::from_iter(carrying),
+            );
+            self.ask_senders(step, &step.triggers);
+        }
+    }
+
+    /// Cites the first step of two nodes that came close to such a fact, preferably in the loop.
+    pub(super) fn refused(&mut self, pattern: &Pattern, sources: &[&'a Clause], search: Search) {
+        let clauses = self.clauses;
+        let run = self.run();
+        let mut steps: Vec<&Step<'_>> = run.steps[search.begin..search.end].iter().collect();
+        steps.retain(|step| !step.triggers.is_empty() && !step.results().any(|fact| pattern.matches(fact)));
+        // Two runs have parted before their loops.
+        steps.sort_by_key(|step| step.in_loop == (self.runs.len() == 2));
+        let mut nodes = Vec::new();
+        for step in steps.into_iter().filter(|_| !clauses.is_generated(pattern.relation)) {
+            let effects = sources.iter().map(|&clause| (clause, pattern.clone()));
+            if nodes.len() < 2
+                && !nodes.contains(&step.node)
+                && matching(run.scope(step.index).facts, pattern).all(|fact| step.before.contains(fact))
+                && let Some(refusal) = clauses.refusal(run.scope(step.index), effects)
+            {
+                nodes.push(step.node);
+                self.cite_refusal(step, refusal, search);
+            }
+        }
+        let is_view = !clauses.stored.contains(&pattern.relation) && !clauses.events.contains(&pattern.relation);
+        if nodes.is_empty() && (search.is_deep || is_view) {
+            sources.iter().for_each(|clause| self.ask_what_is_missing(clause, pattern, search));
+        }
+    }
+
+    fn cite_refusal(&mut self, step: &Step<'_>, refusal: Refusal<'a>, search: Search) {
+        let clauses = self.clauses;
+        let search = Search { begin: 0, ..search };
+        // If a count is too low, what it counts says more.
+        if search.is_deep
+            && let Some(&count) = refusal.counts.first()
+        {
+            return self.ask_first(Question::Lacks(clauses.any(count, Some(step.node)), search));
+        }
+        let blocker = refusal.blockers.first();
+        let compared = blocker.filter(|_| refusal.guard().relation().is_none() && refusal.counts.is_empty());
+        let having = compared.map(|fact| format!(", having {}", clauses.fact(fact))).unwrap_or_default();
+        self.cite(
+            step,
+            format!("{}{}{having}", clauses.omission(step, &refusal), clauses.on(&step.triggers)),
+            vec![refusal.clause],
+        );
+        if let Some(fact) = blocker.filter(|_| !step.in_loop) {
+            self.ask(Question::Late(step.index, fact.clone()));
+            if fact.relation == refusal.effect.0.target {
+                self.ask(Question::Spared(fact.clone(), step.index));
+            }
+        }
+        if let Some(missing) = refusal.guard().pattern(&refusal.binding).filter(|_| refusal.guard().is_positive()) {
+            self.ask(Question::Lacks(missing, search));
+        }
+        if let Some(fact) = blocker {
+            self.ask(Question::Has(fact.clone(), if step.in_loop { search.end } else { step.index + 1 }));
+        }
+        self.ask_senders(step, &step.triggers);
+        self.refusals.entry((self.topics[self.topic].run, step.index)).or_insert(refusal);
+    }
+
+    /// No step came close to using a clause, so this asks about its triggers, or else about the literal that fails in the end.
+    fn ask_what_is_missing(&mut self, clause: &'a Clause, wanted: &Pattern, search: Search) {
+        let clauses = self.clauses;
+        let facts = &self.run().last;
+        let Some(start) = clause.start(wanted, None) else { return };
+        let positive = clause.body.iter().filter(|literal| literal.is_positive());
+        let triggers = positive.clone().filter(|literal| clause.gathers || literal.needs(&clauses.events));
+        let mut missing: Vec<Pattern> = triggers.filter_map(|literal| literal.pattern(&start)).collect();
+        if missing.is_empty()
+            && let Err((at, bindings)) = clauses.solve(clause, start.clone(), facts)
+        {
+            match clause.body[at].pattern(&bindings[0]) {
+                Some(pattern) if clause.body[at].is_positive() => missing.push(pattern),
+                Some(event)
+                    if clauses.events.contains(&event.relation)
+                        && clause.action == Action::Derive
+                        && !clauses.is_generated(clause.target) =>
+                {
+                    if let Some(step) = matching(facts, &event).find_map(|fact| self.run().latest_with(fact)) {
+                        let step = &self.run().steps[step];
+                        self.cite(
+                            step,
+                            format!("blocks {}{}", clauses.name(clause.target), clauses.on(&step.triggers)),
+                            vec![clause],
+                        );
+                    }
+                }
+                Some(pattern) => {
+                    let support = matching(facts, &pattern)
+                        .next()
+                        .map(|fact| clauses.behind(self.run().snapshot(), fact))
+                        .unwrap_or_default();
+                    support.facts.into_iter().take(2).for_each(|fact| self.ask(Question::Has(fact, search.end)));
+                    missing = support.absent;
+                }
+                None => {
+                    let patterns = positive.filter_map(|literal| literal.pattern(&start));
+                    let (rows, others): (Vec<_>, _) =
+                        patterns.partition(|pattern| clauses.keys(pattern.relation).is_some());
+                    for row in rows.iter().filter_map(|pattern| matching(facts, pattern).next()) {
+                        self.ask(Question::Has(row.clone(), search.end));
+                        self.ask(Question::Stays(row.clone(), row.relation));
+                    }
+                    missing = others;
+                }
+            }
+        }
+        for pattern in missing {
+            // In a run that falls silent, a message that was never sent is a remote cause, unless a second run sends it.
+            let is_remote = self.runs.len() == 1
+                && clauses.arriving.contains(&pattern.relation)
+                && self.run().steps.iter().all(|step| !step.in_loop || step.is_idle());
+            if is_remote { &mut self.remote } else { &mut self.queue }
+                .push_front((self.topic, Question::Lacks(pattern, search)));
+        }
+    }
+}

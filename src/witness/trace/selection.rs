@@ -1,0 +1,192 @@
+//! Decides which steps get a row: the cited ones, the faults, those that touch what the claim reads, and the causes of all these.
+
+use super::claim::Claim;
+use super::clauses::Action;
+use super::reasons::Explanation;
+use super::steps::{Run, Step};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+/// How a step appears in a trace. A step that two runs share gets the greater of its two.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Status {
+    Hidden,
+    /// It only forwards a message, so the row of the receiver mentions it.
+    Relay,
+    Shown,
+    Cited,
+}
+
+pub struct Selection {
+    /// By run and step.
+    pub status: Vec<Vec<Status>>,
+    pub labels: Vec<BTreeMap<usize, String>>,
+    /// The steps that two runs share, by their index in the first and in the second.
+    pub shared: BTreeMap<usize, usize>,
+    /// The run that gets no rows.
+    pub folded: Option<usize>,
+    /// The step of each run at which the two part.
+    pub race: Option<[usize; 2]>,
+}
+
+impl Selection {
+    pub fn new(explanation: &mut Explanation<'_>, claim: &Claim, all_steps: bool) -> Selection {
+        let runs = explanation.runs;
+        let folded = claim.faultless.filter(|_| !all_steps);
+        let mut status: Vec<Vec<Status>> =
+            (0..runs.len()).map(|run| relevant(explanation, run, claim, all_steps)).collect();
+        let (shared, race) = match runs {
+            [one, other] if folded.is_none() => {
+                let busy = compare([one, other], false);
+                // The runs may differ only in whether a node takes an idle step before a message arrives.
+                if busy.1.is_some() { busy } else { compare([one, other], true) }
+            }
+            _ => Default::default(),
+        };
+        for (run, status) in status.iter_mut().enumerate() {
+            if let Some(race) = race {
+                // Each run also shows when it takes what the other one takes first.
+                let rival = &runs[1 - run].steps[race[1 - run]].triggers;
+                let moved = runs[run].steps[race[run]..]
+                    .iter()
+                    .find(|step| !step.in_loop && step.triggers.iter().any(|one| rival.contains(one)));
+                for step in moved.map(|step| step.index).into_iter().chain([race[run]]) {
+                    status[step] = status[step].max(Status::Shown);
+                }
+            }
+            add_causes(explanation, &runs[run], status);
+        }
+        let mut labels = vec![BTreeMap::new(); runs.len()];
+        // With idle steps among the rows, each run is shown on its own.
+        let shared = if all_steps { BTreeMap::new() } else { shared };
+        for (&one, &other) in &shared {
+            status[0][one] = status[0][one].max(status[1][other]);
+            status[1][other] = status[0][one];
+            if status[0][one] >= Status::Shown {
+                let label = (labels[0].len() + 1).to_string();
+                labels[0].insert(one, label.clone());
+                labels[1].insert(other, label);
+            }
+        }
+        for (run, labels) in labels.iter_mut().enumerate().filter(|(run, _)| folded != Some(*run)) {
+            let suffix = if runs.len() == 2 && folded.is_none() { ["a", "b"][run] } else { "" };
+            for step in (0..status[run].len()).filter(|&step| status[run][step] >= Status::Shown) {
+                let number = labels.len() + 1;
+                labels.entry(step).or_insert_with(|| format!("{number}{suffix}"));
+            }
+        }
+        Selection { status, labels, shared, folded, race }
+    }
+}
+
+/// Returns the steps that matter in themselves, and notes why those without an effect have none.
+fn relevant(explanation: &mut Explanation<'_>, number: usize, claim: &Claim, all_steps: bool) -> Vec<Status> {
+    let Explanation { clauses, runs, .. } = *explanation;
+    let run = &runs[number];
+    let citations = explanation.citations.iter().filter(|citation| explanation.topics[citation.topic].run == number);
+    let cited: BTreeSet<usize> = citations.map(|citation| citation.step).collect();
+    let mut handlers: Vec<_> = clauses
+        .all
+        .iter()
+        .filter(|clause| clause.action != Action::Derive || clauses.stored.contains(&clause.target))
+        .collect();
+    handlers.retain(|clause| !clauses.is_tick(clause.target) && !clauses.program.is_history(clause.target));
+    handlers.sort_by_key(|clause| !claim.watched.contains(&clause.target));
+    let mut seen = BTreeSet::new();
+    let mut status = Vec::new();
+    for step in &run.steps {
+        let effects = handlers.iter().map(|&clause| (clause, clauses.any(clause.target, None)));
+        if !step.triggers.is_empty()
+            && !step.has_effect()
+            && !clauses.is_spent()
+            && let Some(refusal) = clauses.refusal(run.scope(step.index), effects)
+        {
+            explanation.refusals.entry((number, step.index)).or_insert(refusal);
+        }
+        // A guard that turns many messages away gets one row for each node.
+        let refused = explanation.refusals.get(&(number, step.index));
+        let refused = refused.filter(|refusal| seen.insert((step.node, refusal.guard().span())) && !step.in_loop);
+        let mut touched =
+            step.changes().map(|fact| fact.relation).chain(refused.map(|refusal| refusal.effect.0.target));
+        let is_involved = claim.nodes.is_empty() || claim.nodes.contains(&step.node);
+        let matters = is_involved && touched.any(|relation| claim.watched.contains(&relation));
+        // Without reasons, nothing says which steps matter.
+        let is_unexplained = cited.is_empty() && !step.is_idle();
+        let is_last = !step.in_loop && step.index + 1 == run.steps.len();
+        status.push(match cited.contains(&step.index) {
+            true => Status::Cited,
+            false if all_steps || matters || is_unexplained || is_last || step.has_fault() => Status::Shown,
+            false => Status::Hidden,
+        });
+    }
+    status
+}
+
+/// Adds the senders of the messages that shown steps receive, and all earlier writes of their nodes.
+fn add_causes(explanation: &Explanation<'_>, run: &Run<'_>, status: &mut [Status]) {
+    let clauses = explanation.clauses;
+    let mut nodes = BTreeSet::new();
+    let mut senders = BTreeSet::new();
+    for step in run.steps.iter().rev() {
+        let writes = step.before != step.written;
+        if status[step.index] == Status::Hidden {
+            if !(senders.contains(&step.index) || writes && nodes.contains(&step.node)) {
+                continue;
+            }
+            let scope = run.scope(step.index);
+            // A node that replies without looking at its state may be the bug, so it keeps its row.
+            let forwards = |from| {
+                from != step.node
+                    && step.sent.iter().all(|(message, _)| {
+                        let mut derivations = clauses.derivations(scope, message, &[Action::Send]);
+                        (step.after.is_empty() || message.values[0] != from)
+                            && message.values[0] != step.node
+                            && step.triggers[0].values[1..].iter().all(|value| message.values.contains(value))
+                            && derivations.any(|one| !clauses.support(scope, &one).reads_state())
+                    })
+            };
+            let is_relay = !writes
+                && !step.sets_timer
+                && step.triggers.len() == 1
+                && matches!(step.received[..], [(_, sender)] if forwards(run.steps[sender].node));
+            status[step.index] = if is_relay { Status::Relay } else { Status::Shown };
+        }
+        nodes.insert(step.node);
+        let messages = step.received.iter().filter(|(message, sender)| {
+            run.steps[*sender].sets_timer && !run.steps[*sender].triggers.is_empty()
+                || run.steps[*sender].sent.iter().any(|sent| sent.0 == *message)
+        });
+        senders.extend(messages.map(|(_, sender)| *sender));
+    }
+}
+
+/// Pairs the steps that both runs take, whatever their order across nodes. Also returns the steps at which they part: those
+/// of a node that differ although as many of their causes as possible are shared.
+fn compare(runs: [&Run<'_>; 2], with_idle: bool) -> (BTreeMap<usize, usize>, Option<[usize; 2]>) {
+    let mut waiting = BTreeMap::<_, VecDeque<&Step<'_>>>::new();
+    for step in runs[1].steps.iter().filter(|step| with_idle || !step.is_idle()) {
+        waiting.entry(step.node).or_default().push_back(step);
+    }
+    let mut shared = BTreeMap::new();
+    let mut partings = Vec::new();
+    for one in runs[0].steps.iter().filter(|step| with_idle || !step.is_idle()) {
+        let Some(other) = waiting.get_mut(&one.node).and_then(VecDeque::pop_front) else { continue };
+        let is_alike = (&one.triggers, &one.record.faults, &one.written, &one.sent)
+            == (&other.triggers, &other.record.faults, &other.written, &other.sent);
+        let mut senders = one.received.iter().zip(&other.received).map(|(one, other)| (one.1, other.1));
+        let has_shared_causes =
+            senders.all(|(own, its)| runs[0].steps[own].node == one.node || shared.get(&own) == Some(&its));
+        if is_alike && has_shared_causes && !one.in_loop && !other.in_loop {
+            shared.insert(one.index, other.index);
+        } else {
+            waiting.remove(&one.node);
+            partings.extend((one.triggers != other.triggers).then_some([one, other]));
+        }
+    }
+    let is_shared = |run: usize, index: usize| shared.iter().any(|(&one, &other)| [one, other][run] == index);
+    let unshared_causes = |pair: &[&Step<'_>; 2]| {
+        let causes = (0..2).flat_map(|run| pair[run].received.iter().map(move |&(_, sender)| (run, sender)));
+        causes.filter(|&(run, sender)| runs[run].steps[sender].node != pair[0].node && !is_shared(run, sender)).count()
+    };
+    let race = partings.into_iter().min_by_key(unshared_causes).map(|pair| pair.map(|step| step.index));
+    (shared, race)
+}
