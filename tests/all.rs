@@ -55,6 +55,7 @@ mod serve;
 mod syntax;
 mod theorem;
 mod theories;
+mod traces;
 mod unknowns;
 mod unreduced;
 mod witness;

@@ -12,12 +12,11 @@
 
 use crate::pages::{commands, links};
 use crate::seeds::is_full;
+use commands::{Block, Piece};
 use rayon::prelude::*;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-
-use commands::{Block, Piece};
 
 /// The chapters whose commands `make test` does not run, because their proofs take longer than the rest of the book.
 const SLOW: [&str; 2] = ["proofs.md", "replicas.md"];

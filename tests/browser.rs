@@ -1,5 +1,5 @@
-//! Opens the web pages in a browser, and tests them with `browser/pages.py`. The keys step through the runs, the first
-//! difference is shown, and no symbol of a program runs as a script. `browser/serve.py` tests the page of `serve`.
+//! Opens the web pages in a browser, and tests them with `browser/pages.py`. No text may overlap or be cut, the keys
+//! step through rounds, and no symbol of a program runs as a script. `browser/serve.py` tests the page of `serve`.
 //!
 //! `make browser` installs Chromium and Playwright. Without them, this test is skipped. If `WATERSHED_SCREENSHOTS`
 //! names a directory, the pages and screenshots are saved there. `make browser` runs all checks, whereas `make test`
@@ -40,7 +40,7 @@ fn driver() -> Option<PathBuf> {
 fn page(directory: &Path, name: &str, arguments: &[&str], exit: i32) -> Vec<u8> {
     let output = Command::new(env!("CARGO_BIN_EXE_watershed"))
         .args(arguments)
-        .args(["--format", "html", "--quiet", "-o"])
+        .args(["--format", "html", "-o"])
         .arg(directory.join(name))
         .current_dir(root())
         .output()
@@ -71,20 +71,28 @@ fn pages_in_a_browser() {
     page(&directory, "scripted.html", &["check", scripted], 1);
     page(&directory, "scripted-run.html", &["run", scripted], 0);
     page(&directory, "scripted-coordinate.html", &["coordinate", scripted], 0);
+    let kafka = "benchmarks/programs/faults/kafka.ded";
+    page(&directory, "faults.html", &["faults", kafka, "--eot", "6", "--eff", "4", "--crashes", "1"], 1);
     if is_full() {
+        page(&directory, "raft.html", &["check", "benchmarks/protocols/raft-mutant-any-log.ded"], 1);
+        page(&directory, "convergence.html", &["check", "tests/cases/bugs/04-two-deletes.ded"], 1);
+        page(&directory, "divergence.html", &["check", "tests/cases/bugs/09-stale-informer.ded"], 1);
+        let limbo = "benchmarks/protocols/snapshot-limbo.ded";
+        page(&directory, "restart.html", &["check", limbo, "--restarts", "1", "--faulty", "f2"], 1);
+        if cfg!(feature = "z3") {
+            page(&directory, "proof.html", &["prove", "benchmarks/proofs/replicas/register.ded"], 0);
+        }
         page(&directory, "replayed.html", &["replay", marriage, "--schedule", witness], 0);
         page(&directory, "coordinate.html", &["coordinate", marriage], 0);
-        page(&directory, "wide.html", &["check", "tests/report/wide.ded"], 1);
+        page(&directory, "wide.html", &["check", "tests/report/wide.ded", "-v"], 1);
         page(&directory, "violated.html", &["check", "benchmarks/programs/paxos/mutant-no-promise-check.ded"], 1);
-        let kafka = "benchmarks/programs/faults/kafka.ded";
-        page(&directory, "faults.html", &["faults", kafka, "--eot", "6", "--eff", "4", "--crashes", "1"], 1);
         let takeover = "benchmarks/programs/paxos/takeover.ded";
         page(&directory, "explored.html", &["explore", "benchmarks/programs/kvs/diverging.ded"], 1);
         page(&directory, "bound.html", &["explore", takeover, "--no-reduction", "--max-states", "300"], 3);
     }
 
-    let sample = ["marriage_steps", "symbols_are_text", "nothing_else_may_run"];
-    passes(Command::new(python).arg(root().join("tests/browser/pages.py")).arg(&directory), &sample, 10);
+    let sample = ["two_runs_and_their_reasons", "keys_step_through_rounds", "symbols_are_text", "nothing_else_may_run"];
+    passes(Command::new(python).arg(root().join("tests/browser/pages.py")).arg(&directory), &sample, 14);
 }
 
 #[test]

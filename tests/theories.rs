@@ -2,7 +2,6 @@
 #![cfg(feature = "z3")]
 
 use logic::solver::smt::{Answer, WORK, satisfiable};
-
 use semantics::budget::Budget;
 
 const SEMILATTICE: &str = include_str!("../theories/semilattice.smt2");

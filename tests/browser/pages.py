@@ -8,13 +8,13 @@ there, too. Without names of checks, all of them run.
 
 import os
 import pathlib
-import re
 import shutil
 import sys
 
 from playwright.sync_api import sync_playwright
 
 DIRECTORY = pathlib.Path(sys.argv[1])
+LAYOUT = pathlib.Path(__file__).with_name("layout.js").read_text()
 # These options keep the browser itself from using the network.
 QUIET = [
     "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run",
@@ -42,13 +42,20 @@ class Page:
             self.page.screenshot(path=DIRECTORY / f"{name}.png", full_page=whole)
 
     def now(self):
-        """Returns the name of the current step of each run."""
+        """Returns the name of the current round of each synchronous run."""
         return self.page.eval_on_selector_all(".run .steps > li.now h4", "all => all.map(one => one.textContent)")
 
-    def marks(self):
-        """Returns for each run whether the marked fact is true in the current step."""
-        script = "all => all.map(one => one.querySelector('.holds') ? true : one.querySelector('.lacks') ? false : null)"
-        return self.page.eval_on_selector_all(".run g.step.now", script)
+    def texts(self, selector):
+        return self.page.locator(selector).all_text_contents()
+
+    def flaws(self, within="body"):
+        """Returns what is wrong with the layout, each as `kind: where`."""
+        excess = self.wider_than_window()
+        return ([f"overflow: {excess} px"] if excess > 0 else []) + self.page.eval_on_selector(within, LAYOUT)
+
+    def is_legible(self, within="body"):
+        flaws = self.flaws(within)
+        assert not flaws, f"{self.name[:40]} at {self.page.viewport_size['width']} px has {len(flaws)} flaws: {flaws[:5]}"
 
     def wider_than_window(self):
         return self.page.evaluate("document.documentElement.scrollWidth - document.documentElement.clientWidth")
@@ -60,84 +67,114 @@ class Page:
         self.context.close()
 
 
-def marriage_steps(browser):
+def two_runs_and_their_reasons(browser):
     page = Page(browser, "marriage.html")
     assert page.page.title().startswith("diffluent: "), page.page.title()
-    assert page.marks() == [True, False], f"the page first shows the ends of the runs: {page.marks()}"
-    page.page.keyboard.press("Home")
-    assert page.now() == ["n1:1", "n1:1"], page.now()
-    page.page.keyboard.press("d")
-    assert page.now() == ["n1:2", "n1:2"], page.now()
-    assert page.marks() == [True, False], f"at the first difference: {page.marks()}"
-    only = page.page.eval_on_selector_all(".run .steps > li.now .only code", "all => all.map(one => one.textContent)")
-    assert "runaway(#n1)" in only and "i_do(#n1, groom)" in only, only
-    page.shot("marriage-parts")
-    page.page.keyboard.press("ArrowLeft")
-    assert page.now() == ["n1:1", "n1:1"], page.now()
-    page.page.keyboard.press("ArrowLeft")
-    assert page.now() == ["n1:1", "n1:1"], "there is no step before the first one"
-    page.page.keyboard.press("ArrowRight")
-    page.page.keyboard.press("ArrowRight")
-    assert page.now() == ["n1:3", "n1:3"], page.now()
-    page.page.keyboard.press("End")
-    assert page.now() == ["n1:4", "n1:3"], f"the shorter run repeats its loop: {page.now()}"
-    assert page.marks() == [True, False], f"at the end: {page.marks()}"
+    assert page.texts(".trace .part") == ["Both runs", "Run A", "Run B"], page.texts(".trace .part")
+    assert page.texts(".bead") == ["1", "2a", "3a", "2b"], page.texts(".bead")
+    assert set(page.texts(".bead.cited")) == set(page.texts(".badge"))
+    page.is_legible()
     page.shot("marriage", whole=True)
+    page.page.locator(".badge", has_text="2a").first.click()
+    assert "+runaway" in page.texts(".step:target .effects")[0]
+    page.page.locator(".reason .rule a").first.click()
+    assert page.texts(".reason .rule code")[0] in page.texts(".line:target")[0]
     page.settled()
 
 
-def marriage_buttons_and_pointer(browser):
-    page = Page(browser, "marriage.html")
-    page.page.get_by_role("button", name="|◀ first").click()
-    assert page.now() == ["n1:1", "n1:1"], page.now()
-    page.page.get_by_role("button", name="first difference").click()
-    assert page.now() == ["n1:2", "n1:2"], page.now()
-    row = page.page.locator(".run.one g.step").nth(0)
-    row.hover()
-    assert page.now() == ["n1:1", "n1:2"], f"hovering shows a step of that run: {page.now()}"
-    why = page.page.locator(".run.one .steps > li.now .why").first.text_content()
-    assert "rule" in why or why == "given", why
+def legible_on_desktops_and_phones(browser):
+    for name in ["raft", "convergence", "divergence", "restart", "proof"]:
+        if name == "proof" and not (DIRECTORY / "proof.html").exists():
+            continue  # This build has no Z3.
+        page = Page(browser, f"{name}.html")
+        assert bool(page.texts("tr.step")) == (name != "proof"), name
+        for width in [1440, 390]:
+            page.page.set_viewport_size({"width": width, "height": 900})
+            for scheme in ["light", "dark"]:
+                page.page.emulate_media(color_scheme=scheme)
+                page.shot(f"{name}-{width}-{scheme}")
+                page.is_legible()
+        page.settled()
+
+
+def bad_layouts_are_noticed(browser):
+    page = Page(browser, "marriage.html", width=390, bypass_csp=True)
+    for kind, style in [
+        ("overlap", ".trace .effects { margin-top: -10px; }"),
+        ("cut", ".asked { white-space: nowrap; overflow: hidden; text-overflow: ellipsis; }"),
+        ("cut", ".sheet { max-height: 5rem; overflow: auto; }"),
+        ("overflow", ".trace { min-width: 30rem; }"),
+        ("dot", ".trace .diagram { top: -20px; }"),
+        ("dot", ".trace .diagram { left: 20px; }"),
+    ]:
+        page.is_legible()
+        added = page.page.add_style_tag(content=style)
+        assert any(flaw.startswith(f"{kind}:") for flaw in page.flaws()), style
+        added.evaluate("style => style.remove()")
+    page.settled()
+
+
+def header_has_the_command(browser):
+    page = Page(browser, "restart.html")
+    command = page.page.inner_text("header .asked")
+    assert command == "watershed check benchmarks/protocols/snapshot-limbo.ded --restarts 1 --faulty f2", command
+    assert any("RESTARTS" in fault for fault in page.texts(".trace .fault"))
+    page.settled()
+
+
+def keys_step_through_rounds(browser):
+    page = Page(browser, "faults.html")
+    assert set(page.now()) == {"round 6"}, f"the page first shows the ends of the runs: {page.now()}"
+    for key, number in [("Home", 1), ("ArrowLeft", 1), ("ArrowRight", 2), ("End", 6), ("ArrowRight", 6), ("ArrowLeft", 5)]:
+        page.page.keyboard.press(key)
+        assert set(page.now()) == {f"round {number}"}, (key, page.now())
+    page.settled()
+
+
+def buttons_and_pointer_select_rounds(browser):
+    page = Page(browser, "faults.html")
+    page.page.get_by_role("button", name="first").click()
+    page.page.get_by_role("button", name="next").click()
+    assert page.now() == ["round 2", "round 2"], page.now()
+    page.page.locator(".run.one g.step").first.hover()
+    assert page.now() == ["round 1", "round 2"], f"hovering shows a round of that run: {page.now()}"
     page.page.mouse.move(2, 2)
-    assert page.now() == ["n1:2", "n1:2"], page.now()
+    assert page.now() == ["round 2", "round 2"], page.now()
     page.page.locator(".run.two g.step").nth(2).click()
-    assert page.now()[1] == "n1:3", page.now()
-    page.page.locator("#why a[href^='#run-1-step-']").first.click()
-    shown = page.now()[0]
-    assert page.page.url.endswith("#run-1-step-" + shown.split(":")[1]), (shown, page.page.url)
-    assert len(page.requests) == 1 and not page.trouble, (page.requests, page.trouble)
-    page.context.close()
+    assert page.now() == ["round 3", "round 3"], page.now()
+    page.page.goto(page.url + "#run-1-step-4")
+    page.page.wait_for_selector("#run-1-step-4.now")
+    page.settled()
 
 
 def dark_and_light_differ(browser):
-    colours = {}
-    for scheme in ["light", "dark"]:
-        page = Page(browser, "marriage.html", color_scheme=scheme)
-        script = """() => ['body', 'h1', '.picture .line', '.note'].map(one => getComputedStyle(document.querySelector(one)))
-            .map(style => [style.color, style.fill, style.backgroundColor])"""
-        colours[scheme] = page.page.evaluate(script)
-        ratio = page.page.evaluate("""() => {
-            const level = (text) => { const [r, g, b] = text.match(/[0-9.]+/g).map(Number).map(c => c / 255)
-                .map(c => c <= 0.03928 ? c / 12.92 : ((c + 0.055) / 1.055) ** 2.4);
-                return 0.2126 * r + 0.7152 * g + 0.0722 * b; };
-            const paper = level(getComputedStyle(document.body).backgroundColor);
-            const of = (text) => { const ink = level(text);
-                return (Math.max(ink, paper) + 0.05) / (Math.min(ink, paper) + 0.05); };
-            const pick = (one, what) => getComputedStyle(document.querySelector(one))[what];
-            return Math.min(of(pick('body', 'color')), of(pick('.note', 'color')), of(pick('h1', 'color')), of(pick('a', 'color')),
-                of(pick('.picture .line', 'fill')), of(pick('.run.one .only code', 'color')), of(pick('.run.two .only code', 'color')));
-        }""")
-        assert ratio >= 4.5, f"{scheme}: the minimum contrast of text is {ratio:.2f}"
-        page.shot(f"marriage-{scheme}")
+    contrast = """(element) => {
+        const level = (text) => { const [r, g, b] = text.match(/[0-9.]+/g).map(Number).map(c => c / 255)
+            .map(c => c <= 0.03928 ? c / 12.92 : ((c + 0.055) / 1.055) ** 2.4);
+            return 0.2126 * r + 0.7152 * g + 0.0722 * b; };
+        const behind = (one) => { const color = getComputedStyle(one).backgroundColor;
+            return color === 'rgba(0, 0, 0, 0)' ? behind(one.parentElement) : color; };
+        const paper = level(behind(element)), ink = level(getComputedStyle(element)[element instanceof SVGElement ? 'fill' : 'color']);
+        return (Math.max(ink, paper) + 0.05) / (Math.min(ink, paper) + 0.05);
+    }"""
+    for name, selectors in [
+        ("marriage", ["body", "h1", "a", ".note", ".conditions li", ".cited .effects", ".refusal", ".last .marked", ".badge"]),
+        ("faults", [".picture .line", ".run.one .only code", ".run.two .only code"]),
+    ]:
+        page = Page(browser, f"{name}.html")
+        ratios = {}
+        for scheme in ["light", "dark"]:
+            page.page.emulate_media(color_scheme=scheme)
+            ratios[scheme] = {selector: page.page.eval_on_selector(selector, contrast) for selector in selectors}
+            assert min(ratios[scheme].values()) >= 4.5, f"{name}, {scheme}: too little contrast in {ratios[scheme]}"
+        assert ratios["light"] != ratios["dark"], ratios
         page.settled()
-    assert colours["light"] != colours["dark"], colours
 
 
 def zoomed_to_200_percent(browser):
     # At 200 %, a page has only half the width and height of the window.
     page = Page(browser, "marriage.html", width=720, height=450, device_scale_factor=2)
-    assert page.wider_than_window() <= 0, f"{page.wider_than_window()} px too wide"
-    page.page.keyboard.press("d")
-    assert page.now() == ["n1:2", "n1:2"], page.now()
+    page.is_legible()
     page.shot("marriage-200-percent")
     page.shot("marriage-200-percent-whole", whole=True)
     page.settled()
@@ -145,44 +182,42 @@ def zoomed_to_200_percent(browser):
 
 def without_scripts(browser):
     page = Page(browser, "marriage.html", java_script_enabled=False)
+    assert page.page.locator("tr.step:visible").count() == 4
+    page.settled()
+    page = Page(browser, "faults.html", java_script_enabled=False)
     assert page.page.locator(".stepper").is_hidden(), "buttons without an effect are visible"
-    assert page.page.locator(".run .steps > li").count() == 7
+    assert page.page.locator(".run .steps > li").count() == 12
     for step in page.page.locator(".run .steps > li").all():
         assert step.is_visible(), "without scripts, all steps are visible"
     assert page.page.locator(".run svg.picture:not(.heads)").count() == 2
-    page.shot("marriage-without-scripts", whole=True)
+    page.shot("faults-without-scripts", whole=True)
     page.settled()
 
 
 def on_paper(browser):
-    page = Page(browser, "marriage.html")
+    # The size of an A4 page without its margins.
+    for name in ["marriage", "wide", "violated"]:
+        page = Page(browser, f"{name}.html", width=718, height=1040)
+        page.page.emulate_media(media="print")
+        page.is_legible()
+        page.shot(f"{name}-paper", whole=True)
+        page.settled()
+    page = Page(browser, "faults.html", width=718, height=1040)
     page.page.emulate_media(media="print")
     assert page.page.locator(".stepper").is_hidden()
     for step in page.page.locator(".run .steps > li").all():
         assert step.is_visible(), "on paper, all steps are visible"
-    page.page.pdf(path=DIRECTORY / "marriage.pdf")
+    page.is_legible()
+    size = page.page.evaluate("""() => Math.min(...[...document.querySelectorAll('.run .picture .line')]
+        .map(text => 12 * text.getBoundingClientRect().height / text.getBBox().height))""")
+    assert size >= 8, f"the text beside the lifelines is {size:.1f} px high on paper"
     page.settled()
-    # The width of an A4 page without its margins.
-    for name in ["marriage.html", "wide.html", "violated.html"]:
-        page = Page(browser, name, width=718, height=1040)
-        page.page.emulate_media(media="print")
-        cut = page.page.evaluate("""() => [...document.querySelectorAll('.run')].flatMap(run => [...run.querySelectorAll('svg:not(.heads)')]
-            .filter(svg => svg.getBoundingClientRect().right > run.getBoundingClientRect().right + 1)).length""")
-        assert cut == 0, f"{name}: {cut} pictures are cut"
-        size = page.page.evaluate("""() => Math.min(...[...document.querySelectorAll('.run .picture .line')]
-            .map(text => 12 * text.getBoundingClientRect().height / text.getBBox().height))""")
-        assert size >= 8, f"{name}: the text beside the lifelines is {size:.1f} px high on paper"
-        assert page.wider_than_window() <= 0, f"{name}: {page.wider_than_window()} px too wide for paper"
-        page.shot(name.removesuffix(".html") + "-paper", whole=True)
-        page.settled()
 
 
 def symbols_are_text(browser):
     for name in sorted(path.name for path in DIRECTORY.glob("scripted*.html")):
         page = Page(browser, name)
-        for key in ["Home", "d", "ArrowRight", "End"]:
-            page.page.keyboard.press(key)
-        page.page.locator("g.step").first.hover()
+        page.page.locator("tr.step").first.hover()
         assert page.page.title() != "taken"
         assert page.page.locator("script").count() == 1, "the page has other scripts than its own"
         assert page.page.locator("img, iframe, object, embed, svg [onload], [onerror], a[href^='javascript']").count() == 0
@@ -203,31 +238,16 @@ def nothing_else_may_run(browser):
     page.context.close()
 
 
-def sixty_steps_on_six_nodes(browser):
+def long_runs_on_six_nodes(browser):
     page = Page(browser, "wide.html")
-    steps = page.page.eval_on_selector_all(".run", "all => all.map(one => Number(one.dataset.steps))")
-    lifelines = page.page.locator(".run.one .lifeline").count()
-    assert lifelines == 6 and sum(steps) >= 60, (lifelines, steps)
-    size = page.page.evaluate("""() => { const text = document.querySelector('.run .picture .line');
-        return text.getBoundingClientRect().height / (text.getBBox().height / 12); }""")
-    assert size >= 9, f"the text beside the lifelines is {size:.1f} px high"
-    crossing = page.page.evaluate("""() => [...document.querySelectorAll('.run')].flatMap(run => {
-        const boxes = [...run.querySelectorAll('text.line')].map(text => text.getBBox());
-        return boxes.slice(1).filter((box, index) => box.y < boxes[index].y + boxes[index].height * 0.7); }).length""")
-    assert crossing == 0, f"{crossing} lines of text overlap"
-    for _ in range(8):
-        page.page.keyboard.press("ArrowRight")
-    page.page.keyboard.press("d")
-    visible = page.page.evaluate("""() => [...document.querySelectorAll('.run')].every(run => {
-        const row = run.querySelector('g.step.now').getBoundingClientRect(), frame = run.querySelector('.scroll').getBoundingClientRect();
-        return row.top >= frame.top - 1 && row.bottom <= frame.bottom + 1 && row.bottom <= innerHeight && row.top >= 0; })""")
-    assert visible, "the current step is not visible"
+    nodes, steps = len(page.texts("th.lanes span")), len(page.texts("tr.step"))
+    assert nodes == 6 and steps >= 40, (nodes, steps)
+    for width in [390, 1280, 1920]:
+        page.page.set_viewport_size({"width": width, "height": 900})
+        page.is_legible()
+    page.page.locator("tr.step").last.scroll_into_view_if_needed()
+    assert abs(page.page.locator(".trace thead").bounding_box()["y"]) <= 1, "the names of the nodes scroll away"
     page.shot("wide")
-    page.shot("wide-whole", whole=True)
-    page.settled()
-    page = Page(browser, "wide.html", width=1920, height=1080)
-    page.page.keyboard.press("d")
-    page.shot("wide-1920")
     page.settled()
 
 
@@ -241,19 +261,14 @@ def other_pages_open(browser):
             return all.filter((id, index) => all.indexOf(id) !== index); }""")
         assert not twice, f"{name}: duplicate IDs: {twice[:3]}"
         assert page.wider_than_window() <= 0, f"{name}: {page.wider_than_window()} px too wide"
-        page.page.keyboard.press("Home")
-        page.page.keyboard.press("ArrowRight")
         page.shot(name.removesuffix(".html"), whole=True)
         page.settled()
-    page = Page(browser, "faults.html")
-    page.page.keyboard.press("Home")
-    assert re.fullmatch("round 1", page.now()[0]), page.now()
-    page.settled()
 
 
 CHECKS = [
-    marriage_steps, marriage_buttons_and_pointer, dark_and_light_differ, zoomed_to_200_percent, without_scripts, on_paper,
-    symbols_are_text, nothing_else_may_run, sixty_steps_on_six_nodes, other_pages_open,
+    two_runs_and_their_reasons, legible_on_desktops_and_phones, bad_layouts_are_noticed, header_has_the_command,
+    keys_step_through_rounds, buttons_and_pointer_select_rounds, dark_and_light_differ, zoomed_to_200_percent, without_scripts, on_paper,
+    symbols_are_text, nothing_else_may_run, long_runs_on_six_nodes, other_pages_open,
 ]
 
 

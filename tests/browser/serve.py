@@ -51,7 +51,7 @@ class Explorer(pages.Page):
     def report(self):
         with self.context.expect_page() as opened:
             self.page.click("text=Full report")
-        opened.value.wait_for_selector(".runs.stepping")
+        opened.value.wait_for_selector("table.trace")
         return opened.value
 
     def settled(self):
@@ -97,15 +97,16 @@ def step_undo_and_jump(browser):
     page.shows(".effect", "next value(#reg, red)")
     page.click("Deliver write(#reg, red)")
     page.has_run("c1 ; c2 ; reg{write(#reg, red)}")
-    page.shows(".fact", "sent in c1:1 by rule example.ded:9")
+    page.shows(".fact", "sent in step 1 at c1 by rule example.ded:9")
     page.click("Undo")
     page.has_run("c1 ; c2")
     page.click("Redo")
     page.click("Finish the run")
     page.shows(".outcome", "Permanently true: value(#reg, blue)")
-    page.page.click("#picture g.step[data-step='1'] .dot")
+    page.page.click("#picture .step[data-step='1'] .bead")
     page.wait()
     page.shows("#where", "step 2 of")
+    assert page.texts("#picture .now .bead") == ["2"]
     for box in page.page.locator(".offers input").all():
         box.check()
     page.shot("serve-step")
@@ -129,9 +130,9 @@ def step_undo_and_jump(browser):
 def runs_of_a_verdict_and_what_must_arrive(browser):
     page = Explorer(browser, OTHER, color_scheme="dark")
     assert page.report().title().startswith("diffluent: ")
-    page.click("Load run 1")
+    page.click("Load run A")
     page.shows(".outcome", "runaway(#n1)")
-    page.click("Load run 2")
+    page.click("Load run B")
     page.reach("runaway(#n1)")
     page.shows("#notes", "impossible: ")
     page.click("Start over")
@@ -168,7 +169,12 @@ def violations_load_with_their_inputs(browser):
     page.click("Load the run that violates")
     page.shows(".property.bad", "is violated: disagree(")
     assert page.page.eval_on_selector("#text", "text => text.scrollHeight === text.clientHeight"), "lines wrap differently"
-    page.shot("serve-paxos")
+    for width in [390, 1440]:
+        page.page.set_viewport_size({"width": width, "height": 900})
+        page.shot(f"serve-paxos-{width}", whole=True)
+        # Otherwise, the names of the nodes cover the rows that have scrolled below them.
+        page.page.evaluate("scrollTo(0, 0), document.getElementById('picture').scrollTo(0, 0)")
+        page.is_legible("#picture")
     page.click("Start over")
     page.fill("#text", "nodes a; never bad; p(#a, ?v); bad() :- p(7);")
     page.click("Load the run that violates")
@@ -191,7 +197,7 @@ def programs_and_links_inject_nothing(browser):
         assert page.page.locator("img, [onload], [onerror], section script").count() == 0, selector
 
     is_text_in("#notes")
-    page.click("Load run 1")
+    page.click("Load run A")
     for selector in ["#verdict", "#state", "#picture", "#notes", "#colored", "#file"]:
         is_text_in(selector)
     page.shot("serve-scripted")

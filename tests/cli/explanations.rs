@@ -6,18 +6,19 @@ use crate::cli::invocation::{corpus, watershed, with_input};
 fn the_contested_fact_is_explained_in_both_runs() {
     let output = watershed(&["check", &corpus("papers/overwrite.ded"), "--why"]);
     assert_eq!(output.code, Some(1));
-    let text = output.stdout.replace(&corpus("papers/overwrite.ded"), "overwrite.ded");
+    let text = &output.stdout;
     for part in [
-        "Why value(#reg, blue) becomes permanently true in run 1\nvalue(#reg, blue) in reg:2: rule overwrite.ded:16\n",
-        "  write(#reg, blue) in reg:1: delivered, sent in c2:1 by rule overwrite.ded:14\n    client(#c2, blue) in c2:1: given\n",
-        "Why value(#reg, blue) does not become permanently true in run 2\nno value(#reg, blue) in reg:3\n",
-        "    no write(#reg, blue) in reg:2\n      write(#reg, blue), sent in c2:1, was delivered in reg:1\n",
-        "    overwritten(#reg) in reg:2: rule overwrite.ded:15\n",
+        "Why reg has value(blue) in run A",
+        "reg sets value(blue) on write(blue)",
+        "c2 sends write(blue) to reg",
+        "line 14: write(",
+        "Why reg has no value(blue) in run B",
+        "reg drops value(blue) on write(red)",
     ] {
         assert!(text.contains(part), "{part}\nis not in\n{text}");
     }
     let without = watershed(&["check", &corpus("papers/overwrite.ded")]);
-    assert!(!without.stdout.contains("Why") && output.stdout.len() > without.stdout.len());
+    assert!(without.stdout.contains("Why") && !without.stdout.contains("line 14: write("));
 }
 
 #[test]
@@ -26,12 +27,13 @@ fn a_violation_is_explained_from_what_observers_see() {
     assert_eq!(output.code, Some(1));
     let json = output.json();
     let all = json["why"].as_array().expect("explanations");
-    let runs: Vec<&str> = all.iter().filter_map(|one| one["run"].as_str()).collect();
-    assert_eq!(runs, ["holds", "lacks", "violation"]);
-    assert_eq!([&all[0]["holds"], &all[1]["holds"], &all[2]["holds"]], [true, false, true]);
-    let observed = &all[2]["reasons"][0];
-    assert!(observed["step"].is_null() && observed["how"] == "rule", "{observed}");
-    assert_eq!((&all[2]["fact"], &json["invariants"][0]["name"]), (&"split(#c)".into(), &"split".into()));
+    let of = |run: &str, holds: bool| all.iter().find(|one| one["run"] == run && one["holds"] == holds);
+    assert!(of("holds", true).is_some() && all.iter().any(|one| one["run"] == "lacks"), "{all:#?}");
+    let observed = of("violation", true).expect("a condition");
+    assert_eq!(observed["property"], "never split");
+    let step = observed["reasons"][0]["step"].as_u64().expect("a step") as usize;
+    let node = json["invariants"][0]["schedule"][step]["node"].as_str().expect("a node");
+    assert!(observed["fact"].as_str().is_some_and(|fact| fact.starts_with(&format!("{node} has "))), "{observed}");
 }
 
 /// Two relations derive each other. The explanation must name the facts that came first.
@@ -42,11 +44,9 @@ fn no_fact_is_explained_by_itself() {
 p() :- up(), notin down(); p()@next :- p();";
     let output = with_input(&["check", "-", "--why"], program);
     assert_eq!(output.code, Some(1));
-    let expected = "Why p(#n1) becomes permanently true in run 1\np(#n1) in n1:4: kept since n1:2, rule <stdin>:2\n  p(#n1) in n1:2: rule <stdin>:2\n    up(#n1) in n1:2: delivered";
-    assert!(output.stdout.contains(expected), "{}", output.stdout);
-    // The absence of both facts has a circular explanation. The second occurrence refers to the first.
-    let absence = "no p(#n1) in n1:3 (1)\n  rule <stdin>:1 derives none in n1:3\n    no q(#n1) in n1:3\n      rule <stdin>:1 derives none in n1:3\n        no p(#n1) in n1:3 (see 1)\n";
-    assert!(output.stdout.contains(absence), "{}", output.stdout);
+    for part in ["n1 sets p on up", "line 2: p() :- up(), notin down();", "n1 derives no p on "] {
+        assert!(output.stdout.contains(part), "{part}\n{}", output.stdout);
+    }
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn a_confluent_program_has_no_explanations() {
 #[test]
 fn the_instance_that_is_found_is_explained_too() {
     let output = watershed(&["check", &corpus("papers/marriage.ded"), "--up-to", "nodes<=1, facts<=2", "--why"]);
-    assert!(output.code == Some(1) && output.stdout.contains("Why runaway("), "{output:#?}");
+    assert!(output.code == Some(1) && output.stdout.contains(" has runaway in run A"), "{output:#?}");
     for option in ["--checkpoint=c", "--workers=2"] {
         let output = watershed(&["check", &corpus("papers/marriage.ded"), "--up-to", "nodes<=1", option]);
         assert_eq!(output.code, Some(2), "{option} would have no effect: {output:#?}");

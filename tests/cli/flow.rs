@@ -77,13 +77,13 @@ fn a_program_comes_with_the_runs_that_bear_its_labels_out() {
         let schedule = answer["witness"]["schedules"][run]["schedule"].as_str().expect("a schedule");
         let replayed = watershed(&["replay", program, "--schedule", schedule]);
         assert_eq!(replayed.code, Some(0), "{}", replayed.stderr);
-        replayed.stdout.contains("answer(#c1, ad)")
+        replayed.stdout.lines().any(|row| row.contains(" c1 ") && row.contains(" answer(ad) from "))
     });
     assert_eq!(carried, [true, false]);
     let dot = watershed(&["flow", &file, "--format", "dot"]);
     assert!(dot.stdout.contains("answer: Inst") && dot.stdout.contains("peripheries=2"), "{}", dot.stdout);
     let verbose = watershed(&["flow", &file, "-v"]);
-    assert!(verbose.stdout.contains("repeats forever:"), "{}", verbose.stdout);
+    assert!(verbose.stdout.contains("Then forever:"), "{}", verbose.stdout);
 }
 
 #[test]

@@ -49,7 +49,7 @@ fn versions_and_joins_can_stand_in_every_condition() {
         "p(X) :- s(S), X in S | {3};",
         "p(1) :- exact s(S), notin z(S | {3});",
     ] {
-        let output = with_input(&["check", "-", "--compare", "p"], &format!("{declared} {rule} keep p;"));
+        let output = with_input(&["check", "-", "-v", "--compare", "p"], &format!("{declared} {rule} keep p;"));
         assert!(output.code == Some(0) && output.stdout.contains("p(#a, "), "{rule}: {output:#?}");
     }
 }

@@ -186,9 +186,7 @@ const ONCE_WRONG: [(&str, i32, &str, &str); 9] = [
         s((N, {N})) :- mine(N); s(#M, V)@async :- s(#N, V), node(M);",
     ),
     (
-        "check",
-        0,
-        "last(#a, 7, red)",
+        "check -v", 0, "last(#a, 7, red)",
         "nodes a; output last; lattice best(P: max); e(#a, 3, blue)@1; e(#a, 7, red)@1; best((T, V)) :- e(T, V); keep best;
         last(T, V) :- exact best(P), (T, V) == P;",
     ),

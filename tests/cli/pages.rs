@@ -39,8 +39,8 @@ fn every_command_that_has_something_to_look_at_writes_a_page() {
     let checked = page(&["check", &marriage]);
     for part in [
         "diffluent",
-        "Run 1: runaway(#n1) becomes permanently true",
-        "Why runaway(#n1) becomes permanently true in run 1",
+        "n1 ends with runaway in run A, but not in run B",
+        "Why n1 has runaway in run A",
         "watershed replay ",
         "point of order",
     ] {
@@ -59,7 +59,7 @@ fn every_command_that_has_something_to_look_at_writes_a_page() {
     );
     assert!(page(&["prove", &corpus("papers/overwrite-stamped.ded")]).contains("proved"));
     let confluent = page(&["check", &corpus("papers/dequeue-once.ded")]);
-    assert!(!confluent.contains("Run 2") && confluent.contains("✓"), "nothing to compare where it is confluent");
+    assert!(!confluent.contains("Run B") && confluent.contains("✓"), "nothing to compare where it is confluent");
     let faults = page(&["faults", &corpus("faults/best-effort.ded")]);
     assert!(faults.contains("lost in round 1") && faults.contains("Without faults"));
     let bound = page(&["explore", &corpus("paxos/takeover.ded"), "--no-reduction", "--max-states", "40"]);
@@ -137,7 +137,7 @@ fn only_the_start_of_a_very_long_run_is_shown() {
     let schedule = file(at.path(), "long.txt", &vec!["n1"; 3000].join(" ; "));
     let schedule = schedule.to_str().expect("UTF-8");
     let report = page(&["replay", &corpus("papers/marriage.ded"), "--schedule", schedule]);
-    assert!(report.contains("leaves out 2200 steps at the end"), "the page says what it leaves out");
+    assert!(report.contains("leaves out 2200 more steps"), "the page says what it leaves out");
     assert!(report.len() < 2_000_000, "{} bytes", report.len());
 }
 

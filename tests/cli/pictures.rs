@@ -140,13 +140,16 @@ fn a_trace_whose_buffer_grows_does_not_close() {
 }
 
 #[test]
-fn pictures_draw_every_step_and_escape_what_programs_say() {
+fn pictures_draw_the_steps_of_the_page_and_escape_what_programs_say() {
     for program in SPREAD {
         let output = watershed(&["check", &corpus(program), "--format", "svg"]);
         assert_eq!(output.code, Some(1), "{program}: {}", output.stderr);
-        let answer = watershed(&["check", &corpus(program), "--format", "json"]).json();
-        let steps: usize = runs(&answer).into_iter().map(|(stem, cycle)| stem + cycle).sum();
-        assert_eq!(output.stdout.matches("class=\"step\"").count(), steps, "{program}");
+        let page = watershed(&["check", &corpus(program), "--format", "html"]).stdout;
+        let steps = page.matches("<tr class=\"step").count();
+        assert!(steps > 0, "{program}");
+        // Beside a violation, only the picture also shows the divergence.
+        let drawn = output.stdout.matches("class=\"bead").count();
+        assert!(if program.contains("2pc") { drawn > steps } else { drawn == steps }, "{program}");
         assert_eq!(output.stdout.matches("<g").count(), output.stdout.matches("</g>").count(), "{program}");
     }
     let directory = directory();

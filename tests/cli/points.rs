@@ -11,8 +11,8 @@ fn a_race_is_drawn_at_its_line_and_its_runs_replay() {
     for part in [
         "Points of order: 2, 2 with a race\n",
         "warning[W1301]: at n1, i_do(#n1, groom) from n1 races with i_do(#n1, bride) from n1\n  --> marriage.ded:17:33\n",
-        "17 | runaway() :- i_do(bride), notin i_do(groom);\n   |                                 ^^^^^^^^^^^ this `notin` is true in n1:2 of run 1, false in n1:2 of run 2\n",
-        "help: runaway(#n1) becomes permanently true in run 1, but not in run 2\n",
+        "17 | runaway() :- i_do(bride), notin i_do(groom);\n   |                                 ^^^^^^^^^^^ this `notin` is true at n1 in run A, false at n1 in run B\n",
+        "help: runaway(#n1) becomes permanently true in run A, but not in run B\n",
     ] {
         assert!(text.contains(part), "{part}\nis not in\n{text}");
     }

@@ -5,22 +5,14 @@ use crate::cli::invocation::with_input;
 /// Returns the explanation of an answer.
 fn why(program: &str, options: &[&str]) -> String {
     let output = with_input(&[&["check", "-", "--why"], options].concat(), program);
-    output.stdout.split("\nWhy ").nth(1).unwrap_or_else(|| panic!("{output:#?}")).to_string()
-}
-
-/// Returns the explanation of the run in which a fact is missing.
-fn why_not(program: &str, options: &[&str]) -> String {
-    let output = with_input(&[&["check", "-", "--why"], options].concat(), program);
-    output.stdout.split("\nWhy ").nth(2).unwrap_or_else(|| panic!("{output:#?}")).to_string()
+    output.stdout.split_once("\nWhy ").unwrap_or_else(|| panic!("{output:#?}")).1.to_string()
 }
 
 #[test]
 fn the_absence_in_a_loop_is_explained_in_the_loop() {
     let text = "nodes a, b; finally kept; log(#a)@1; msg(#b)@async :- log(#a); kept(#b) :- msg(#b);";
-    assert!(why(text, &[]).contains("msg(#b) holds for the last time in b:1"));
-    let reasons = why(text, &["--verbose"]);
-    assert!(reasons.starts_with("`kept` has no fact"), "{reasons}");
-    assert!(reasons.contains("msg(#b), sent in a:1, was delivered in b:1"), "{reasons}");
+    let reasons = why(text, &[]);
+    assert!(reasons.starts_with("no node has kept\n  2 b receives msg for the last time"), "{reasons}");
 }
 
 #[test]
@@ -28,19 +20,19 @@ fn lost_messages_are_named() {
     let kept = "nodes a, b; finally kept; log(#a)@1; msg(#b)@async :- log(#a); kept(#b)@next :- msg(#b);
         kept()@next :- kept();";
     let reasons = why(kept, &["--restarts", "1", "--faulty", "b"]);
-    assert!(reasons.contains("kept(#b) is forgotten in the restart after b:"), "{reasons}");
+    assert!(reasons.contains("b restarts and loses what is not durable: kept"), "{reasons}");
     let seen =
         "nodes a, b; finally seen; log(#a)@1; msg(#b)@async :- log(#a); seen(#b) :- msg(#b); seen()@next :- seen();";
     let reasons = why(seen, &["--omissions", "1"]);
-    assert!(reasons.contains("msg(#b) is lost, sent in a:1"), "{reasons}");
+    assert!(reasons.contains("1 a sends msg to b, and it is lost"), "{reasons}");
 }
 
 #[test]
 fn both_copies_of_a_message_have_a_sender() {
     let text = "nodes a, b; never again; log(#a)@1; msg(#b)@async :- log(#a); one(#b)@next :- msg(#b);
         again(#b) :- msg(#b), one(#b);";
-    let reasons = why(text, &["--duplications", "1"]);
-    assert_eq!(reasons.matches("delivered, sent in a:1").count(), 2, "{reasons}");
+    let reasons = with_input(&["check", "-", "--duplications", "1"], text).stdout;
+    assert_eq!(reasons.matches("msg from a [1]").count(), 2, "{reasons}");
 }
 
 #[test]
@@ -65,17 +57,17 @@ fn a_seal_holds_after_a_restart() {
 #[test]
 fn the_fault_is_among_the_reasons() {
     let text = "nodes a, b; output t; e(#a)@1; m(#b)@async :- e(#a); t()@next :- m(); keep t;";
-    let reasons = why_not(text, &["--omissions", "1"]);
-    assert!(reasons.contains("m(#b) is lost, sent in a:1"), "{reasons}");
-    let reasons = why_not(text, &["--crashes", "1", "--faulty", "a"]);
-    assert!(reasons.contains("m(#b) is lost, because its sender crashes in a:1"), "{reasons}");
+    let reasons = why(text, &["--omissions", "1"]);
+    assert!(reasons.contains("1 a sends m to b, and it is lost"), "{reasons}");
+    let reasons = why(text, &["--crashes", "1", "--faulty", "a"]);
+    assert!(reasons.contains("1 a sends m to b, but crashes, so it is lost"), "{reasons}");
     let silent = "nodes a, b; output t; e(#a)@2; m(#b)@async :- e(#a); t(#b) :- m(#b); keep t;";
-    let reasons = why_not(silent, &["--crashes", "1", "--faulty", "a"]);
-    assert!(reasons.contains("a crashes in a:1"), "{reasons}");
+    let reasons = why(silent, &["--crashes", "1", "--faulty", "a"]);
+    assert!(reasons.contains("1 a crashes"), "{reasons}");
     let again = "nodes a; input unused(); output t; s(#a)@1; s() :- unused(); m()@async :- s(); t() :- m(); keep t; never twice;
         durable had; keep had; had()@next :- s(); twice() :- s(), had();";
     let reasons = why(again, &["--restarts", "1"]);
-    assert!(reasons.contains("s(#a) in a:2: given"), "{reasons}");
+    assert!(reasons.contains("a restarts"), "{reasons}");
 }
 
 /// `check` has no numbered rounds, and observers do not know which nodes have crashed.
@@ -111,11 +103,11 @@ fn the_first_lines_say_which_properties_hold() {
 }
 
 #[test]
-fn a_blockade_is_not_ended_by_its_cause_and_a_fact_that_toggles_does_not_stay() {
+fn a_fact_that_stays_is_told_apart_from_one_that_toggles() {
     let ask = |program| crate::cli::invocation::with_input(&["check", "-", "--why"], program).stdout;
     let busy = ask("nodes a, b; go(#a)@1; table st(-> v); st(#b, idle)@1; m(#b)@async :- go(); st(busy)@next :- m();
         st(idle)@next :- rel(); rel(#b)@async :- go(), notin go(); finally never stuck; stuck() :- st(#b, busy);");
-    assert!(busy.contains("rel(#b) would end this") && !busy.contains("m(#b) would end this"), "{busy}");
+    assert!(busy.contains("b sets st = busy on m") && !busy.contains("recurs"), "{busy}");
     let toggles = ask("nodes a, b; on()@next :- notin on(); bad() :- on(#a); finally never bad;");
-    assert!(toggles.contains("Why ") && !toggles.contains("stays true"), "{toggles}");
+    assert!(toggles.contains("Why ") && toggles.contains("recurs") && !toggles.contains("Final state"), "{toggles}");
 }

@@ -108,6 +108,7 @@ pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
         choices: Vec::new(),
         properties: Vec::new(),
         keys: Vec::new(),
+        columns: Default::default(),
         convergences: Vec::new(),
         premises: Default::default(),
         strata: RELATIONS.iter().map(|&(_, _, stratum)| stratum).collect(),

@@ -10,7 +10,6 @@ use dedalus::syntax::ast::Ast;
 use dedalus::syntax::expand::expand;
 use dedalus::syntax::{parser, print};
 use questions::answer::Statistics;
-use questions::check::explained::explained;
 use questions::check::{Case, view};
 use report::page;
 use semantics::budget::Budget;
@@ -182,7 +181,7 @@ fn checked(text: &str, limits: &Limits, trail: &mut Trail) {
             claims.check(&program, &limits.budget()).expect("a written witness replays");
             trail.insert(("witness", "replayed"));
         }
-        paged((&sources, &program, &analysis), &answer, limits);
+        paged((&sources, &program, &analysis), &answer);
         if analysis.theorem.is_none() {
             break;
         }
@@ -190,9 +189,8 @@ fn checked(text: &str, limits: &Limits, trail: &mut Trail) {
 }
 
 /// Checks the answer as a web page. The symbols of the program must not add an element that runs code or loads a file.
-fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer: &Answer, limits: &Limits) {
+fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer: &Answer) {
     let files = ["fuzz.ded".to_string()];
-    let explained = explained(program, answer, false, &limits.budget());
     let case = Case {
         command: "check",
         files: &files,
@@ -201,7 +199,7 @@ fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer
         program,
         analysis,
         answer,
-        explained: Some(&explained),
+        in_depth: true,
         points: None,
         race: None,
         vacuity: None,
@@ -210,7 +208,7 @@ fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer
         instance: None,
         valuations: None,
     };
-    let page = page::write(&view::document(&case, &Statistics::default(), true), case.command, &files);
+    let page = page::write(&view::document(&case, &Statistics::default()), case.command, &files, true);
     assert!(page.ends_with("</html>\n"));
     for (element, times) in [("<script", 1), ("<style", 1), ("<img", 0), ("<iframe", 0), ("<link", 0)] {
         assert_eq!(page.matches(element).count(), times, "{element} in a page");

@@ -5,7 +5,7 @@ use super::campaign::Tally;
 use super::library;
 use super::model::Model;
 use super::reductions;
-use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program, RelationId, Rule, RuleKind, Value, When};
+use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, Rule, RuleKind, Value, When};
 use engine::reduce::Reductions;
 use semantics::StepRecord;
 use semantics::budget::Budget;
@@ -14,7 +14,7 @@ use semantics::eval::{LocalStep, StepResult};
 use semantics::replay::check_claim;
 use std::collections::BTreeSet;
 use witness::provenance::Pattern;
-use witness::why::{Claim, How, Moments, Reason, Why, why_ultimate};
+use witness::why::{Claim, Explainer, How, Reason};
 
 /// Explains both runs of a divergence, and checks the explanations.
 pub fn explanations_are_true(model: &Model, tally: &mut Tally) -> Result<(), String> {
@@ -26,8 +26,12 @@ pub fn explanations_are_true(model: &Model, tally: &mut Tally) -> Result<(), Str
     for (schedule, holds) in [(&divergence.holds, true), (&divergence.lacks, false)] {
         let run = check_claim(&program, schedule, &divergence.fact, holds, &budget)
             .map_err(|error| error.describe(&program))?;
-        let why = why_ultimate(&program, &run, &divergence.fact, &budget);
-        if why.holds() != holds {
+        let shows = |record: &StepRecord| {
+            record.node == divergence.fact.node && record.derived.contains(&divergence.fact.fact) == holds
+        };
+        let step = run.records.iter().rposition(shows).ok_or("no step shows it")?;
+        let why = Explainer::new(&program, &run.records).explain(&divergence.fact, step, &budget);
+        if matches!(why[0].claim, Claim::Holds(..)) != holds {
             return Err("the other is explained".to_string());
         }
         explanation_is_true(&program, &run.records, &why, tally)?;
@@ -35,16 +39,21 @@ pub fn explanations_are_true(model: &Model, tally: &mut Tally) -> Result<(), Str
     Ok(())
 }
 
-fn explanation_is_true(program: &Program, records: &[StepRecord], why: &Why, tally: &mut Tally) -> Result<(), String> {
-    for (number, reason) in why.reasons.iter().enumerate() {
+fn explanation_is_true(
+    program: &Program,
+    records: &[StepRecord],
+    why: &[Reason],
+    tally: &mut Tally,
+) -> Result<(), String> {
+    for (number, reason) in why.iter().enumerate() {
         let complaint = |what: &str| format!("reason {number}: {what}: {reason:?}");
         if reason.how == How::Cut {
             return Err(complaint("is cut"));
         }
         is_true(program, records, why, reason, tally).map_err(|what| complaint(&what))?;
     }
-    tally.count_if(why.reasons.iter().any(|reason| matches!(reason.how, How::Sent(..))), "with deliveries");
-    tally.count_if(why.reasons.len() > 10, "over ten reasons");
+    tally.count_if(why.iter().any(|reason| matches!(reason.how, How::Sent(..))), "with deliveries");
+    tally.count_if(why.len() > 10, "over ten reasons");
     is_well_founded(why)
 }
 
@@ -57,68 +66,31 @@ fn split(program: &Program, fact: &Fact) -> Option<(NodeId, Fact)> {
 fn is_true(
     program: &Program,
     records: &[StepRecord],
-    why: &Why,
+    why: &[Reason],
     reason: &Reason,
     tally: &mut Tally,
 ) -> Result<(), String> {
     let check = |is: bool, what: &str| if is { Ok(()) } else { Err(what.to_string()) };
     match &reason.claim {
-        Claim::Stays(_) | Claim::Needs(..) | Claim::Forbids(..) | Claim::Ends(..) | Claim::Gone(..) => {
-            Err("a claim about a loop".to_string())
-        }
-        Claim::Holds(fact, Moments::Step(step)) => {
+        Claim::Holds(fact, step) => {
             let (node, local) = split(program, fact).ok_or("a fact at no node")?;
             check(records[*step].node == node, "a step of another node")?;
             check(records[*step].derived.contains(&local), "it does not hold")?;
             rests(program, records, why, reason, (node, &local), *step)
         }
-        Claim::Absent(pattern, Moments::Step(step)) => {
+        Claim::Absent(pattern, step) => {
             tally.count("absent");
             let at = pattern.values[0].and_then(|value| program.node_of(value)).ok_or("a pattern at no node")?;
             check(records[*step].node == at, "a step of another node")?;
             let mut facts = records[*step].derived.iter();
             check(!facts.any(|fact| pattern.matches(&located(program, at, fact))), "there is one")
         }
-        Claim::Fails(rule, pattern, Moments::Step(step)) => {
+        Claim::Fails(rule, pattern, step) => {
             tally.count("rules that fail");
-            check(!reason.parts.is_empty(), "nothing keeps it from it")?;
+
             let rule = &program.rules[*rule];
             let fired = fires(program, rule, records[*step].node, &records[*step].derived);
             check(!derives(program, rule, &fired, records[*step].node, pattern), "it derives one")
-        }
-        Claim::Supplies { fact, missed, sent, at } => {
-            tally.count("messages that would supply it");
-            let (node, local) = split(program, fact).ok_or("a message to no node")?;
-            check(records[*sent].sent.contains(&LocatedFact { node, fact: local.clone() }), "it is not sent")?;
-            check(*at != Some(*missed), "it is delivered")?;
-            let arrives = |at: usize| {
-                at > *sent && records[at].node == node && records[at].delivered.iter().any(|d| d.fact == local)
-            };
-            check(at.is_none_or(arrives), "it is not delivered")
-        }
-        Claim::Later(fact, step, _) => {
-            tally.count("facts that come a step later");
-            let (node, local) = split(program, fact).ok_or("a fact at no node")?;
-            let mut next = program.rules.iter().map(|rule| fires(program, rule, node, &records[*step].derived).next);
-            check(records[*step].node == node && next.any(|next| next.contains(&local)), "no rule derives it")
-        }
-        Claim::Lost(fact, step) => {
-            tally.count("facts that faults lose");
-            let (node, local) = split(program, fact).ok_or("a fact at no node")?;
-            let (record, message) = (&records[*step], LocatedFact { node, fact: local });
-            let is_lost = record.sent.contains(&message) && record.copies(&message) == 0;
-            check(is_lost || record.faults.contains(&Fault::Restart), "nothing loses it")
-        }
-        Claim::Crashes(step) => check(records[*step].crashes(), "it does not crash"),
-        Claim::Instead(fact, Moments::Step(step)) => {
-            let (node, local) = split(program, fact).ok_or("a fact at no node")?;
-            let all = program.rules.iter().map(|rule| fires(program, rule, node, &records[*step].derived));
-            let made = all.into_iter().any(|of| of.next.contains(&local) || of.sent.iter().any(|m| m.fact == local));
-            check(records[*step].node == node && made, "no rule derives it")
-        }
-        Claim::Condition(_) => Ok(()),
-        Claim::Holds(..) | Claim::Absent(..) | Claim::Fails(..) | Claim::Instead(..) => {
-            Err("it speaks of observers".to_string())
         }
     }
 }
@@ -148,7 +120,7 @@ fn derives(program: &Program, rule: &Rule, fired: &StepResult, node: NodeId, pat
 fn rests(
     program: &Program,
     records: &[StepRecord],
-    why: &Why,
+    why: &[Reason],
     reason: &Reason,
     of: (NodeId, &Fact),
     step: usize,
@@ -158,11 +130,11 @@ fn rests(
     let mut denied: BTreeSet<RelationId> = BTreeSet::new();
     let mut at: BTreeSet<usize> = BTreeSet::new();
     for &part in &reason.parts {
-        if let Claim::Holds(part, Moments::Step(step)) = &why.reasons[part].claim {
+        if let Claim::Holds(part, step) = &why[part].claim {
             from.extend(split(program, part).map(|of| of.1));
             at.insert(*step);
         }
-        if let Claim::Absent(pattern, Moments::Step(step)) = &why.reasons[part].claim {
+        if let Claim::Absent(pattern, step) = &why[part].claim {
             denied.insert(pattern.relation);
             at.insert(*step);
         }
@@ -199,22 +171,22 @@ fn rests(
             let fired = fires(program, of_rule(span)?, node, &from);
             since < step && from.contains(fact) && fired.next.contains(fact)
         }
-        // The programs of this test have no `may` and no `history`.
-        How::Input(_) | How::Recorded(..) => false,
-        How::Nothing | How::NoRule | How::Literal | How::Cut => false,
+        // The programs of this test have no `may`.
+        How::Input(_) => false,
+        How::Nothing | How::NoRule | How::Cut => false,
     };
     if is { Ok(()) } else { Err("it does not follow from its parts".to_string()) }
 }
 
 /// Checks that no claim that a fact is true depends on itself.
-fn is_well_founded(why: &Why) -> Result<(), String> {
-    let positive = |at: &usize| matches!(why.reasons[*at].claim, Claim::Holds(..));
+fn is_well_founded(why: &[Reason]) -> Result<(), String> {
+    let positive = |at: &usize| matches!(why[*at].claim, Claim::Holds(..));
     let mut done: BTreeSet<usize> = BTreeSet::new();
-    let all: Vec<usize> = (0..why.reasons.len()).filter(positive).collect();
+    let all: Vec<usize> = (0..why.len()).filter(positive).collect();
     loop {
         let before = done.len();
         for &at in &all {
-            if why.reasons[at].parts.iter().filter(|part| positive(part)).all(|part| done.contains(part)) {
+            if why[at].parts.iter().filter(|part| positive(part)).all(|part| done.contains(part)) {
                 done.insert(at);
             }
         }

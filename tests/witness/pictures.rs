@@ -1,127 +1,45 @@
-use super::{MARRIAGE, ORDER, budget, fact, program, schedule};
-use dedalus::program::Program;
-use dedalus::schedule::critical;
-use report::picture;
-use report::run::Recorded;
+use super::{MARRIAGE, budget, fact, program, schedule};
+use dedalus::source::SourceMap;
+use report::style::Style;
 use semantics::check_lasso;
+use witness::trace::{Recorded, Subject};
 
-/// Draws one or two lassos.
-fn draw(p: &Program, texts: &[&str], contested: &str, width: usize) -> String {
-    let schedules: Vec<_> = texts.iter().map(|text| schedule(p, text)).collect();
-    let runs: Vec<_> = schedules.iter().map(|s| check_lasso(p, s, &budget()).unwrap()).collect();
-    let contested = fact(p, contested);
-    let differs_at = (schedules.len() == 2).then(|| critical(&schedules[0], &schedules[1]));
-    let recorded = runs.iter().map(|run| Recorded {
-        title: format!("permanently true: {}", if run.holds(&contested) { "yes" } else { "no" }),
-        records: &run.records,
-        stem: run.stem,
-        fact: Some(&contested),
-        differs_at,
-        violated: &[],
-    });
-    picture::draw(&recorded.map(|run| run.picture(p)).collect::<Vec<_>>(), width)
-}
-
-const LATE: &str = "n1 ; n1{i_do(bride)} ; n1{i_do(groom)} loop: n1";
-const TOGETHER: &str = "n1 ; n1{i_do(bride), i_do(groom)} loop: n1";
-
-fn assert_picture(found: &str, expected: &str) {
-    assert_eq!(found.trim(), expected.trim_matches('\n').trim(), "\n{found}");
+/// Prints one or two lassos.
+fn draw(source: &str, schedules: &[&str], contested: Option<&str>, width: usize) -> String {
+    let p = program(source);
+    let mut sources = SourceMap::default();
+    sources.add("test.ded", source);
+    let runs: Vec<_> = schedules.iter().map(|text| check_lasso(&p, &schedule(&p, text), &budget()).unwrap()).collect();
+    let contested = contested.map(|text| fact(&p, text));
+    let recorded =
+        runs.iter().map(|run| Recorded { fact: contested.as_ref(), ..Recorded::new(&run.records, run.stem) });
+    let trace = Subject::new(&p, &sources, Vec::from_iter(recorded)).trace(false);
+    report::trace::text(&trace, Style { width, color: false }).concat()
 }
 
 #[test]
-fn two_runs_stand_beside_each_other_and_the_difference_is_marked() {
-    let picture = draw(&program(MARRIAGE), &[LATE, TOGETHER], "runaway(#n1)", 100);
-    assert_picture(
-        &picture,
-        "
-permanently true: yes                            ┃ permanently true: no
-       n1                                        ┃        n1
-       ● n1:1 ✗                                  ┃        ● n1:1 ✗
-       │   + says(#n1, bride), says(#n1, groom)  ┃        │   + says(#n1, bride), says(#n1, groom)
-    ╭┬─┤   sends i_do(#n1, bride),               ┃     ╭┬─┤   sends i_do(#n1, bride),
-    ││ │       i_do(#n1, groom)                  ┃     ││ │       i_do(#n1, groom)
-≠   │╰▶● n1:2 ✓ gets i_do(#n1, bride)            ┃ ≠   ╰┴▶● n1:2 ✗ gets i_do(#n1, bride),
-    │  │   + runaway(#n1)                        ┃        │       i_do(#n1, groom)
-    ╰─▶● n1:3 ✓ gets i_do(#n1, groom)            ┃   ╭    │ repeats forever:
-  ╭    │ repeats forever:                        ┃   │    ● n1:3 ✗
-  │    ● n1:4 ✓                                  ┃   ╰    │
-  ╰    │                                         ┃
-✓ runaway(#n1) is true in this step · ✗ it is false · ≠ first difference · + new fact, − lost fact",
-    );
+fn two_runs_share_their_first_steps_and_name_the_race() {
+    let runs = ["n1 ; n1{i_do(bride)} ; n1{i_do(groom)} loop: n1", "n1 ; n1{i_do(bride), i_do(groom)} loop: n1"];
+    let text = draw(MARRIAGE, &runs, Some("runaway(#n1)"), 120);
+    assert!(text.contains("n1 ends with runaway in run A, but not in run B"), "{text}");
+    assert!(text.contains("A takes i_do(bride) from n1 [1]; B takes i_do(bride) from n1 [1] + i_do(groom)"), "{text}");
+    let headings: Vec<&str> = text.lines().filter(|line| line.starts_with(['B', 'R'])).collect();
+    assert_eq!(headings, ["Both runs", "Run A", "Run B"]);
+    assert_eq!(text.matches("input says(bride)").count(), 1, "{text}");
 }
 
 #[test]
-fn runs_stand_below_each_other_where_there_is_no_room() {
-    let texts = ["c ; s{m(a)} ; s ; s{m(b)} loop: c ; s", "c ; s{m(b)} ; s{m(a)} loop: c ; s"];
-    let picture = draw(&program(ORDER), &texts, "before(#s, a, b)", 60);
-    assert_picture(
-        &picture,
-        "
-permanently true: yes
-    c    s
-    ●    │ c:1
-    │    │   + go(#c, s, a), go(#c, s, b)
-    ├─┬╮ │   sends m(#s, a), m(#s, b)
-≠   │ │╰▶● s:1 ✓ gets m(#s, a)
-    │ │  │   + seen(#s, a), before(#s, a, b)
-    │ │  ● s:2 ✓
-    │ ╰─▶● s:3 ✓ gets m(#s, b)
-    │    │   + seen(#s, b)
-  ╭ │    │ repeats forever:
-  │ ●    │ c:2
-  │ │    ● s:4 ✓
-  ╰ │    │
-
-permanently true: no
-    c    s
-    ●    │ c:1
-    │    │   + go(#c, s, a), go(#c, s, b)
-    ├─┬╮ │   sends m(#s, a), m(#s, b)
-≠   │ ╰┼▶● s:1 ✗ gets m(#s, b)
-    │  │ │   + seen(#s, b), before(#s, b, a)
-    │  ╰▶● s:2 ✗ gets m(#s, a)
-    │    │   + seen(#s, a)
-  ╭ │    │ repeats forever:
-  │ ●    │ c:2
-  │ │    ● s:3 ✗
-  ╰ │    │
-✓ before(#s, a, b) is true in this step · ✗ it is false · ≠
-first difference · + new fact, − lost fact",
-    );
-}
-
-#[test]
-fn lost_facts_are_shown_unless_they_were_only_delivered() {
-    let p =
-        program("nodes a; output on, off; on(#a)@1; off()@next :- on(); on()@next :- off(); f(#X)@async :- on(#X);");
-    let picture = draw(&p, &["a ; a{f()} loop: a ; a{f()}"], "on(#a)", 100);
-    assert_picture(
-        &picture,
-        "
-permanently true: no
-      a
-      ● a:1 ✓
-      │   + on(#a)
-    ╭─┤   sends f(#a)
-    ╰▶● a:2 ✗ gets f(#a)
-      │   + off(#a)
-      │   − on(#a)
-  ╭   │ repeats forever:
-  │   ● a:3 ✓
-  │   │   + on(#a)
-  │   │   − off(#a)
-  │ ╭─┤   sends f(#a)
-  │ ╰▶● a:4 ✗ gets f(#a)
-  │   │   + off(#a)
-  │   │   − on(#a)
-  ╰   │
-✓ on(#a) is true in this step · ✗ it is false · + new fact, − lost fact",
-    );
+fn writes_belong_to_their_step_and_messages_are_not_state() {
+    let source = "nodes a; output on, off; on(#a)@1; off()@next :- on(); on()@next :- off(); f(#X)@async :- on(#X);";
+    let text = draw(source, &["a ; a{f()} loop: a ; a{f()}"], None, 100);
+    let (stem, cycle) = text.split_once("Then forever:").expect("a loop");
+    for part in [stem, cycle] {
+        assert!(part.contains("+off; −on; sends f to a") && part.contains("+on; −off\n"), "{text}");
+    }
 }
 
 /// Returns a program with `n` nodes. The first node sends every node a message with a long column.
-fn crowd(n: usize) -> (Program, String) {
+fn crowd(n: usize) -> (String, String) {
     let nodes: Vec<String> = (0..n).map(|i| format!("node{i}")).collect();
     let text = format!(
         "nodes {}; output got; go(#node0)@1; word(\"{}\");
@@ -129,52 +47,20 @@ fn crowd(n: usize) -> (Program, String) {
         nodes.join(", "),
         "日本語 long words ".repeat(12)
     );
-    let p = program(&text);
     let word = format!("\"{}\"", "日本語 long words ".repeat(12));
     let got: Vec<String> = nodes.iter().map(|node| format!("{node}{{m(#{node}, {word})}}")).collect();
-    (p, format!("node0 ; {} loop: {}", got.join(" ; "), nodes.join(" ; ")))
+    (text, format!("node0 ; {} loop: {}", got.join(" ; "), nodes.join(" ; ")))
 }
 
 #[test]
-fn no_line_is_wider_than_the_page() {
+fn long_facts_are_wrapped_and_never_cut() {
     for n in [1, 3, 12, 40] {
-        let (p, text) = crowd(n);
-        let run = check_lasso(&p, &schedule(&p, &text), &budget()).unwrap();
-        let title = "everybody gets it".to_string();
-        let recorded =
-            Recorded { title, records: &run.records, stem: run.stem, fact: None, differs_at: Some(1), violated: &[] };
-        let drawn = recorded.picture(&p);
-        for width in [0, 60, 100, 200] {
-            for runs in [vec![drawn.clone()], vec![drawn.clone(), drawn.clone()]] {
-                let picture = picture::draw(&runs, width);
-                assert!(picture.contains("got("), "{picture}");
-                for line in picture.lines() {
-                    let wide = unicode_width::UnicodeWidthStr::width(line);
-                    assert!(wide <= width.max(40), "{n} nodes, {wide} > {width}: {line}\n{picture}");
-                    assert_eq!(line, line.trim_end());
-                }
-            }
+        let (source, schedule) = crowd(n);
+        for width in [60, 100, 200] {
+            let text = draw(&source, &[&schedule], None, width);
+            // The word is sent once, received and stored by each node, and listed in the final state.
+            assert_eq!(text.matches("日本語").count(), 12 * (2 * n + 2), "{text}");
+            assert!(text.lines().all(|line| unicode_width::UnicodeWidthStr::width(line) <= width), "{text}");
         }
     }
-}
-
-#[test]
-fn a_run_without_steps_has_a_picture() {
-    let p = program(MARRIAGE);
-    let empty =
-        Recorded { title: String::new(), records: &[], stem: 0, fact: None, differs_at: Some(0), violated: &[] }
-            .picture(&p);
-    assert!(picture::draw(std::slice::from_ref(&empty), 80).contains("n1"));
-    assert!(!picture::draw(&[empty.clone(), empty], 80).contains('≠'));
-    assert_eq!(picture::draw(&[], 80), "");
-}
-
-#[test]
-fn a_growing_buffer_needs_no_more_lanes_than_there_are() {
-    let p = program("nodes s; output o; on(#s); f(#S)@async :- on(#S); o() :- f();");
-    let picture = draw(&p, &["s ; s ; s ; s ; s ; s loop: s{f} ; s".replace("f", "f(#s)").as_str()], "o(#s)", 80);
-    // Eight copies are sent, but the picture has only four lanes. The step that delivers the oldest copy still has an
-    // arrow.
-    assert!(picture.lines().any(|line| line.contains("▶● s:7")), "{picture}");
-    assert!(picture.lines().all(|line| line.chars().filter(|&c| c == '│').count() <= 6), "{picture}");
 }

@@ -1,0 +1,291 @@
+//! What the default answer says about real bugs. The tests look for phrases, because a change in the search can yield another run.
+
+use crate::cli::invocation::{watershed, with_input};
+use crate::seeds;
+use rayon::prelude::*;
+
+/// The arguments of `check`, the most lines that its trace may take, and what it must name. A `*` stands for any text within a line.
+/// Phrases are looked for among the reasons, unless they say what a guard `needs`.
+const TARGETS: [(&str, usize, &[&str]); 25] = [
+    ("01-deleted-value-wins.ded", 45, &["keeps register*no rule for register reacts to del"]),
+    ("02-delete-without-tombstone.ded", 45, &["line 28: row(T, N, V)@next", "line 29: delete row()"]),
+    ("03-cells-of-an-old-row.ded", 45, &["changes length on sync(*but keeps cell["]),
+    ("04-two-deletes.ded", 45, &["line 29 needs L > M, but has L = 2, M = 2", "line 29: row(", "line 41: empty("]),
+    ("05-reset-then-old-key-paced.ded", 55, &["sets entry[k1]*line 48", "line 48: takes("]),
+    ("06-stale-transfer-paced.ded", 45, &["c sets shown = 1", "line 45: admits(D)"]),
+    ("07-changelog-shuffle.ded", 45, &["line 26: delete stored(K)"]),
+    ("08-watermark-after-restart.ded --restarts 1 --faulty reader", 45, &["not durable: mark", "line 32: result("]),
+    ("09-stale-informer.ded", 45, &["sends no put*having cached", "line 46: writes(", "on list_event(*too late"]),
+    ("10-tree-moves.ded", 45, &["line 27 needs notin above(X, Y)", "line 27: edge("]),
+    (
+        "11-stuck-leaving.ded --restarts 2",
+        45,
+        &["not durable: clock", "line 32 needs T > U, but has T = 1, U = 1", "line 32: news("],
+    ),
+    (
+        "12-failover-refused-paced.ded --crashes 1 --faulty owner",
+        45,
+        &["line 41 needs S >= T, but has S = 1, T = 2", "sends update(2) to replica, *it is lost"],
+    ),
+    ("13-heartbeats-block-election-one-candidate.ded", 45, &["line 39 needs notin leased(_)", "line 24: heartbeat("]),
+    ("14-restart-while-asleep.ded --restarts 1 --faulty follower", 45, &["line 37: read_index(", "not durable: known"]),
+    ("protocols/raft-mutant-any-log.ded", 45, &["sends answer(*2, yes)", "line 52: grants(C)"]),
+    ("protocols/incarnation.ded", 45, &["line 18 needs S != dead", "line 18: news("]),
+    ("protocols/lease-transfer.ded --restarts 1 --faulty n1", 45, &["line 28: serves(", "not durable: transferring"]),
+    ("protocols/producer.ded --omissions 1", 45, &["line 22: append("]),
+    ("protocols/sync-dropped.ded --omissions 1", 45, &["line 27: outgoing(", "sends sync(*and it is lost"]),
+    ("protocols/raft-mutant-vote-in-memory.ded --restarts 1 --faulty s1,s2,s3", 45, &["not durable: voted"]),
+    ("protocols/read-index.ded", 45, &["sends result(r2*line 36"]),
+    // The reasons should also cite the vote for ballot 1 after the one for ballot 2, which is only among the steps.
+    ("protocols/paxos-mutant-vote-without-promise.ded", 45, &["line 41: votes("]),
+    // They quote the faulty reply, but cite the one of a node that has no open write.
+    ("protocols/hint-resurrects.ded", 45, &["line 33: flush_ok("]),
+    ("protocols/snapshot-limbo.ded --restarts 1 --faulty f2", 45, &["l sends no append on heartbeat_reply(f2"]),
+    ("programs/papers/overwrite.ded", 25, &["drops value("]),
+];
+
+/// Returns an answer up to the rows with its details.
+fn trace_of(answer: &str) -> &str {
+    let details = answer.find("\n  basis  ").unwrap_or_else(|| panic!("no details in {answer}"));
+    &answer[..answer[..details].rfind("\n\n").expect("an empty line before the details")]
+}
+
+fn has_phrase(text: &str, phrase: &str) -> bool {
+    text.lines().any(|line| phrase.split('*').try_fold(line, |rest, part| Some(rest.split_once(part)?.1)).is_some())
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_alphanumeric() && c != '_')
+}
+
+/// Checks what holds for every trace: nothing is cut or generated, and the printed commands replay it with the same faults.
+fn check_form(answer: &str, program: &str) {
+    let trace = trace_of(answer);
+    assert!(!trace.contains('…') && trace.lines().skip(1).all(|line| line.chars().count() <= 120), "{answer}");
+    let generated =
+        words(trace).find(|word| word.len() > 1 && word.contains('_') && !words(program).any(|own| own == *word));
+    assert_eq!(generated, None, "{program}\n{answer}");
+    assert!(!has_phrase(trace, "view 1") && !trace.contains("input may "), "{answer}");
+    for (_, command) in
+        answer.lines().filter(|line| line.starts_with("Replay")).filter_map(|line| line.split_once(": watershed "))
+    {
+        if command.ends_with("witness.json") {
+            continue;
+        }
+        let pieces = command.split('\'').enumerate();
+        let arguments: Vec<&str> = pieces
+            .flat_map(|(at, piece)| if at % 2 == 1 { vec![piece] } else { piece.split_whitespace().collect() })
+            .collect();
+        let replayed = with_input(&[&arguments[..], &["-v"]].concat(), program);
+        assert!(replayed.stdout.starts_with("reproduced"), "{command}\n{replayed:#?}");
+        for fault in ["RESTARTS", "CRASHES", "(lost)", "(duplicated)"] {
+            assert!(replayed.stdout.matches(fault).count() <= trace.matches(fault).count(), "{fault}\n{answer}");
+        }
+    }
+}
+
+#[test]
+fn real_bugs_are_named_on_one_screen() {
+    TARGETS.par_iter().for_each(|&(arguments, max_lines, phrases)| {
+        let folder = if arguments.starts_with(char::is_numeric) { "tests/cases/bugs" } else { "benchmarks" };
+        let command = format!("check {folder}/{arguments}");
+        let arguments: Vec<&str> = command.split(' ').collect();
+        let answer = watershed(&arguments).stdout;
+        check_form(&answer, &std::fs::read_to_string(arguments[1]).expect("a program"));
+        let trace = trace_of(&answer);
+        assert!(trace.lines().count() <= max_lines, "{answer}");
+        let (steps, reasons) = trace.split_once("\nWhy ").unwrap_or_else(|| panic!("{answer}"));
+        let steps = steps.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(
+            reasons.lines().filter(|line| line.trim_start().starts_with(char::is_numeric)).count() <= 6,
+            "{answer}"
+        );
+        for phrase in phrases {
+            assert!(
+                has_phrase(if phrase.contains(" needs ") { &steps } else { reasons }, phrase),
+                "{phrase}\n{answer}"
+            );
+        }
+    });
+}
+
+#[test]
+fn traces_of_random_programs_are_well_formed() {
+    let has_trace = |&seed: &u64| {
+        let (program, faults) = crate::mixed::text_and_faults(seed);
+        let limits = [
+            ("omissions", faults.omissions),
+            ("crashes", faults.crashes),
+            ("restarts", faults.restarts),
+            ("duplications", faults.duplications),
+        ];
+        let options = limits.map(|(name, limit)| format!("--{name}={limit}"));
+        let depth = ["--all", "--why"][seed as usize % 2];
+        let arguments = ["check", "-", "--max-states=2000", "--threads=1", depth]
+            .into_iter()
+            .chain(options.iter().map(String::as_str));
+        let output = with_input(&Vec::from_iter(arguments), &program);
+        assert!(matches!(output.code, Some(0..=3)), "seed {seed}: {output:#?}");
+        output.stdout.contains("\nReplay").then(|| check_form(&output.stdout, &program)).is_some()
+    };
+    let seeds = seeds::range(seeds::size(60, 600));
+    assert!(seeds.clone().into_par_iter().filter(has_trace).count() * 8 >= seeds.count());
+}
+
+#[test]
+fn the_second_run_moves_one_delivery() {
+    let answer = watershed(&["check", "tests/cases/bugs/09-stale-informer.ded"]).stdout;
+    let race = answer.lines().find(|line| line.contains("The runs part at controller")).expect("a race");
+    assert!(race.contains("takes timer work") && race.contains("takes list_event("), "{answer}");
+}
+
+const NAMED: &str = "nodes a, b; never got; go(#a)@1; ask(#b, a, 2)@async :- go(); got() :- ask(_, _);";
+
+#[test]
+fn declared_columns_appear_in_traces_and_json() {
+    let program = format!("{NAMED} message ask(from, term);");
+    assert!(with_input(&["check", "-"], &program).stdout.contains("sends ask(from: a, term: 2) to b"));
+    let json = with_input(&["check", "-", "--format=json"], &program).json();
+    assert_eq!(json["invariants"][0]["schedule"][1]["columns"]["ask(#b, a, 2)"]["term"], "2", "{json}");
+    assert!(with_input(&["fmt", "-"], &program).stdout.contains("message ask(from, term);"));
+    let first_column =
+        "never got; message ask(to, term); go(a)@1; up(b); ask(b, 2)@async :- go(_); got(N) :- ask(N, _);";
+    assert!(with_input(&["check", "-"], first_column).stdout.contains("sends ask(term: 2) to b"));
+}
+
+#[test]
+fn a_wrong_message_declaration_is_refused() {
+    for (declaration, problem) in [
+        ("message ask(term);", "2 column(s), but this declaration names 1"),
+        ("message aks(from, term);", "no rule sends `aks`"),
+        ("message got();", "no rule sends `got`"),
+        ("message ask(term, term);", "two columns `term`"),
+        ("message ask(from, term); message ask(x, y);", "declared twice"),
+    ] {
+        let output = with_input(&["check", "-"], &format!("{NAMED} {declaration}"));
+        assert!(output.code == Some(2) && output.stderr.contains(problem), "{output:#?}");
+    }
+}
+
+/// Each program comes with a true phrase, and with a false one that its trace once had.
+#[test]
+fn traces_say_nothing_that_is_false_of_the_run() {
+    for (rules, right, wrong) in [
+        (
+            "never bad; keep r; up(#b); keep up; m(#b)@async :- go(); r()@next :- m(); durable r;
+             bad() :- restarted(), up(), r();",
+            "RESTARTS",
+            "−up",
+        ),
+        (
+            "never bad; timer t; t(#a, 1)@async :- go(); t(#a, 2)@async :- t(1); bad() :- t(2);",
+            "timer t(1)*sets a timer",
+            "Not shown",
+        ),
+        (
+            "never bad; table t(-> v); t(#a, 0)@1; t(X + 1)@next :- t(X), X < 3; bad() :- t(1);",
+            "State during the last step",
+            "Final state",
+        ),
+        ("output g; keep g; m(#b)@async :- go(); e(#b)@1; g() :- m(), e();", "B takes no message", "via"),
+        (
+            "never bad; m(#a, 1)@async :- go(); m(#b, X)@async :- m(#a, X); bad() :- m(#b, 1);",
+            "sends m(1) to a",
+            "timer",
+        ),
+        ("never g; e(#b, 7)@1; m(#b)@async :- go(); g(#a, X)@async :- m(), e(X);", "input e(7)", "via"),
+        (
+            "never bad; keep s, k; m(#b, 1)@async :- go(); s() :- m(_); k() :- m(9); v(1) :- m(_); v(2) :- m(_), k();
+             bad() :- m(_), v(1), notin v(2);",
+            "derives no v(2)",
+            "derives no v on",
+        ),
+        (
+            "finally ok; keep e, ok; e(1, 2) :- m(); e(3, 3) :- m(); m(#b)@async :- go();
+             ok()@next :- m(), notin e(X, X);",
+            "but has e(3, 3)",
+            "but has e(1, 2)",
+        ),
+        ("never bad; up(#b,1); m(#b)@async :- go(); up(2)@next :- m(); bad() :- up(1), up(2);", "+up(2)", "1→2"),
+        (
+            "never bad; keep k; m(#b)@async :- go(); k()@next :- m(); p() :- k(); p()@next :- m();
+             q()@next :- p(); u()@next :- q(); bad() :- p(), u();",
+            "+u",
+            "−p",
+        ),
+        (
+            "never bad; timer t; m(#b)@async :- go(); t(#N)@async :- m(#N); keep on; on()@next :- t();
+             r(#a)@async :- m(), on(); bad() :- on();",
+            "m from a [1]*sets a timer",
+            "ignored",
+        ),
+        (
+            "never bad; keep on; m(#b)@async :- go(); on()@next :- go(); r(#a)@async :- m(), on(); bad() :- m();",
+            "sends no r",
+            "ignored",
+        ),
+        (
+            "never bad; lattice c(v: max); keep c; c(#b,0)@1; m(#b,1)@async :- go(); c(X)@next :- m(X);
+             c(X+8)@next :- m(X); bad() :- c(V), V >= 9;",
+            "c(X+8)@next",
+            "c(X)@next",
+        ),
+        (
+            "finally never bad; table r(-> v); r(#b,0)@1; keep s; m(#b,1)@async :- go(); s(X) :- m(X);
+             r(X)@next :- s(X), X > 5; v(#N,X) :- r(#N,X), notin s(#N,7); bad() :- v(#b,0);",
+            "r = 0",
+            "no rule for",
+        ),
+        (
+            "never bad; keep d; p(#b,0)@async :- go(); p(#b,X+1)@async :- p(X), X<2; d()@next :- p(2);
+             bad() :- d();",
+            "sends p(1) to b",
+            "timer",
+        ),
+        (
+            "never bad; keep e, got; m(#b)@async :- go(); e(1,2)@next :- m(); got()@next :- m();
+             bad() :- got(), notin e(X,X);",
+            "no e(X,X)",
+            "has no e",
+        ),
+        (
+            "never bad; keep x,y; m(#b)@async :- go(); x()@next :- m(); n(#b)@async :- m(); y()@next :- n();
+             keep z; z()@next :- go(); v() :- x(), notin z(); bad() :- v(), y();",
+            "2 b now has v",
+            "3 b now",
+        ),
+    ] {
+        let restarts = if rules.contains("restarted") { "1" } else { "0" };
+        let answer =
+            with_input(&["check", "-", "--restarts", restarts], &format!("nodes a, b; go(#a)@1; {rules}")).stdout;
+        assert!(has_phrase(&answer, right) && !answer.contains(wrong), "{rules}\n{answer}");
+    }
+}
+
+#[test]
+fn programs_with_named_messages_can_be_rewritten() {
+    let log = std::fs::read_to_string("benchmarks/programs/reclamation/broadcast.ded").expect("a program");
+    let race = "nodes a, b; output o; go(#a)@1; msg(#b, 1, x)@async :- go(#a); n(#b)@async :- go(#a);
+        got(X) :- msg(X, _); o() :- n(), notin got(1); keep got, o;";
+    for (command, program) in [("reclaim", log.as_str()), ("coordinate", race)] {
+        let output = with_input(&[command, "-"], &format!("{program} message msg(id, value);"));
+        assert_eq!(output.code, Some(0), "{output:#?}");
+    }
+}
+
+#[test]
+fn a_replayed_witness_explains_the_property_that_it_claims() {
+    let program = "nodes a; e(#a, 1)@1; f(#a, 2)@1; x() :- e(1); y() :- f(2); reachable x; never y;";
+    let directory = tempfile::tempdir().expect("a directory");
+    let file = directory.path().join("runs.json").display().to_string();
+    with_input(&["check", "-", "--witness", &file], program);
+    let answer = with_input(&["replay", "-", "--schedule", &file], program).stdout;
+    assert!(answer.contains("y() :- f(2);"), "{answer}");
+}
+
+#[test]
+fn reasons_reach_the_guard_of_an_input() {
+    let lock = std::fs::read_to_string("benchmarks/proofs/invariants/rw-lock.ded").expect("a program");
+    let answer = with_input(&["check", "-"], &lock.replace("notin holder(_, _);", "notin holder(_, write);")).stdout;
+    assert!(answer.contains("eligible(C, write) :- queue(C, write), notin holder(_, write);"), "{answer}");
+}
