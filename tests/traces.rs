@@ -168,93 +168,91 @@ fn a_wrong_message_declaration_is_refused() {
 }
 
 /// Each program comes with a true phrase, and with a false one that its trace once had.
+const ONCE_FALSE: &[(&str, &str, &str)] = &[
+    (
+        "never bad; keep r; up(#b); keep up; m(#b)@async :- go(); r()@next :- m(); durable r;
+         bad() :- restarted(), up(), r();",
+        "RESTARTS",
+        "−up",
+    ),
+    (
+        "never bad; timer t; t(#a, 1)@async :- go(); t(#a, 2)@async :- t(1); bad() :- t(2);",
+        "timer t(1)*sets a timer",
+        "Not shown",
+    ),
+    (
+        "never bad; table t(-> v); t(#a, 0)@1; t(X + 1)@next :- t(X), X < 3; bad() :- t(1);",
+        "State during the last step",
+        "Final state",
+    ),
+    ("output g; keep g; m(#b)@async :- go(); e(#b)@1; g() :- m(), e();", "B takes no message", "via"),
+    ("never bad; m(#a, 1)@async :- go(); m(#b, X)@async :- m(#a, X); bad() :- m(#b, 1);", "sends m(1) to a", "timer"),
+    ("never g; e(#b, 7)@1; m(#b)@async :- go(); g(#a, X)@async :- m(), e(X);", "input e(7)", "via"),
+    (
+        "never bad; keep s, k; m(#b, 1)@async :- go(); s() :- m(_); k() :- m(9); v(1) :- m(_); v(2) :- m(_), k();
+         bad() :- m(_), v(1), notin v(2);",
+        "derives no v(2)",
+        "derives no v on",
+    ),
+    (
+        "finally ok; keep e, ok; e(1, 2) :- m(); e(3, 3) :- m(); m(#b)@async :- go();
+         ok()@next :- m(), notin e(X, X);",
+        "but has e(3, 3)",
+        "but has e(1, 2)",
+    ),
+    ("never bad; up(#b,1); m(#b)@async :- go(); up(2)@next :- m(); bad() :- up(1), up(2);", "+up(2)", "1→2"),
+    (
+        "never bad; keep k; m(#b)@async :- go(); k()@next :- m(); p() :- k(); p()@next :- m();
+         q()@next :- p(); u()@next :- q(); bad() :- p(), u();",
+        "+u",
+        "−p",
+    ),
+    (
+        "never bad; timer t; m(#b)@async :- go(); t(#N)@async :- m(#N); keep on; on()@next :- t();
+         r(#a)@async :- m(), on(); bad() :- on();",
+        "m from a [1]*sets a timer",
+        "ignored",
+    ),
+    (
+        "never bad; keep on; m(#b)@async :- go(); on()@next :- go(); r(#a)@async :- m(), on(); bad() :- m();",
+        "sends no r",
+        "ignored",
+    ),
+    (
+        "never bad; lattice c(v: max); keep c; c(#b,0)@1; m(#b,1)@async :- go(); c(X)@next :- m(X);
+         c(X+8)@next :- m(X); bad() :- c(V), V >= 9;",
+        "c(X+8)@next",
+        "c(X)@next",
+    ),
+    (
+        "finally never bad; table r(-> v); r(#b,0)@1; keep s; m(#b,1)@async :- go(); s(X) :- m(X);
+         r(X)@next :- s(X), X > 5; v(#N,X) :- r(#N,X), notin s(#N,7); bad() :- v(#b,0);",
+        "r = 0",
+        "no rule for",
+    ),
+    (
+        "never bad; keep d; p(#b,0)@async :- go(); p(#b,X+1)@async :- p(X), X<2; d()@next :- p(2);
+         bad() :- d();",
+        "sends p(1) to b",
+        "timer",
+    ),
+    (
+        "never bad; keep e, got; m(#b)@async :- go(); e(1,2)@next :- m(); got()@next :- m();
+         bad() :- got(), notin e(X,X);",
+        "no e(X,X)",
+        "has no e",
+    ),
+    (
+        "never bad; keep x,y; m(#b)@async :- go(); x()@next :- m(); n(#b)@async :- m(); y()@next :- n();
+         keep z; z()@next :- go(); v() :- x(), notin z(); bad() :- v(), y();",
+        "2 b now has v",
+        "3 b now",
+    ),
+];
+
 #[test]
 fn traces_say_nothing_that_is_false_of_the_run() {
-    for (rules, right, wrong) in [
-        (
-            "never bad; keep r; up(#b); keep up; m(#b)@async :- go(); r()@next :- m(); durable r;
-             bad() :- restarted(), up(), r();",
-            "RESTARTS",
-            "−up",
-        ),
-        (
-            "never bad; timer t; t(#a, 1)@async :- go(); t(#a, 2)@async :- t(1); bad() :- t(2);",
-            "timer t(1)*sets a timer",
-            "Not shown",
-        ),
-        (
-            "never bad; table t(-> v); t(#a, 0)@1; t(X + 1)@next :- t(X), X < 3; bad() :- t(1);",
-            "State during the last step",
-            "Final state",
-        ),
-        ("output g; keep g; m(#b)@async :- go(); e(#b)@1; g() :- m(), e();", "B takes no message", "via"),
-        (
-            "never bad; m(#a, 1)@async :- go(); m(#b, X)@async :- m(#a, X); bad() :- m(#b, 1);",
-            "sends m(1) to a",
-            "timer",
-        ),
-        ("never g; e(#b, 7)@1; m(#b)@async :- go(); g(#a, X)@async :- m(), e(X);", "input e(7)", "via"),
-        (
-            "never bad; keep s, k; m(#b, 1)@async :- go(); s() :- m(_); k() :- m(9); v(1) :- m(_); v(2) :- m(_), k();
-             bad() :- m(_), v(1), notin v(2);",
-            "derives no v(2)",
-            "derives no v on",
-        ),
-        (
-            "finally ok; keep e, ok; e(1, 2) :- m(); e(3, 3) :- m(); m(#b)@async :- go();
-             ok()@next :- m(), notin e(X, X);",
-            "but has e(3, 3)",
-            "but has e(1, 2)",
-        ),
-        ("never bad; up(#b,1); m(#b)@async :- go(); up(2)@next :- m(); bad() :- up(1), up(2);", "+up(2)", "1→2"),
-        (
-            "never bad; keep k; m(#b)@async :- go(); k()@next :- m(); p() :- k(); p()@next :- m();
-             q()@next :- p(); u()@next :- q(); bad() :- p(), u();",
-            "+u",
-            "−p",
-        ),
-        (
-            "never bad; timer t; m(#b)@async :- go(); t(#N)@async :- m(#N); keep on; on()@next :- t();
-             r(#a)@async :- m(), on(); bad() :- on();",
-            "m from a [1]*sets a timer",
-            "ignored",
-        ),
-        (
-            "never bad; keep on; m(#b)@async :- go(); on()@next :- go(); r(#a)@async :- m(), on(); bad() :- m();",
-            "sends no r",
-            "ignored",
-        ),
-        (
-            "never bad; lattice c(v: max); keep c; c(#b,0)@1; m(#b,1)@async :- go(); c(X)@next :- m(X);
-             c(X+8)@next :- m(X); bad() :- c(V), V >= 9;",
-            "c(X+8)@next",
-            "c(X)@next",
-        ),
-        (
-            "finally never bad; table r(-> v); r(#b,0)@1; keep s; m(#b,1)@async :- go(); s(X) :- m(X);
-             r(X)@next :- s(X), X > 5; v(#N,X) :- r(#N,X), notin s(#N,7); bad() :- v(#b,0);",
-            "r = 0",
-            "no rule for",
-        ),
-        (
-            "never bad; keep d; p(#b,0)@async :- go(); p(#b,X+1)@async :- p(X), X<2; d()@next :- p(2);
-             bad() :- d();",
-            "sends p(1) to b",
-            "timer",
-        ),
-        (
-            "never bad; keep e, got; m(#b)@async :- go(); e(1,2)@next :- m(); got()@next :- m();
-             bad() :- got(), notin e(X,X);",
-            "no e(X,X)",
-            "has no e",
-        ),
-        (
-            "never bad; keep x,y; m(#b)@async :- go(); x()@next :- m(); n(#b)@async :- m(); y()@next :- n();
-             keep z; z()@next :- go(); v() :- x(), notin z(); bad() :- v(), y();",
-            "2 b now has v",
-            "3 b now",
-        ),
-    ] {
+    for (rules, right, wrong) in ONCE_FALSE {
         let restarts = if rules.contains("restarted") { "1" } else { "0" };
         let answer =
             with_input(&["check", "-", "--restarts", restarts], &format!("nodes a, b; go(#a)@1; {rules}")).stdout;
