@@ -194,8 +194,7 @@ fn checked(
     let strata = strata::strata(&drafts.relations, rules.operational.iter().chain(&rules.synchronous), diagnostics);
     let observer_strata = strata::strata(&drafts.relations, &rules.observers, diagnostics);
     let senders = rules.senders(&environment.history);
-    let network =
-        network::network(&drafts, given.as_deref(), options.nodes.is_some(), senders, &constants, diagnostics);
+    let network = network::network(&drafts, given.as_deref(), options, senders, &constants, diagnostics);
     diagnostics.extend(network::replaced_roles(&drafts, given.as_deref(), &definitions, &constants));
     let (nodes, spelling, in_rounds) = (network.nodes, drafts.spelling, options.synchronous);
     let instance = facts::Instance { nodes: &nodes, relations: &relations, integers: &integers, spelling, in_rounds };

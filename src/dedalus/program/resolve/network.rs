@@ -4,6 +4,7 @@
 //! are missing, the network is inferred from the locations of facts and from all addresses to which messages can be
 //! sent.
 
+use super::Options;
 use super::addresses::{Address, addresses};
 use super::constants::Constants;
 use super::relations::{Drafts, FactDraft, Place};
@@ -85,15 +86,16 @@ pub struct Network {
     pub inferred: bool,
 }
 
-/// Determines the network. `replaced` says whether `--nodes` is present, even if its names are malformed.
+/// Determines the network. `--nodes` replaces the declared one, even if its names are malformed and so none are `given`.
 pub fn network(
     drafts: &Drafts<'_>,
     given: Option<&[TermKind]>,
-    replaced: bool,
+    options: &Options,
     senders: Senders<'_>,
     constants: &Constants<'_>,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Network {
+    let replaced = options.nodes.is_some();
     let declared = declared(drafts, constants, diagnostics, !replaced);
     let inferred = declared.is_none() && !replaced;
     let mut is_misspelt = false;
