@@ -25,7 +25,8 @@ mod words;
 use dedalus::program::{LocatedFact, Program, Property};
 use dedalus::source::{SourceMap, Span};
 use semantics::StepRecord;
-use semantics::simulate::{REFERENCE, Simulator};
+use semantics::budget::Budget;
+use semantics::simulate::{REFERENCE, Simulation, Simulator};
 
 /// A replayed run.
 #[derive(Debug, Clone)]
@@ -42,12 +43,19 @@ pub struct Recorded<'a> {
     pub property: Option<(Property, usize)>,
     /// What took the steps. The trace asks it for the state between them.
     pub simulator: Simulator,
+    /// The limit on the facts of one step, which also applies to these questions.
+    pub max_facts: usize,
 }
 
 impl<'a> Recorded<'a> {
     /// Creates a run without a title or a claim.
     pub fn new(records: &'a [StepRecord], stem: usize) -> Self {
-        Recorded { title: String::new(), records, stem, fact: None, property: None, simulator: REFERENCE }
+        let max_facts = Budget::default().max_facts;
+        Recorded { title: String::new(), records, stem, fact: None, property: None, simulator: REFERENCE, max_facts }
+    }
+
+    fn simulation<'p>(&self, program: &'p Program) -> Simulation<'p> {
+        (self.simulator)(program, &Budget { max_facts: self.max_facts, ..Budget::default() })
     }
 }
 

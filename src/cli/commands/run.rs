@@ -4,12 +4,13 @@ mod stratified;
 
 use crate::Error;
 use crate::commands::Exit;
+use crate::library::error::failure_after;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::{Format, PageOptions};
 use crate::session::options::{ProgramOptions, RunLimitOptions, count};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Program, gap};
+use dedalus::program::{Program, Property, PropertyKind, gap};
 use dedalus::source::SourceMap;
 use engine::eval::FAST;
 use questions::answer::{CostObject, DiagnosticObject, RunObject, Statistics, nodes, outputs};
@@ -21,14 +22,12 @@ use report::document::{Document, Headline, Row};
 use report::formats::Drawable;
 use report::style::Tone;
 use report::words::{counted, listed, shown};
-use search::system::Stop;
 use semantics::budget::Budget;
 use semantics::eval::EvalError;
-use semantics::replay::{ClaimError, ImpossibleStep};
+use semantics::replay::ImpossibleStep;
 use semantics::simulate::StepRecord;
 use semantics::violation::{check_violation, may_violate, violating_part_in};
 use serde::Serialize;
-use verify::RuntimeFailure;
 use verify::answer::ReplayedViolation;
 use verify::read::Model;
 use witness::file::{InvariantObject, StepObject};
@@ -96,47 +95,50 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         return stratified::run(arguments, &model, &budget, session);
     }
     let policy = seed.map_or(Policy::Fifo, |seed| Policy::Seeded(seed as u64));
-    let run = run_with(FAST, &model.program, policy, &budget);
+    let mut run = run_with(FAST, &model.program, policy, &budget);
     if let End::RuntimeError(step, error) = &run.end {
         let mut schedule = run.schedule.clone();
         schedule.stem.push(step.clone());
         let EvalError::RuntimeError { rule, error } = *error else {
             unreachable!("internal error: a limit that is reported as the error of a rule")
         };
-        let failure = RuntimeFailure { error: Stop::RuntimeError { rule, error }, schedule };
-        return Err(Error::failing_rule(&model.sources, &model.program, &failure));
+        let span = model.program.rules.get(rule.0 as usize).map(|rule| rule.span);
+        return Err(Error::new(&model.sources, [failure_after(&model.program, &schedule, error, span)]));
     }
-    let (run, violations) = match violations(&model.program, &run, &budget) {
-        Ok(violations) => {
-            if matches!(run.end, End::Stopped(_)) && violations.is_empty() {
-                session.report(&model.sources, &model.analysis.warnings(&model.program));
-            }
-            (run, violations)
+    let mut violations = Vec::new();
+    let grace = budget.with_grace_period();
+    for &property in &model.program.properties {
+        match violation(&model.program, &run, property, &grace) {
+            Ok(found) => violations.extend(found),
+            Err(step) => match step.why.bound() {
+                Some(bound) => run.end = End::Stopped(bound),
+                None => return Err(Error::new(&model.sources, [step.diagnostic(&model.program)])),
+            },
         }
-        Err(step) => {
-            let Some(bound) = step.why.bound() else {
-                return Err(Error::new(&model.sources, [step.diagnostic(&model.program)]));
-            };
-            (Run { end: End::Stopped(bound), ..run }, Vec::new())
-        }
-    };
-    Ok(session.answer(&Ran { arguments, model, run, violations }))
+    }
+    if matches!(run.end, End::Stopped(_)) && violations.is_empty() {
+        session.report(&model.sources, &model.analysis.warnings(&model.program));
+    }
+    Ok(session.answer(&Ran { arguments, model, run, violations, max_facts: budget.max_facts }))
 }
 
-/// Returns the properties that a run violates, each with the part of the run that does, replayed by the reference evaluator.
-fn violations(program: &Program, run: &Run, budget: &Budget) -> Result<Vec<ReplayedViolation>, ImpossibleStep> {
-    let mut found = Vec::new();
-    for &property in program.properties.iter().filter(|property| may_violate(program, &run.records, property)) {
-        let budget = &budget.with_grace_period();
-        if let Some(schedule) = violating_part_in(&mut FAST(program, budget), &run.schedule, &property)? {
-            let replayed = check_violation(program, &schedule, &property, budget);
-            let impossible = |error: ClaimError| {
-                error.impossible().cloned().expect("internal error: a violation that does not replay")
-            };
-            found.push(ReplayedViolation { property, violation: replayed.map_err(impossible)?, schedule });
-        }
+/// Returns the part of a run that violates a property, replayed by the reference evaluator.
+///
+/// No run violates `reachable`, but we evaluate it as `replay` does, because its rules can fail with a runtime error.
+fn violation(
+    program: &Program,
+    run: &Run,
+    property: Property,
+    budget: &Budget,
+) -> Result<Option<ReplayedViolation>, ImpossibleStep> {
+    if !may_violate(program, &run.records, &property) {
+        return Ok(None);
     }
-    Ok(found)
+    let part = violating_part_in(&mut FAST(program, budget), &run.schedule, &property.as_searched())?;
+    let Some(schedule) = part.filter(|_| property.kind != PropertyKind::Reachable) else { return Ok(None) };
+    let violation = check_violation(program, &schedule, &property, budget)
+        .map_err(|error| error.impossible().cloned().expect("internal error: a violation that does not replay"))?;
+    Ok(Some(ReplayedViolation { property, violation, schedule }))
 }
 
 /// Returns the cost of a run whose loop starts after `stem` steps.
@@ -183,6 +185,7 @@ struct Ran<'a> {
     model: Model,
     run: Run,
     violations: Vec<ReplayedViolation>,
+    max_facts: usize,
 }
 
 impl Ran<'_> {
@@ -192,7 +195,7 @@ impl Ran<'_> {
     }
 
     fn whole(&self) -> Recorded<'_> {
-        Recorded { simulator: FAST, ..Recorded::new(&self.run.records, self.stem()) }
+        Recorded { simulator: FAST, max_facts: self.max_facts, ..Recorded::new(&self.run.records, self.stem()) }
     }
 
     fn outcome(&self) -> Option<Vec<String>> {
@@ -234,7 +237,12 @@ impl Ran<'_> {
                 (RunVerdict::Left, Tone::Open, format!("left after {}", steps(stem)), Exit::Yes)
             }
             End::Stopped(bound) => {
-                let how = format!("the run did not end after {}, because {}", steps(stem), advice::meaning(bound));
+                let what = if self.run.schedule.cycle.is_empty() {
+                    "the run did not end"
+                } else {
+                    "could not finish checking the properties"
+                };
+                let how = format!("{what} after {}, because {}", steps(stem), advice::meaning(bound));
                 (RunVerdict::Inconclusive, Tone::Open, how, Exit::at(bound))
             }
         }
@@ -249,11 +257,14 @@ impl Answer for Ran<'_> {
     fn document(&self, _: &Statistics) -> Document<'_> {
         let Model { sources, program, analysis } = &self.model;
         let outcome = |facts| Row::new("outcome", view::facts(facts, "permanently true at the end of this run"));
+        // `replay` rejects an empty schedule, unless the initial state violates a property.
+        let is_replayable = !self.run.records.is_empty() || !self.violations.is_empty();
+        let schedule = is_replayable.then(|| self.run.schedule.show(program));
         let requested = Requested {
             headline: self.headline(),
             runs: self.subjects(),
             rows: self.outcome().map(outcome).into_iter().chain(view::network(program)).collect(),
-            commands: view::replays(&self.arguments.program.shell_words(), None, &[self.run.schedule.show(program)]),
+            commands: view::replays(&self.arguments.program.shell_words(), None, schedule.as_slice()),
             sources,
             analysis,
         };
@@ -261,7 +272,7 @@ impl Answer for Ran<'_> {
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        let (Ran { arguments, model, run, violations }, program, stem) = (self, &self.model.program, self.stem());
+        let (Ran { arguments, model, run, violations, .. }, program, stem) = (self, &self.model.program, self.stem());
         let basis = match run.end {
             End::Stopped(bound) if violations.is_empty() => format!("bound:{bound}"),
             _ => "explored".to_string(),

@@ -3,6 +3,7 @@
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
+use dedalus::schedule::Schedule;
 use dedalus::source::{SourceMap, Span};
 use search::system::Stop;
 use semantics::eval::RuntimeError;
@@ -129,11 +130,16 @@ pub fn runtime_error_diagnostic(program: &Program, report: &RuntimeFailure) -> D
     // Observer rules have numbers of their own. The replay tells whether an observer rule failed.
     let replayed = failing_step(program, &report.schedule);
     let rule = replayed.as_ref().and_then(|step| step.failing_rule(program)).or(program.rules.get(rule.0 as usize));
-    let finding = rule_failure(error, rule.map(|rule| rule.span), "in a reachable step");
-    if report.schedule.steps().next().is_none() {
+    failure_after(program, &report.schedule, error, rule.map(|rule| rule.span))
+}
+
+/// Like [`runtime_error_diagnostic`], for a caller that knows the rule and so needs no replay.
+pub fn failure_after(program: &Program, schedule: &Schedule, error: RuntimeError, rule: Option<Span>) -> Diagnostic {
+    let finding = rule_failure(error, rule, "in a reachable step");
+    if schedule.steps().next().is_none() {
         return finding.help("it fails in the initial state, before any node takes a step");
     }
-    finding.help(format!("it fails in the last step of this schedule: {}", report.schedule.show(program)))
+    finding.help(format!("it fails in the last step of this schedule: {}", schedule.show(program)))
 }
 
 /// Returns the diagnostic for a runtime error in a rule. `when` ends the message, as in `in round 2`.

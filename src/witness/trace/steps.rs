@@ -6,7 +6,6 @@ use super::support::Scope;
 use crate::provenance::rules::firings;
 use crate::reorder::senders;
 use dedalus::program::{Fact, Fault, Kind, NodeId, Program, RuleKind, Value, When};
-use semantics::budget::Budget;
 use semantics::snapshot::located;
 use semantics::{Simulation, StepRecord};
 use std::cell::OnceCell;
@@ -77,7 +76,7 @@ pub struct Run<'a> {
 impl<'a> Run<'a> {
     pub fn new(clauses: &Clauses<'a>, recorded: &'a Recorded<'a>) -> Self {
         let program = clauses.program;
-        let mut simulation = (recorded.simulator)(program, &Budget::default());
+        let mut simulation = recorded.simulation(program);
         let initial = initial_states(clauses, &mut simulation);
         let mut states = initial.clone();
         let mut steps = Vec::new();
@@ -209,9 +208,10 @@ fn stored_after(clauses: &Clauses<'_>, record: &StepRecord) -> [Facts; 2] {
 }
 
 /// Returns the snapshot that shows the claim. If the claim is about a step, its node has the facts of that step.
-fn last_facts(program: &Program, &Recorded { records, stem, fact, property, simulator, .. }: &Recorded<'_>) -> Facts {
+fn last_facts(program: &Program, recorded: &Recorded<'_>) -> Facts {
+    let Recorded { records, stem, fact, property, .. } = *recorded;
     let taken = &records[..property.map_or(records.len(), |(_, at)| records.len().min(at + 1))];
-    let mut simulation = simulator(program, &Budget::default());
+    let mut simulation = recorded.simulation(program);
     taken.iter().for_each(|record| drop(simulation.deliver(&record.scheduled())));
     let running_only = property.is_none_or(|(property, _)| property.kind.is_eventual());
     let mut facts = simulation.whole_snapshot(running_only).ok().flatten().unwrap_or_default();
