@@ -76,7 +76,7 @@ impl Cli {
 pub enum Command {
     /// Check invariants, liveness, convergence and confluence
     Check(check::Arguments),
-    /// Prove the properties and confluence for every network and every input
+    /// Prove the properties and confluence for any number of nodes and any input
     Prove(prove::Arguments),
     /// List all outcomes, by exhaustive search
     Explore(explore::Arguments),

@@ -64,7 +64,7 @@ fn a_program_comes_with_the_runs_that_bear_its_labels_out() {
     assert_eq!(output.code, Some(1), "{}", output.stderr);
     for part in [
         "anomaly: timing may change the contents of a stream: response is Diverge, answer is Inst, gossip is Diverge",
-        "click      the same in every run, for every network and input (theorem:temporal-polarity)",
+        "click      the same in every run, for any number of nodes and any input (theorem:temporal-polarity)",
         "answer     differs: answer(#c1, ad) is carried in run",
         "sends answer(#c1, ad), but replica",
         "all replicas end with the same facts",

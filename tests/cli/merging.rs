@@ -124,7 +124,7 @@ fn a_search_checks_the_laws_on_the_values_that_it_meets() {
 #[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_proved_join_allows_theorems() {
     let output = watershed(&["check", "--quiet", &corpus("lattices/newest-values.ded")]);
-    assert!(output.stdout.contains("for every network and every input"), "{output:#?}");
+    assert!(output.stdout.contains("for any number of nodes and any input"), "{output:#?}");
     assert_eq!(output.stderr, "");
 }
 

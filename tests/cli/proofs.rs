@@ -24,7 +24,7 @@ fn proofs_cover_all_instances() {
     assert_eq!(check["certain"], explored["certain"], "the model of one run is that of all");
     assert_eq!(check["ultimate_models"], explored["ultimate_models"]);
     let text = watershed(&["prove", &file]).stdout;
-    assert!(text.starts_with("proved: for every network and every input"), "{text}");
+    assert!(text.starts_with("proved: for any number of nodes and any input"), "{text}");
     assert_eq!(
         watershed(&["prove", &corpus("crdt/grow-only-set.ded"), "--format", "json"]).json()["basis"],
         "theorem:dedalus+"

@@ -75,7 +75,7 @@ impl FamiliesArgs {
         let folder = tempfile::tempdir().map_err(CompareError::TemporaryFile)?;
         let mut tables = format!(
             "\
-Watershed alone, with one thread. Each run is a process of `watershed explore`. `>` marks runs that reached the limit \
+Watershed alone, with one thread. Each run is a process of `watershed explore`. `>` marks runs that had no verdict at the limit \
 of {} states or {} transitions. Transitions include all choices that were tried, even idle steps that change nothing. \
 s is the processor time in seconds, and MB is the peak physical memory of the process, with its executable. \
 SPIN reports its own total.\n\n",

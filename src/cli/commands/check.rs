@@ -45,7 +45,7 @@ pub struct Arguments {
     /// Search the state space even if a theorem or proof applies
     #[arg(long, help_heading = "Search")]
     no_theorems: bool,
-    /// Check every network and every input within these bounds, such as `nodes<=2, values<=2, facts<=4`
+    /// Check small networks and inputs within these bounds, such as `nodes<=2, values<=2, facts<=4`
     #[arg(
         long = "up-to",
         help_heading = None,

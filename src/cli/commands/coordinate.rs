@@ -54,7 +54,7 @@ pub struct Arguments {
     /// `waits` [default: 1, 5 and 1]
     #[arg(long, help_heading = None, value_name = "FILE")]
     prices: Option<PathBuf>,
-    /// Accept only coordination that also works for every network and every input within these bounds, such as
+    /// Accept only coordination that also works for the small networks and inputs within these bounds, such as
     /// `nodes<=2, values<=2, facts<=2`
     #[arg(long = "up-to", help_heading = None, value_name = "BOUNDS", conflicts_with = "full")]
     instances: Option<String>,

@@ -439,7 +439,7 @@ impl Attempt<'_, '_, '_> {
             let (mut query, state) = self.reordered();
             let (batch, _) = self.update(&mut query, at, "update");
             let settled = self.settle(&mut query.encoding, &self.here, state.clone());
-            let sides = [("only at once gives", state), ("only later gives", settled)];
+            let sides = [("only applying it now gives", state), ("only applying it later gives", settled)];
             let sides =
                 sides.map(|(words, state)| (words, self.apply(&mut query.encoding, &self.here, &state, &[&batch])));
             self.similar("lag", title, query, sides)?;
@@ -451,13 +451,7 @@ impl Attempt<'_, '_, '_> {
         self.assume_same(&mut query.encoding, &self.here, &settled, &later);
         let idle = self.apply(&mut query.encoding, &self.here, &self.system.kept(BEFORE), &[&State::new()]);
         let sides = [("only the step gives", after), ("only an idle step gives", idle)];
-        self.same(
-            "rest",
-            "an update that brings nothing new has no passing effect either",
-            query,
-            sides,
-            &self.plan.slice,
-        )
+        self.same("rest", "a redundant update has no transient effect either", query, sides, &self.plan.slice)
     }
 
     /// With `is_ordered`, two updates from different steps of one sender need not commute.
@@ -474,7 +468,7 @@ impl Attempt<'_, '_, '_> {
                     from.clone().equals(other_from.clone()).implies(at.clone().equals(other_at.clone())),
                 ));
             }
-            let sides = [("only 1, 2 gives", [&one, &other]), ("only 2, 1 gives", [&other, &one])];
+            let sides = [("only order 1, 2 gives", [&one, &other]), ("only order 2, 1 gives", [&other, &one])];
             let sides =
                 sides.map(|(words, batches)| (words, self.apply(&mut query.encoding, &self.here, &state, &batches)));
             self.similar(
@@ -497,7 +491,7 @@ impl Attempt<'_, '_, '_> {
                 "again",
                 &format!("{} is idempotent", self.names([at])),
                 query,
-                [("only once gives", once), ("only twice gives", twice)],
+                [("only one copy gives", once), ("only two copies give", twice)],
             )?;
         }
         Some(())

@@ -28,7 +28,7 @@ pub fn headline(case: &Case<'_>) -> Headline {
     let (tone, meaning) = match answer.verdict {
         Verdict::Confluent => {
             let meaning = match answer.scope {
-                Scope::AllInstances => format!("for every network and every input, {SAME}"),
+                Scope::AllInstances => format!("for any number of nodes and any input, {SAME}"),
                 Scope::Bounded => format!("{}{SAME}", small_instances(case)),
                 Scope::ThisInstance if case.valuations.is_some() => {
                     format!("for all values of the unknown inputs, {SAME}")
@@ -284,7 +284,7 @@ fn questions(case: &Case<'_>) -> Vec<Row> {
         GoalStatus::Holds(Reason::Explored) => holds.to_string(),
         GoalStatus::Holds(Reason::Theorem(theorem @ logic::runs::THEOREM)) => format!("{holds} ({})", theorem.basis()),
         GoalStatus::Holds(Reason::Theorem(theorem)) => {
-            format!("{holds} for every network and every input ({})", theorem.basis())
+            format!("{holds} for any number of nodes and any input ({})", theorem.basis())
         }
         GoalStatus::Fails => fails.to_string(),
         GoalStatus::FailsFor(other) => format!("{fails} for `{other}`"),
@@ -435,7 +435,7 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
                 && program.environment.words.is_empty()
                 && program.first_compound().is_none() =>
         {
-            steps.push("`watershed prove` looks for a proof for every network and every input".to_string());
+            steps.push("`watershed prove` looks for a proof for any number of nodes and any input".to_string());
         }
         _ => {}
     }

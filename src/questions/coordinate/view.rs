@@ -86,7 +86,7 @@ fn rows(case: &CoordinateCase<'_>) -> Vec<Row> {
         let trial = &chosen.trial;
         rows.push(Row::new("after", format!("{}; a run takes {}", rechecked(trial), measured(trial.measured))));
         let scope = if case.limits.is_proved {
-            "every network and every input (proved)"
+            "any number of nodes and any input (proved)"
         } else {
             "this network and these facts"
         };

@@ -42,7 +42,8 @@ pub fn headline(proof: &Proof<'_>) -> Headline {
                 count if count == proof.found.own.goals.count() || count == 0 => "found no proof".to_string(),
                 _ => format!("found no proof of {}", listed(&open, 4)),
             };
-            Headline::new("not proved", Tone::Open, format!("{lacks}, and no counterexample on {searched}"))
+            let cut = if proof.found.cut.is_some() { ", but stopped early" } else { "" };
+            Headline::new("not proved", Tone::Open, format!("{lacks}, and no counterexample on {searched}{cut}"))
         }
     }
 }
@@ -74,7 +75,7 @@ fn proved(proof: &Proof<'_>) -> String {
     let claims: Vec<String> = holds.into_iter().chain(same).collect();
     let allowed = if proof.assumed().is_empty() { "" } else { " that the assumptions allow" };
     let claims = if claims.is_empty() { "the properties hold".to_string() } else { claims.join(", and ") };
-    format!("for every network and every input{allowed}, {claims}")
+    format!("for any number of nodes and any input{allowed}, {claims}")
 }
 
 /// Returns the answer.
@@ -174,7 +175,6 @@ fn rows(proof: &Proof<'_>) -> Vec<Row> {
         rows.extend(theorems.map(|theorem| Row::new("basis", format!("{scope}{}", view::theorem(&theorem)))));
         rows.push(Row::new("inputs", classification::inputs(program)));
         rows.extend(grounds(proof, is_refuted));
-        rows.extend(labeled("assumed", proof.assumptions().into_iter().map(Text::from)));
     }
     let state = |goal, fails| match (proof.goal_status(goal), found.own.goal_status(goal)) {
         (GoalStatus::NotAsked, _) => "assumed",
@@ -222,7 +222,7 @@ fn rows(proof: &Proof<'_>) -> Vec<Row> {
     }
     if let Some(random) = &found.others.counterexample {
         rows.push(Row::new("instance", random.found.text.as_str()));
-        rows.extend(random.assumption.as_ref().map(|text| Row::new("exclude it", text.as_str())));
+        rows.extend(random.assumption.as_ref().map(|text| Row::new("suggestion", text.as_str())));
     }
     if let Some((small, searched)) = found.others.small.as_ref().zip(case.instances) {
         rows.extend(view::instances(searched, case.instance));
@@ -242,7 +242,8 @@ fn grounds(proof: &Proof<'_>, is_brief: bool) -> Vec<Row> {
         Some(span) => Text::from(format!("{text} (")).and(Text::place(proof.sources, span)).and(")"),
         None => text.into(),
     };
-    let mut rows: Vec<Row> = labeled("assumes", proof.assumed().into_iter().map(place)).collect();
+    let caveats = proof.assumptions().into_iter().map(Text::from);
+    let mut rows: Vec<Row> = labeled("assumes", proof.assumed().into_iter().map(place).chain(caveats)).collect();
     let all = |part: fn(&axioms::Proof) -> &Vec<String>| -> BTreeSet<&String> {
         proof.proofs().filter(|_| !is_brief).flat_map(|(_, one)| part(one)).collect()
     };
@@ -282,7 +283,7 @@ fn next_steps(proof: &Proof<'_>) -> Vec<String> {
         steps.push("this proof assumes no restarts: `--restarts 1` tries to cover any number of them".to_string());
     }
     if proof.found.others.counterexample.as_ref().is_some_and(|random| random.assumption.is_some()) {
-        steps.push("if such inputs cannot occur, add the line after `exclude it` to the program".to_string());
+        steps.push("if such inputs cannot occur, add the suggested assumption to the program".to_string());
     }
     if proof.verdict() != Verdict::Inconclusive {
         return steps;

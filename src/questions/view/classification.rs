@@ -15,7 +15,7 @@ pub fn document<'a>(program: &'a Program, sources: &'a SourceMap, analysis: &'a 
     if let Some(theorem) = analysis.theorem {
         rows.push(Row::new(
             "confluent",
-            format!("on every network and input ({}): {}", theorem.source, theorem.argument),
+            format!("for any number of nodes and any input ({}): {}", theorem.source, theorem.argument),
         ));
     }
     rows.push(Row::new("inputs", inputs(program)));

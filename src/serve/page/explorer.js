@@ -34,7 +34,7 @@ const post = async (path, body, signal) => {
     const response = await fetch(path, { method: "POST", body: JSON.stringify(body), signal });
     return response.ok ? await response.json() : { failure: await response.text() };
   } catch {
-    return { failure: "The server does not answer. Start `watershed serve` again." };
+    return { failure: "Lost the connection to the server. Restart `watershed serve`." };
   }
 };
 

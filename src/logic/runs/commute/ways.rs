@@ -312,7 +312,9 @@ impl Attempt<'_, '_, '_> {
         let met = self.goal("meet", "the property holds once no message changes anything", query, &view, &agreed);
         self.induction.story = story.or(self.induction.story.take());
         let rests = if self.plan.updates.is_empty() { "the messages end".to_string() } else { commute };
-        met.map(|()| format!("{rests}, so the nodes come to rest, and the property holds in every state of rest"))
+        met.map(|()| {
+            format!("{rests}, so the system becomes quiescent, and the property holds in every quiescent state")
+        })
     }
 
     /// If a predicate has the members of a sum, gives each of its groups the zeros that any node has in it. This changes no sum, and

@@ -73,7 +73,7 @@ fn number(runs: &mut Vec<String>, schedule: String) -> usize {
 fn same(label: &Label, found: &Found) -> String {
     match found {
         Found::Same(basis @ Basis::Theorem(_)) => {
-            format!("the same in every run, for every network and input ({basis})")
+            format!("the same in every run, for any number of nodes and any input ({basis})")
         }
         Found::Open(bound) if label.is_anomaly() => {
             format!("no difference found up to bound:{bound} ({}): {ONLY}", advice::meaning(*bound))
