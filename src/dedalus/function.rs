@@ -193,6 +193,16 @@ pub enum Role {
 }
 
 impl Function {
+    /// Returns whether this function is monotonic only by a law that the program declares, and that has no proof (W1703).
+    pub fn has_unproved_law(&self) -> bool {
+        match self {
+            Function::Own(own) => own.meaning.role.is_some() && own.meaning.proved.get().is_none(),
+            Function::Above(lattice) | Function::Join(lattice) => !lattice.is_proved(),
+            Function::Versions(Some(lattice)) => !lattice.is_proved(),
+            _ => false,
+        }
+    }
+
     /// The functions that programs can call by name, with their names and the number of their arguments. `at(M, k)` is
     /// not among them, because it may have no value; the resolver replaces it.
     const NAMED: [(&'static str, Function, usize); 6] = [

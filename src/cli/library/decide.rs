@@ -142,7 +142,8 @@ impl Checker {
     ) -> Result<Found, Error> {
         let Subject { model, bare, .. } = subject;
         let found = prove(&model.program, &model.analysis, bare.as_ref(), budget, self.limits.instance(), watch);
-        found.map_err(|failure| Error::with_failing_run(model, &failure))
+        let found = found.map_err(|failure| Error::with_failing_run(model, &failure))?;
+        model.program.broken_law().map_or(Ok(found), |broken| Err(Error::new(&model.sources, [broken])))
     }
 }
 

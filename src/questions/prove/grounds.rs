@@ -1,7 +1,7 @@
 //! What the proofs from the axioms about runs rest on, in words, and their certificate.
 
 use crate::prove::proof::Proof;
-use dedalus::program::{Premise, Program, Rule};
+use dedalus::program::{Expr, Premise, Program, Rule};
 use dedalus::source::{FileId, SourceMap, Span};
 use logic::runs::{self, Assumption, Coverage, Finding, Story};
 use std::collections::BTreeSet;
@@ -137,6 +137,13 @@ pub fn caveats(program: &Program) -> Vec<String> {
     }
     if all_rules(program).any(|rule| rule.can_err) {
         caveats.push("no rule fails with a runtime error, and no integer exceeds 64 bits".to_string());
+    }
+    let mut lattices = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
+    let mut parts = all_rules(program).flat_map(|rule| rule.exprs()).flat_map(Expr::parts);
+    if lattices.any(|lattice| !lattice.is_proved())
+        || parts.any(|part| matches!(part, Expr::Apply(function, _) if function.has_unproved_law()))
+    {
+        caveats.push("declared joins and functions obey their laws, which were only tested (W1703)".to_string());
     }
     caveats
 }

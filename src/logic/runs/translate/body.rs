@@ -145,7 +145,7 @@ impl<'b, 'p> Body<'b, 'p> {
     /// Applies a function of which the axioms know only that equal arguments give equal results.
     fn opaque(&mut self, function: &Function, parts: &[Expr], class: usize) -> Result<Term, Unread> {
         // If a promise of monotonicity is false, a step depends on the early values of a cell, which no clause reads.
-        if matches!(function, Function::Own(own) if own.meaning.role.is_some() && own.meaning.proved.get().is_none()) {
+        if function.has_unproved_law() {
             return Err(Unread);
         }
         let Translator { functions, classes, .. } = self.translator;
@@ -261,6 +261,12 @@ impl<'b, 'p> Body<'b, 'p> {
             return Err(Unread);
         }
         for atom in rule.positive.iter().filter(|atom| !left_out.contains(&atom.relation)) {
+            // If a join breaks a law, a rule can fire on an early value of a cell and not on its final one.
+            if !atom.exact
+                && program.relation(atom.relation).lattice.as_ref().is_some_and(|lattice| !lattice.is_proved())
+            {
+                return Err(Unread);
+            }
             let classes = self.columns(atom.relation);
             let mut terms: Vec<Term> =
                 atom.terms.iter().zip(classes).map(|(&term, class)| self.term(term, class)).collect();
