@@ -265,5 +265,8 @@ pub fn wrong_lemma(case: &crate::check::Case<'_>) -> Option<String> {
     let is_lemma = |property: &&Property| property.promise == Some(dedalus::program::Promise::Lemma);
     let lemma = case.answer.violations.iter().map(|found| &found.property).find(is_lemma)?;
     let (name, place) = (case.program.show_property(lemma), case.sources.place(lemma.span));
-    Some(format!("{name} at {place} is only a hint for proofs, so correct it or remove it"))
+    Some(format!(
+        "{name} at {place} is only a hint for proofs, so correct it or remove it (its atoms can match at \
+         different times, whereas `kept` and `flying` atoms describe one state)"
+    ))
 }

@@ -9,7 +9,8 @@ use crate::prove::grounds;
 use crate::prove::proof::Proof;
 use crate::view;
 use crate::view::{classification, labeled, runs};
-use dedalus::program::{Promise, PropertyKind};
+use dedalus::aggregate::AggregateFunction;
+use dedalus::program::{HeadTerm, Promise, Property, PropertyKind};
 use dedalus::source::Span;
 use logic::runs::{self as axioms, Finding, Story, THEOREM};
 use report::document::{Block, Document, Headline, Part, Row, Shown, Text};
@@ -17,6 +18,7 @@ use report::style::Tone;
 use report::words::{counted, listed};
 use std::collections::BTreeSet;
 use verify::knowledge::Reason;
+use verify::simplify::relevant::needed_for;
 use verify::{Goal, GoalStatus, Verdict};
 
 /// The maximum number of open goals that an answer explains.
@@ -273,6 +275,18 @@ fn grounds(proof: &Proof<'_>, is_brief: bool) -> Vec<Row> {
     rows
 }
 
+/// Returns a rule with a `sum` aggregate that an unproved invariant may depend on.
+fn needed_sum(proof: &Proof<'_>) -> Option<Span> {
+    let is_open = |&(at, property): &(usize, &Property)| {
+        property.kind == PropertyKind::Never && proof.goal_status(Goal::Property(at)) == GoalStatus::Open
+    };
+    let (_, open) = proof.program.properties.iter().enumerate().find(is_open)?;
+    let needed = needed_for(proof.program, [open.relation].into_iter());
+    let is_sum = |term: &HeadTerm| matches!(term, HeadTerm::Aggregate(of) if of.function == AggregateFunction::Sum);
+    let mut rules = needed.rules.iter().chain(&needed.observers);
+    rules.find(|rule| rule.head.terms.iter().any(is_sum)).map(|rule| rule.span)
+}
+
 fn next_steps(proof: &Proof<'_>) -> Vec<String> {
     let (mut steps, findings) =
         (Vec::from_iter(view::wrong_lemma(&proof.case())), proof.found.own.known.findings.last());
@@ -308,6 +322,13 @@ fn next_steps(proof: &Proof<'_>) -> Vec<String> {
     if let Some(&span) = findings.and_then(|findings| findings.unread.first()) {
         steps.push(format!("the prover cannot reason about the values at {}", proof.sources.place(span)));
     }
+    steps.extend(needed_sum(proof).map(|span| {
+        format!(
+            "the prover does no arithmetic on the `sum` at {}, so if the property depends on its value, \
+             keep a running total instead",
+            proof.sources.place(span)
+        )
+    }));
     steps.extend(stories(proof).next().map(|(_, story)| advice(story)));
     let is_open = |goal| proof.goal_status(goal) == GoalStatus::Open;
     if !axioms::covers_fair_runs(proof.program) && is_open(Goal::Outcome) {
