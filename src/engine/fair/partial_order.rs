@@ -60,6 +60,10 @@ const CONFLICT: Mail = List::MAX;
 const MAX_DIAMONDS: usize = 2_000;
 const COMMUTED_PER_STEP: usize = 4;
 
+/// The test lets a limited `may` rule apply any number of times. If this many inputs in a row lead to new local states, it gives up,
+/// because the state probably grows without end, and each further step would be slower than the last.
+const MAX_INPUTS: usize = 64;
+
 /// Whether receiving a message commutes with all that a node can do without it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Commutation {
@@ -217,14 +221,16 @@ impl Tables<'_> {
         if may_coincide || commuted > MAX_DIAMONDS + COMMUTED_PER_STEP * searched {
             return Ok(CONFLICT);
         }
-        // Each local state comes with the set of unique messages that were received on the way.
-        let mut open = vec![(local, List::EMPTY)];
+        // Each local state comes with the set of unique messages that were received on the way, and the number of limited inputs.
+        let mut open = vec![((local, List::EMPTY), 0)];
         let mut visited = FxHashSet::from_iter([(local, List::EMPTY)]);
         let mut implied = Vec::new();
         let mut posted = Vec::new();
-        while let Some((local, used)) = open.pop() {
+        while let Some(((local, used), inputs)) = open.pop() {
             let others = self.commuting_steps(Commutation { local, ..question }, used, &mut implied)?;
-            let Some(others) = others.filter(|_| visited.len() <= MAX_DIAMONDS) else { return Ok(CONFLICT) };
+            let Some(others) = others.filter(|_| visited.len() <= MAX_DIAMONDS && inputs <= MAX_INPUTS) else {
+                return Ok(CONFLICT);
+            };
             for other in others {
                 posted.extend(self.steps.posted(other));
                 if self.steps[other].effect.to != local {
@@ -232,7 +238,8 @@ impl Tables<'_> {
                     received.retain(|&message| self.is_unique(message));
                     received.extend(self.steps.list(used));
                     let next = (self.steps[other].effect.to, self.steps.set(received));
-                    open.extend(visited.insert(next).then_some(next));
+                    let inputs = inputs + usize::from(self.steps[other].uses != 0);
+                    open.extend(visited.insert(next).then_some((next, inputs)));
                 }
             }
         }
