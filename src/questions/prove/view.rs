@@ -44,8 +44,7 @@ pub fn headline(proof: &Proof<'_>) -> Headline {
                 count if count == proof.found.own.goals.count() || count == 0 => "found no proof".to_string(),
                 _ => format!("found no proof of {}", listed(&open, 4)),
             };
-            let cut = if proof.found.cut.is_some() { ", but stopped early" } else { "" };
-            Headline::new("not proved", Tone::Open, format!("{lacks}, and no counterexample on {searched}{cut}"))
+            Headline::new("not proved", Tone::Open, format!("{lacks}, and no counterexample on {searched}"))
         }
     }
 }
