@@ -360,6 +360,17 @@ fn reasons_reach_the_guard_of_an_input() {
 }
 
 #[test]
+fn reasons_quote_a_broadcast_that_skips_a_peer_and_a_rule_that_drops_a_message() {
+    let store = std::fs::read_to_string("benchmarks/store.ded").expect("a program");
+    let answer = with_input(&["check", "-"], &store.replace("R != N", "R > N")).stdout;
+    assert!(has_phrase(&answer, "replica2 sends no update(*to replica1") && answer.contains("R > N;"), "{answer}");
+    let set = "nodes a, b; output member; keep added; go(#a)@1; added(#b)@async :- go(); removed(#b)@async :- go();
+        removed()@next :- removed(), added(); member() :- added(), notin removed();";
+    let answer = with_input(&["check", "-"], set).stdout;
+    assert!(answer.contains("b drops removed") && answer.contains("removed()@next :- removed(), added();"), "{answer}");
+}
+
+#[test]
 fn logs_get_no_generated_relation_and_no_advice_that_fails() {
     let directory = tempfile::tempdir().expect("a directory");
     let log = directory.path().join("log");

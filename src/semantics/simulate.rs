@@ -38,8 +38,6 @@ pub struct StepRecord {
     pub derived: BTreeSet<Fact>,
     /// The facts that the node carries to its next step. After a restart, these are the durable ones.
     pub carried: BTreeSet<Fact>,
-    /// Whether this is the idle step that a snapshot anticipates, which the run does not take.
-    pub is_anticipated: bool,
     /// The offer of a `may` rule that the step took.
     pub input: Option<Fact>,
     /// The messages that were sent, one copy each. This includes messages that a fault loses or doubles, and the timers

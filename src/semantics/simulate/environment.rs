@@ -1,9 +1,9 @@
 //! Timers, inputs and history in a simulation (semantics §2 and §3).
 
-use super::{Impossible, NodeState, Simulation, StepRecord};
+use super::{Impossible, Simulation};
 use crate::eval::{EvalError, RuntimeError, StepResult};
 use crate::snapshot::{self, Snapshot};
-use dedalus::program::{Fact, Fault, Feature, LocatedFact, NodeId, Program, RelationId};
+use dedalus::program::{Fact, Feature, LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::ScheduledStep;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -177,22 +177,6 @@ impl Simulation<'_> {
             }
         };
         Ok(self.nodes[index].shown.insert(Arc::new(shown)).clone())
-    }
-
-    /// Returns the idle step that would follow `latest`, a step of `node` in any run of the program. With `None`, returns its
-    /// first step if that is idle. The record has only the facts of the step, and the simulation stays as it is.
-    ///
-    /// # Errors
-    /// Fails if that step does.
-    pub fn anticipate(&mut self, node: NodeId, latest: Option<&StepRecord>) -> Result<StepRecord, EvalError> {
-        let state = latest.map_or_else(NodeState::default, |latest| NodeState {
-            steps: latest.step,
-            carried: latest.carried.clone(),
-            boots: latest.faults.contains(&Fault::Restart),
-            ..NodeState::default()
-        });
-        let derived = self.outcome(node, self.idle_input_from(node, &state))?.derived;
-        Ok(StepRecord { node, step: state.steps + 1, derived, is_anticipated: true, ..StepRecord::default() })
     }
 
     /// Returns all facts of the current global snapshot. See [`Snapshot::facts`].

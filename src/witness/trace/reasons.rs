@@ -306,6 +306,7 @@ impl<'a> Explanation<'a> {
             self.cite(step, format!("receives {}", self.clauses.fact(fact)), Vec::new());
             self.ask_senders(step, std::slice::from_ref(fact));
         } else if let Some(support) = self.support(step, fact, &[Action::Derive]) {
+            support.facts.iter().take(1).for_each(|read| self.ask(Question::Has(read.clone(), step.index)));
             self.cite_effect(step, &format!("derives {}", self.clauses.fact(fact)), &support);
         }
     }

@@ -5,6 +5,7 @@ use crate::provenance::Pattern;
 use crate::trace::clauses::{Action, Clause, matching};
 use crate::trace::steps::Step;
 use crate::trace::support::Refusal;
+use crate::trace::words::distinct;
 use dedalus::program::Fact;
 use semantics::snapshot::located;
 
@@ -12,14 +13,15 @@ impl<'a> Explanation<'a> {
     pub(super) fn lacks(&mut self, pattern: &Pattern, mut search: Search) {
         let clauses = self.clauses;
         let (steps, later) = self.run().steps.split_at(search.end);
+        let is_storable = |one: &&Fact| clauses.stored.contains(&one.relation) && clauses.slot(one) == Pattern::of(one);
         for step in steps.iter().rev() {
+            let mut had =
+                matching(&step.before, pattern).chain(step.forgotten()).chain(step.triggers.iter().filter(is_storable));
             if let Some(lost) = step.lost().find(|message| pattern.matches(message)) {
                 self.cite_loss(step, lost);
             } else if matching(&step.after, pattern).next().is_some() {
                 break;
-            } else if let Some(gone) =
-                matching(&step.before, pattern).chain(step.forgotten()).find(|fact| pattern.matches(fact))
-            {
+            } else if let Some(gone) = had.find(|fact| pattern.matches(fact)) {
                 self.removed(step, gone);
                 search.is_deep = false;
             } else {
@@ -134,11 +136,32 @@ impl<'a> Explanation<'a> {
         self.refusals.entry((self.topics[self.topic].run, step.index)).or_insert(refusal);
     }
 
+    /// Returns a step in which a test of the destination stops such a message, as when a broadcast skips a peer.
+    fn skipping(&self, clause: &Clause, wanted: &Pattern) -> Option<&'a Step<'a>> {
+        let (clauses, run) = (self.clauses, self.run());
+        let to = wanted.values[0].filter(|_| clause.action == Action::Send)?;
+        let address = clause.start(&clauses.any(wanted.relation, Some(to)), None)?;
+        let sends = |step: &&Step<'_>| step.sent.iter().any(|(message, _)| wanted.matches(message));
+        let senders = distinct(run.steps.iter().filter(sends).map(|step| step.node));
+        run.steps.iter().filter(|step| step.node != to && !senders.contains(&step.node)).find(|step| {
+            let solve = |start| clauses.solve(clause, start, run.scope(step.index).facts).err();
+            let Some((at, _)) = clause.start(wanted, Some(step.node)).and_then(solve) else { return false };
+            let guard = &clause.body[at];
+            let is_fixed =
+                guard.relation().is_none_or(|read| !clauses.varying.contains(&read) && !clauses.events.contains(&read));
+            is_fixed && guard.variables().iter().any(|variable| address[variable.0 as usize].is_some())
+        })
+    }
+
     /// No step came close to using a clause, so this asks about its triggers, or else about the literal that fails in the end.
     fn ask_what_is_missing(&mut self, clause: &'a Clause, wanted: &Pattern, search: Search) {
         let clauses = self.clauses;
         let facts = &self.run().last;
         let Some(start) = clause.start(wanted, None) else { return };
+        if let Some((step, to)) = self.skipping(clause, wanted).zip(wanted.values[0]) {
+            let text = format!("sends no {} to {}", clauses.pattern(wanted), clauses.program.show_value(to));
+            self.cite(step, text, vec![clause]);
+        }
         let positive = clause.body.iter().filter(|literal| literal.is_positive());
         let triggers = positive.clone().filter(|literal| clause.gathers || literal.needs(&clauses.events));
         let mut missing: Vec<Pattern> = triggers.filter_map(|literal| literal.pattern(&start)).collect();
