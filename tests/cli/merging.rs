@@ -159,8 +159,8 @@ const ONCE_WRONG: [(&str, i32, &str, &str); 9] = [
     ),
     (
         "prove",
-        3,
-        "not proved",
+        2,
+        "E1707",
         "nodes a, b, d; output done; lattice s(S: set); lattice t(N: max); morphism inner(S: set): max = size(S) / 4;
         morphism outer(S: set): max = inner(S); keep t; t(outer(S)) :- s(S); s(#d, S)@async :- mine(S);
         mine(#a, {1, 2, 3})@1; mine(#b, {4, 5, 6})@1; done() :- t(N), N >= 1;",
