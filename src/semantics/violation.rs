@@ -44,7 +44,12 @@ pub fn check_violation(
 /// Returns the step of a finite schedule in which a rule fails with a runtime error. After the last step, this may also be
 /// an observer rule.
 pub fn failing_step(program: &Program, schedule: &Schedule) -> Option<ImpossibleStep> {
-    let simulation = &mut Simulation::new(program, &Budget::default());
+    failing_step_in(&mut Simulation::new(program, &Budget::default()), schedule)
+}
+
+/// Like [`failing_step`], with a simulation that is in its initial state.
+pub fn failing_step_in(simulation: &mut Simulation<'_>, schedule: &Schedule) -> Option<ImpossibleStep> {
+    let program = simulation.program();
     let step = match take(simulation, schedule.steps(), 0) {
         Err(step) => step,
         Ok(records) => {

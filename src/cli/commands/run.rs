@@ -4,7 +4,6 @@ mod stratified;
 
 use crate::Error;
 use crate::commands::Exit;
-use crate::library::error::failure_after;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::{Format, PageOptions};
@@ -22,12 +21,14 @@ use report::document::{Document, Headline, Row};
 use report::formats::Drawable;
 use report::style::Tone;
 use report::words::{counted, listed, shown};
-use semantics::budget::Budget;
+use search::system::Stop;
+use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use semantics::replay::ImpossibleStep;
 use semantics::simulate::StepRecord;
 use semantics::violation::{check_violation, may_violate, violating_part_in};
 use serde::Serialize;
+use verify::RuntimeFailure;
 use verify::answer::ReplayedViolation;
 use verify::read::Model;
 use witness::file::{InvariantObject, StepObject};
@@ -95,36 +96,39 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         return stratified::run(arguments, &model, &budget, session);
     }
     let policy = seed.map_or(Policy::Fifo, |seed| Policy::Seeded(seed as u64));
-    let mut run = run_with(FAST, &model.program, policy, &budget);
+    let run = run_with(FAST, &model.program, policy, &budget);
     if let End::RuntimeError(step, error) = &run.end {
         let mut schedule = run.schedule.clone();
         schedule.stem.push(step.clone());
         let EvalError::RuntimeError { rule, error } = *error else {
             unreachable!("internal error: a limit that is reported as the error of a rule")
         };
-        let span = model.program.rules.get(rule.0 as usize).map(|rule| rule.span);
-        return Err(Error::new(&model.sources, [failure_after(&model.program, &schedule, error, span)]));
+        let failure = RuntimeFailure { error: Stop::RuntimeError { rule, error }, schedule };
+        return Err(Error::failing_rule(&model.sources, &model.program, &failure));
     }
+    // No run violates `reachable`, but we evaluate it last if its rules can fail, because `replay` would report that.
+    let can_fail = model.program.observers.iter().any(|rule| rule.can_err);
+    let (examples, others): (Vec<&Property>, Vec<_>) =
+        model.program.properties.iter().partition(|property| property.kind == PropertyKind::Reachable);
     let mut violations = Vec::new();
-    let grace = budget.with_grace_period();
-    for &property in &model.program.properties {
-        match violation(&model.program, &run, property, &grace) {
+    let mut cut = if let End::Stopped(bound) = run.end { Some(bound) } else { None };
+    for &property in others.into_iter().chain(examples.into_iter().filter(|_| can_fail)) {
+        match violation(&model.program, &run, property, &budget.with_grace_period()) {
             Ok(found) => violations.extend(found),
-            Err(step) => match step.why.bound() {
-                Some(bound) => run.end = End::Stopped(bound),
-                None => return Err(Error::new(&model.sources, [step.diagnostic(&model.program)])),
-            },
+            Err(step) => {
+                let failure = || Error::new(&model.sources, [step.diagnostic(&model.program)]);
+                cut = Some(step.why.bound().ok_or_else(failure)?);
+                break;
+            }
         }
     }
     if matches!(run.end, End::Stopped(_)) && violations.is_empty() {
         session.report(&model.sources, &model.analysis.warnings(&model.program));
     }
-    Ok(session.answer(&Ran { arguments, model, run, violations, max_facts: budget.max_facts }))
+    Ok(session.answer(&Ran { arguments, model, run, violations, cut, max_facts: budget.max_facts }))
 }
 
 /// Returns the part of a run that violates a property, replayed by the reference evaluator.
-///
-/// No run violates `reachable`, but we evaluate it as `replay` does, because its rules can fail with a runtime error.
 fn violation(
     program: &Program,
     run: &Run,
@@ -185,6 +189,8 @@ struct Ran<'a> {
     model: Model,
     run: Run,
     violations: Vec<ReplayedViolation>,
+    /// The limit that ended the run, or the check of its properties.
+    cut: Option<Bound>,
     max_facts: usize,
 }
 
@@ -215,7 +221,7 @@ impl Ran<'_> {
     /// Returns the verdict, its tone, its meaning and the exit code.
     fn verdict(&self) -> (RunVerdict, Tone, String, Exit) {
         let (program, stem, steps) = (&self.model.program, self.stem(), |steps: usize| counted(steps as u64, "step"));
-        match self.run.end {
+        match (&self.run.end, self.cut) {
             _ if !self.violations.is_empty() => {
                 let names: Vec<String> = self
                     .violations
@@ -224,7 +230,7 @@ impl Ran<'_> {
                     .collect();
                 (RunVerdict::Violated, Tone::Bad, format!("this run violates {}", listed(&names, 12)), Exit::No)
             }
-            End::Closed(_) => {
+            (End::Closed(_), None) => {
                 let cycle = steps(self.run.records.len() - stem);
                 (
                     RunVerdict::Ended,
@@ -233,10 +239,8 @@ impl Ran<'_> {
                     Exit::Yes,
                 )
             }
-            End::Left | End::RuntimeError(..) => {
-                (RunVerdict::Left, Tone::Open, format!("left after {}", steps(stem)), Exit::Yes)
-            }
-            End::Stopped(bound) => {
+            (_, None) => (RunVerdict::Left, Tone::Open, format!("left after {}", steps(stem)), Exit::Yes),
+            (_, Some(bound)) => {
                 let what = if self.run.schedule.cycle.is_empty() {
                     "the run did not end"
                 } else {
@@ -257,13 +261,15 @@ impl Answer for Ran<'_> {
     fn document(&self, _: &Statistics) -> Document<'_> {
         let Model { sources, program, analysis } = &self.model;
         let outcome = |facts| Row::new("outcome", view::facts(facts, "permanently true at the end of this run"));
+        let cut = self.cut.filter(|_| !self.violations.is_empty());
+        let limit = cut.map(|bound| Row::new("limit", format!("bound:{bound}: other properties may be violated too")));
         // `replay` rejects an empty schedule, unless the initial state violates a property.
         let is_replayable = !self.run.records.is_empty() || !self.violations.is_empty();
         let schedule = is_replayable.then(|| self.run.schedule.show(program));
         let requested = Requested {
             headline: self.headline(),
             runs: self.subjects(),
-            rows: self.outcome().map(outcome).into_iter().chain(view::network(program)).collect(),
+            rows: self.outcome().map(outcome).into_iter().chain(limit).chain(view::network(program)).collect(),
             commands: view::replays(&self.arguments.program.shell_words(), None, schedule.as_slice()),
             sources,
             analysis,
@@ -273,8 +279,8 @@ impl Answer for Ran<'_> {
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
         let (Ran { arguments, model, run, violations, .. }, program, stem) = (self, &self.model.program, self.stem());
-        let basis = match run.end {
-            End::Stopped(bound) if violations.is_empty() => format!("bound:{bound}"),
+        let basis = match self.cut {
+            Some(bound) if violations.is_empty() => format!("bound:{bound}"),
             _ => "explored".to_string(),
         };
         let steps = |records: &[_]| records.iter().map(|record| StepObject::new(program, record)).collect();

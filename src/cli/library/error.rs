@@ -3,11 +3,12 @@
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
-use dedalus::schedule::Schedule;
 use dedalus::source::{SourceMap, Span};
+use engine::eval::FAST;
 use search::system::Stop;
+use semantics::budget::Budget;
 use semantics::eval::RuntimeError;
-use semantics::violation::failing_step;
+use semantics::violation::failing_step_in;
 use std::fmt;
 use verify::RuntimeFailure;
 use verify::read::Model;
@@ -128,18 +129,13 @@ pub fn runtime_error_diagnostic(program: &Program, report: &RuntimeFailure) -> D
         unreachable!("internal error: a limit that is reported as the error of a rule")
     };
     // Observer rules have numbers of their own. The replay tells whether an observer rule failed.
-    let replayed = failing_step(program, &report.schedule);
+    let replayed = failing_step_in(&mut FAST(program, &Budget::default()), &report.schedule);
     let rule = replayed.as_ref().and_then(|step| step.failing_rule(program)).or(program.rules.get(rule.0 as usize));
-    failure_after(program, &report.schedule, error, rule.map(|rule| rule.span))
-}
-
-/// Like [`runtime_error_diagnostic`], for a caller that knows the rule and so needs no replay.
-pub fn failure_after(program: &Program, schedule: &Schedule, error: RuntimeError, rule: Option<Span>) -> Diagnostic {
-    let finding = rule_failure(error, rule, "in a reachable step");
-    if schedule.steps().next().is_none() {
+    let finding = rule_failure(error, rule.map(|rule| rule.span), "in a reachable step");
+    if report.schedule.steps().next().is_none() {
         return finding.help("it fails in the initial state, before any node takes a step");
     }
-    finding.help(format!("it fails in the last step of this schedule: {}", schedule.show(program)))
+    finding.help(format!("it fails in the last step of this schedule: {}", report.schedule.show(program)))
 }
 
 /// Returns the diagnostic for a runtime error in a rule. `when` ends the message, as in `in round 2`.
