@@ -170,6 +170,24 @@ fn a_wrong_message_declaration_is_refused() {
 /// Each program comes with a true phrase, and with a false one that its trace once had.
 const ONCE_FALSE: &[(&str, &str, &str)] = &[
     (
+        "finally ok; keep asked; m(#b, 1)@async :- go(); m(X)@next :- m(X), X > 5; m(X) :- log(X), notin clear();
+         log(X)@next :- m(X); clear(#b)@async :- log(_), notin asked(); asked()@next :- log(_); ok() :- m(#b, 1);",
+        "drops log(1) on clear",
+        "drops m(1)",
+    ),
+    (
+        "never bad; e(#a, 1)@1; e(#a, 2)@2; e(#a, 3)@4; s() :- e(1); s() :- e(3); s()@next :- s(), notin e(2);
+         t() :- s(), e(3); t()@next :- t(), e(9); bad() :- t();",
+        "derives t on e(3)",
+        "sets s on e(1)",
+    ),
+    (
+        "nodes c; output got; keep got, stop, ready; peer(#b, c); ask(#b)@async :- go(); stop(#b)@async :- go();
+         ready() :- ask(), notin stop(); m(#P)@async :- peer(P), ready(); got() :- m();",
+        "b derives no ready",
+        "a sends no m",
+    ),
+    (
         "never bad; keep x; x()@next :- go(); m(#b)@async :- go(); p(#b)@1; p()@next :- p(), notin m();
          v(#a) :- x(#a), notin p(#b); bad() :- v(#a);",
         "drops p on m",

@@ -440,7 +440,7 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
         _ => {}
     }
     if !case.in_depth && (answer.witness.is_some() || !answer.violations.is_empty()) {
-        steps.push("`--why` explains more than the steps marked `*`, and `-v` shows every step".to_string());
+        steps.push("`--why` explains more, and `-v` shows every step".to_string());
     }
     if case.needs_timely {
         steps.push(

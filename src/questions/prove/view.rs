@@ -18,7 +18,6 @@ use report::style::Tone;
 use report::words::{counted, listed};
 use std::collections::BTreeSet;
 use verify::knowledge::Reason;
-use verify::simplify::relevant::needed_for;
 use verify::{Goal, GoalStatus, Verdict};
 
 /// The maximum number of open goals that an answer explains.
@@ -280,10 +279,20 @@ fn needed_sum(proof: &Proof<'_>) -> Option<Span> {
         property.kind == PropertyKind::Never && proof.goal_status(Goal::Property(at)) == GoalStatus::Open
     };
     let (_, open) = proof.program.properties.iter().enumerate().find(is_open)?;
-    let needed = needed_for(proof.program, [open.relation].into_iter());
+
     let is_sum = |term: &HeadTerm| matches!(term, HeadTerm::Aggregate(of) if of.function == AggregateFunction::Sum);
-    let mut rules = needed.rules.iter().chain(&needed.observers);
-    rules.find(|rule| rule.head.terms.iter().any(is_sum)).map(|rule| rule.span)
+    let mut pending = vec![open.relation];
+    let mut seen = BTreeSet::new();
+    while let Some(relation) = pending.pop() {
+        let rules = proof.program.rules.iter().chain(&proof.program.observers);
+        for rule in rules.filter(|rule| rule.head.relation == relation) {
+            if rule.head.terms.iter().any(is_sum) {
+                return Some(rule.span);
+            }
+            pending.extend(rule.reads().filter(|&read| seen.insert(read)));
+        }
+    }
+    None
 }
 
 fn next_steps(proof: &Proof<'_>) -> Vec<String> {

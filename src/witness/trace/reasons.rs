@@ -306,7 +306,8 @@ impl<'a> Explanation<'a> {
             self.cite(step, format!("receives {}", self.clauses.fact(fact)), Vec::new());
             self.ask_senders(step, std::slice::from_ref(fact));
         } else if let Some(support) = self.support(step, fact, &[Action::Derive]) {
-            support.facts.iter().take(1).for_each(|read| self.ask(Question::Has(read.clone(), step.index)));
+            let old = support.facts.iter().find(|read| step.before.contains(read));
+            old.into_iter().for_each(|read| self.ask(Question::Has(read.clone(), step.index)));
             self.cite_effect(step, &format!("derives {}", self.clauses.fact(fact)), &support);
         }
     }

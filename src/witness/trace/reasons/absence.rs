@@ -15,8 +15,9 @@ impl<'a> Explanation<'a> {
         let (steps, later) = self.run().steps.split_at(search.end);
         let is_storable = |one: &&Fact| clauses.stored.contains(&one.relation) && clauses.slot(one) == Pattern::of(one);
         for step in steps.iter().rev() {
-            let mut had =
-                matching(&step.before, pattern).chain(step.forgotten()).chain(step.triggers.iter().filter(is_storable));
+            let is_latest = |one: &&Fact| self.run().latest_with(one) == Some(step.index);
+            let arrived = step.triggers.iter().filter(|one| pattern.matches(one)).filter(is_storable).find(is_latest);
+            let mut had = matching(&step.before, pattern).chain(step.forgotten()).chain(arrived);
             if let Some(lost) = step.lost().find(|message| pattern.matches(message)) {
                 self.cite_loss(step, lost);
             } else if matching(&step.after, pattern).next().is_some() {
@@ -144,12 +145,20 @@ impl<'a> Explanation<'a> {
         let sends = |step: &&Step<'_>| step.sent.iter().any(|(message, _)| wanted.matches(message));
         let senders = distinct(run.steps.iter().filter(sends).map(|step| step.node));
         run.steps.iter().filter(|step| step.node != to && !senders.contains(&step.node)).find(|step| {
-            let solve = |start| clauses.solve(clause, start, run.scope(step.index).facts).err();
+            let facts = run.scope(step.index).facts;
+            let solve = |start| clauses.solve(clause, start, facts).err();
             let Some((at, _)) = clause.start(wanted, Some(step.node)).and_then(solve) else { return false };
             let guard = &clause.body[at];
             let is_fixed =
                 guard.relation().is_none_or(|read| !clauses.varying.contains(&read) && !clauses.events.contains(&read));
-            is_fixed && guard.variables().iter().any(|variable| address[variable.0 as usize].is_some())
+            let mut needed = clause.body.iter().filter(|one| one.is_positive()).filter_map(|one| one.relation());
+            let is_sender = needed.all(|read| matching(facts, &clauses.any(read, None)).next().is_some());
+            // In a sparse topology, the nodes that do have a link are the ones to ask.
+            let has_link = guard.pattern(&address).is_some_and(|link| matching(&run.last, &link).next().is_some());
+            is_sender
+                && is_fixed
+                && !has_link
+                && guard.variables().iter().any(|variable| address[variable.0 as usize].is_some())
         })
     }
 
