@@ -35,12 +35,8 @@ pub enum Claim {
 }
 
 impl Claim {
-    /// Returns whether the schedule shows the claim.
-    pub fn shown_by(&self, program: &Program, schedule: &Schedule, budget: &Budget) -> bool {
-        self.shown_in(&mut Simulation::new(program, budget), schedule)
-    }
-
-    fn shown_in(&self, simulation: &mut Simulation<'_>, schedule: &Schedule) -> bool {
+    /// Returns whether the schedule shows the claim. The simulation is reset first.
+    pub fn shown_in(&self, simulation: &mut Simulation<'_>, schedule: &Schedule) -> bool {
         match self {
             Claim::Lasso { fact, holds } => claim(simulation, schedule, fact, *holds).is_ok(),
             Claim::Model { relations, facts } => {

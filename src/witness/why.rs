@@ -296,7 +296,7 @@ impl<'p> Explainer<'p> {
                 }
             }
         }
-        (if parts.is_empty() { How::Nothing } else { How::NoRule }, parts)
+        (How::Nothing, parts)
     }
 
     /// Returns the rules of some kinds that could derive a fact, but do not. The pattern has the location as first

@@ -173,7 +173,7 @@ fn rests(
         }
         // The programs of this test have no `may`.
         How::Input(_) => false,
-        How::Nothing | How::NoRule | How::Cut => false,
+        How::Nothing | How::Cut => false,
     };
     if is { Ok(()) } else { Err("it does not follow from its parts".to_string()) }
 }

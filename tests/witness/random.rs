@@ -109,7 +109,7 @@ fn shrinking_keeps_the_claim_and_leaves_nothing_to_drop() {
         let fact = LocatedFact { node: fact.0, fact: fact.1.clone() };
         let claim = Claim::Lasso { holds: lasso.holds(&fact), fact };
         let short = shrink_loop(&p, &found.schedule, &claim, &budget());
-        assert!(claim.shown_by(&p, &short, &budget()));
+        assert!(claim.shown_in(&mut semantics::Simulation::new(&p, &budget()), &short));
         shorter += usize::from(short.steps().count() < found.schedule.steps().count());
         for i in 0..short.steps().count() {
             let mut less = short.clone();
@@ -117,7 +117,12 @@ fn shrinking_keeps_the_claim_and_leaves_nothing_to_drop() {
                 None => less.stem.remove(i),
                 Some(i) => less.cycle.remove(i),
             };
-            assert!(!claim.shown_by(&p, &less, &budget()), "{}\n{}", short.show(&p), less.show(&p));
+            assert!(
+                !claim.shown_in(&mut semantics::Simulation::new(&p, &budget()), &less),
+                "{}\n{}",
+                short.show(&p),
+                less.show(&p)
+            );
         }
     }
     assert!(shorter > 20, "only {shorter} became shorter");

@@ -28,6 +28,6 @@ pub fn brief(program: &Program, sources: &SourceMap, records: &[StepRecord], how
         How::Sent(sent, span) => format!("sent in {} by {}{}", step(sent), rule(span), from()),
         How::Input(span) => format!("an input, {}", rule(span)),
         How::Kept(since, span) => format!("kept since {}, {}", step(since), rule(span)),
-        How::Nothing | How::NoRule | How::Cut => String::new(),
+        How::Nothing | How::Cut => String::new(),
     }
 }

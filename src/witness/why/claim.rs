@@ -28,10 +28,8 @@ pub enum How {
     Input(Span),
     /// The rule at this position has persisted the fact since the step with this index.
     Kept(usize, Span),
-    /// No rule is at fault: there is none, or its message is not delivered in this step.
+    /// Nothing derives or delivers the fact. The dependencies, if any, are the rules that fail to.
     Nothing,
-    /// Each dependency is a rule that does not derive the fact.
-    NoRule,
     /// The claim is not explained, because the explanation became too large.
     Cut,
 }
