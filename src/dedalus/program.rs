@@ -199,6 +199,14 @@ impl Program {
         }
     }
 
+    /// Returns whether a step with the output fact `other` counts toward making `fact` permanently true.
+    pub fn is_implied_output(&self, fact: &Fact, other: &Fact) -> bool {
+        match self.relation(fact.relation).outcome_lattice() {
+            Some(_) => self.is_below(fact, other),
+            None => fact == other,
+        }
+    }
+
     /// Returns facts as a step has them: sorted, and with the values of each cell joined. Values whose join fails stay apart,
     /// because it is the step that reports this error.
     pub fn joined<'f>(&self, facts: impl IntoIterator<Item = &'f Fact>) -> Vec<Fact> {

@@ -307,7 +307,7 @@ impl Evidence {
     /// Returns whether every fact of every ultimate model is certain, contested or chosen. If a value that merges flickers, it can
     /// settle on any join of its parts, and only a complete list of models has all of these.
     pub fn has_all_facts(&self, program: &Program) -> bool {
-        let merges = |one: &LocatedFact| program.relation(one.fact.relation).lattice.is_some();
+        let merges = |one: &LocatedFact| program.relation(one.fact.relation).outcome_lattice().is_some();
         self.certain.is_some()
             && self.undecided.is_empty()
             && (self.models_complete || !self.contested.iter().any(merges))

@@ -81,13 +81,7 @@ pub fn program(seed: u64) -> String {
         passed.push(one_of(&of.passed));
     }
     let kept = |name: &str| format!("{name}(V)@next :- {name}(V);");
-    // Relations with a declared join cannot be outputs.
-    let outputs = match of.name {
-        "newest" => {
-            ["output done;", "output done;", "output done;", "output done;", "output seen;", "output done, seen;"]
-        }
-        _ => ["output done;", "output done;", "output t;", "output s, done;", "output seen;", "output t, seen;"],
-    };
+    let outputs = ["output done;", "output done;", "output t;", "output s, done;", "output seen;", "output t, seen;"];
     let lines = [
         if ["newest", "pair"].contains(&of.name) { DECLARED.to_string() } else { String::new() },
         "nodes a, b, d;".to_string(),
@@ -131,7 +125,7 @@ pub fn program(seed: u64) -> String {
 /// own.
 fn ideals(program: &Program, facts: &BTreeSet<LocatedFact>, values: &BTreeSet<LocatedFact>) -> BTreeSet<LocatedFact> {
     let is_below = |value: &&LocatedFact| {
-        facts.iter().any(|fact| fact.node == value.node && program.is_below(&value.fact, &fact.fact))
+        facts.iter().any(|fact| fact.node == value.node && program.is_implied_output(&value.fact, &fact.fact))
     };
     values.iter().filter(is_below).cloned().collect()
 }
@@ -178,7 +172,7 @@ pub fn closed(program: &Program, facts: BTreeSet<LocatedFact>) -> BTreeSet<Locat
     for (_, mut values) in cells {
         loop {
             let meet = |a: &LocatedFact, b: &LocatedFact| {
-                let lattice = program.relation(a.fact.relation).lattice.as_ref()?;
+                let lattice = program.relation(a.fact.relation).outcome_lattice()?;
                 let (value, cell) = a.fact.values.split_last()?;
                 let value = lattice.meet(*value, *b.fact.values.last()?)?;
                 let values = cell.iter().copied().chain([value]).collect();

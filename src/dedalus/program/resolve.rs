@@ -204,7 +204,6 @@ fn checked(
     underived(&drafts, &normalised, &environment, suggestions, diagnostics);
     let outputs = options.outputs.as_deref();
     let mut declared = declarations::read(&drafts, &relations, (outputs, &helpers), suggestions, diagnostics);
-    lattices::outputs(&relations, &mut declared, diagnostics);
     let (promised, keys) = promises.properties(&drafts, &relations, &rules.operational, diagnostics);
     declared.properties.extend(promised);
     let restricted = deliveries::read(&drafts, &nodes, &constants, options, suggestions, diagnostics);

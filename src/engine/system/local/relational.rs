@@ -83,7 +83,7 @@ impl RelationalSteps {
             table.boot = boot_facts(program, node).iter().map(|fact| engine.facts_mut().intern(fact)).collect();
             table.last_event = table.last_event.max(u64::from(!table.boot.is_empty()));
         }
-        let lattices = program.relations.iter().map(|relation| relation.lattice.clone());
+        let lattices = program.relations.iter().map(|relation| relation.outcome_lattice().cloned());
         let lattices = if program.merges() { lattices.collect() } else { Vec::new() };
         let input = Vec::new();
         let numbers = Vec::new();
