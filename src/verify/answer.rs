@@ -300,7 +300,7 @@ pub(crate) fn judge(problem: &Problem<'_>, known: &Evidence, budget: &Budget) ->
     let inconclusive = |bound| (Verdict::Inconclusive, Scope::Bounded, Basis::Bound(bound));
     let is_any = problem.inputs == Inputs::Any;
     // Goals hold only once runtime errors are ruled out, except that a theorem for all inputs assumes their absence.
-    let may_fail = known.error_free < ErrorFree::required(problem);
+    let may_fail = known.error_free < ErrorFree::required(&problem.program);
     let is_open = statuses().any(|status| status.is_open()) || may_fail && (!is_any || known.bound().is_some());
     let theorem = theorem(problem, known).filter(|_| is_any || !may_fail);
     let uses_axioms = statuses().any(|status| status == Status::Holds(Reason::Theorem(logic::runs::THEOREM)));

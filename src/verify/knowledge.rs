@@ -2,11 +2,11 @@
 //!
 //! A job returns [`Evidence`], which is plain data. Once it is confirmed, it is merged into [`Knowledge`], which others can only read.
 
-use crate::problem::{Goal, Goals, Problem};
+use crate::problem::{Goal, Goals};
 use crate::statistics::SearchStatistics;
 use analysis::Theorem;
-use analysis::faultless::is_faultless;
-use dedalus::program::{LocatedFact, Program, Property, PropertyKind, RelationId};
+use analysis::faultless::{are_faultless, is_faultless};
+use dedalus::program::{LocatedFact, Program, Property, PropertyKind, RelationId, Rule};
 use dedalus::schedule::Schedule;
 pub use engine::fair::Ending;
 pub use engine::system::asynchronous::profile::StateProfile;
@@ -188,21 +188,21 @@ pub enum ErrorFree {
     None,
     /// The rules that nodes evaluate.
     Nodes,
-    /// The observer rules too, on every snapshot.
+    /// The history rules too, and the observer rules on every snapshot.
     Observers,
 }
 
 impl ErrorFree {
     /// Returns what jobs must show before the goals can hold, given what the form of the rules already shows.
-    pub(crate) fn required(problem: &Problem<'_>) -> Self {
-        let Problem { program, goals, .. } = problem;
-        let is_observed = goals.properties.iter().any(|&index| sees_all_snapshots(program, &program.properties[index]));
+    ///
+    /// This does not depend on the goals, because a program that fails has no answer to any question.
+    pub(crate) fn required(program: &Program) -> Self {
         if is_faultless(program) {
             ErrorFree::None
-        } else if is_observed && program.observers.iter().any(|rule| rule.can_err) {
-            ErrorFree::Observers
-        } else {
+        } else if are_faultless(program, evaluated_observers(program)) {
             ErrorFree::Nodes
+        } else {
+            ErrorFree::Observers
         }
     }
 
@@ -211,6 +211,13 @@ impl ErrorFree {
         let is_observed = program.properties.iter().any(|property| sees_all_snapshots(program, property));
         if is_observed { ErrorFree::Observers } else { ErrorFree::Nodes }
     }
+}
+
+/// Iterates over the observer rules that are evaluated after every step: all of them if the program declares a property about
+/// every snapshot, and otherwise the history rules.
+pub(crate) fn evaluated_observers(program: &Program) -> impl Iterator<Item = &Rule> {
+    let is_observed = program.properties.iter().any(|property| sees_all_snapshots(program, property));
+    program.observers.iter().filter(move |rule| is_observed || program.is_history(rule.head.relation))
 }
 
 /// Returns whether a search for a property evaluates the observers on every snapshot. If nodes can crash, `finally` has snapshots of
