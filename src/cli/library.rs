@@ -294,14 +294,13 @@ impl Checker {
         let start = Instant::now();
         let budget = self.limits.starting_at(start);
         let subject = self.load()?;
-        let mut host = Silent(subject.warnings.clone());
-        let decided = self.decide(&subject, plan, &budget, &mut host)?;
+        let decided = self.decide(&subject, plan, &budget, &mut Silent)?;
         let names = Default::default();
         let case = decided.case(command, &names);
         // With unknown inputs, the facts of the model are only one case, which can explain only its own violation.
         let examines = subject.open.is_none() || !vacuous::unreached(case.program, case.answer).is_empty();
         let vacuity = examines.then(|| vacuous::examine(&case, self.limits.reductions, false, &budget));
         let case = Case { vacuity: vacuity.as_ref(), ..case };
-        Ok(Answer::of_case(&case, &[host.0, warnings(&case, &[])].concat(), start))
+        Ok(Answer::of_case(&case, &[subject.warnings.clone(), warnings(&case, &[])].concat(), start))
     }
 }

@@ -14,7 +14,6 @@ use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
 use crate::{Checker, Error};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::gap;
-use dedalus::source::SourceMap;
 use questions::check::Case;
 use search::explore::Progress;
 use semantics::budget::Budget;
@@ -211,10 +210,6 @@ impl Watcher for CommandHost<'_> {
 }
 
 impl Host for CommandHost<'_> {
-    fn warn(&mut self, sources: &SourceMap, warning: Diagnostic) {
-        self.session.report(sources, &[warning]);
-    }
-
     fn search(&mut self, model: &Model, problem: &Problem<'_>, plan: Plan, budget: &Budget) -> Result<Answer, Error> {
         let CommandHost { asking, session, watch, cluster, .. } = self;
         let checkpoints = session.output().checkpoints.clone();

@@ -21,9 +21,6 @@ use verify::{Answer, Basis, Plan, Problem, instances, valuations};
 
 /// The caller of a check, which watches it and may provide storage for its searches.
 pub trait Host: Watcher {
-    /// Gets a warning that is known before the search starts.
-    fn warn(&mut self, sources: &SourceMap, warning: Diagnostic);
-
     /// Decides a problem about a single instance, by default in the memory of this process.
     fn search(&mut self, model: &Model, problem: &Problem<'_>, plan: Plan, budget: &Budget) -> Result<Answer, Error> {
         let answer = verify::decide(problem, plan, budget, &mut |progress| self.progress(progress));
@@ -31,19 +28,14 @@ pub trait Host: Watcher {
     }
 }
 
-/// A host that only collects the warnings.
-#[derive(Default)]
-pub struct Silent(pub Vec<Diagnostic>);
+/// A host that shows nothing.
+pub struct Silent;
 
 impl Watcher for Silent {
     fn progress(&mut self, _: Progress) {}
 }
 
-impl Host for Silent {
-    fn warn(&mut self, _: &SourceMap, warning: Diagnostic) {
-        self.0.push(warning);
-    }
-}
+impl Host for Silent {}
 
 /// An answer, and the instance that it is about.
 pub struct Decided<'m> {
@@ -119,9 +111,9 @@ impl Checker {
         let problem = self.problem(model)?;
         let plan = self.plan(plan);
         if let Some(open) = &subject.open {
-            check_unknowns(open, &model.sources, host)?;
+            check_unknowns(open, &model.sources)?;
             let outcome =
-                valuations::search(open, |_| true, problem.goals, plan, budget, host).map_err(without_answer)?;
+                valuations::search(open, |_| true, problem.goals, plan, budget, host).map_err(|why| without_answer(why, &model.sources))?;
             let decided = Decided::new(model, outcome.found, outcome.answer)?;
             return Ok(Decided { valuations: Some(outcome.searched), ..decided });
         }
@@ -148,8 +140,8 @@ impl Checker {
     }
 }
 
-/// Refuses a program whose unknown inputs cannot be searched, and warns about assumptions that the search ignores.
-fn check_unknowns(open: &Open, sources: &SourceMap, host: &mut impl Host) -> Result<(), Error> {
+/// Refuses a program whose unknown inputs cannot be searched.
+fn check_unknowns(open: &Open, sources: &SourceMap) -> Result<(), Error> {
     if !cfg!(feature = "z3") {
         return Err(no_solver().into());
     }
@@ -160,17 +152,12 @@ fn check_unknowns(open: &Open, sources: &SourceMap, host: &mut impl Host) -> Res
     if let Some(refusal) = gap::UNKNOWN_INPUTS.refusal(&open.program).or_else(of_constants) {
         return Err(Error::new(sources, [refusal]));
     }
-    if let Some(&(_, span)) = open.program.premises.assumptions.first() {
-        let message = "a search of unknown inputs does not use this assumption";
-        let warning = Diagnostic::at(codes::ASSUMPTION_NOT_USED, span, message, "not used");
-        host.warn(sources, warning.help("restrict the unknown constants too, as in `assume ?v != ?w;`"));
-    }
     Ok(())
 }
 
 /// Explains why a search of unknown inputs has no answer.
-fn without_answer(why: NoAnswer) -> Error {
-    match why {
+fn without_answer(why: NoAnswer, sources: &SourceMap) -> Error { match why {
+NoAnswer::Assumption(finding) => Error::new(sources, [*finding]),
         NoAnswer::Contradictory => {
             let message =
                 "the assumptions contradict each other: no values of the unknown constants satisfy all of them";

@@ -19,6 +19,17 @@ pub enum Premise {
     Node(Value),
 }
 
+impl Premise {
+    /// Returns the relations whose facts decide whether the assumption is true.
+    pub fn reads(&self) -> Vec<RelationId> {
+        match self {
+            Premise::Never(rule) => rule.reads().collect(),
+            Premise::Shared(relation) | Premise::Once(relation) | Premise::Ring(relation) => vec![*relation],
+            Premise::Node(_) => Vec::new(),
+        }
+    }
+}
+
 /// A fact of a derived relation, as the program writes it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct WrittenFact {

@@ -31,10 +31,7 @@ pub fn headline(case: &Case<'_>) -> Headline {
             let meaning = match answer.scope {
                 Scope::AllInstances => format!("for any number of nodes and any input, {SAME}"),
                 Scope::Bounded => format!("{}{SAME}", small_instances(case)),
-                Scope::ThisInstance if case.valuations.is_some() => {
-                    format!("for all values of the unknown inputs, {SAME}")
-                }
-                Scope::ThisInstance => SAME.to_string(),
+                Scope::ThisInstance => format!("{}{SAME}", valuations::scope(case.valuations)),
             };
             // A race may decide the `choice` relations, so there can be several outcomes.
             let chosen: Vec<String> = (case.program.choices.iter())
@@ -79,8 +76,7 @@ fn holding_properties(case: &Case<'_>) -> String {
     let (_, names) = properties(case.program, &all);
     let scope = match case.answer.scope {
         Scope::Bounded => small_instances(case),
-        _ if case.valuations.is_some() => "for all values of the unknown inputs, ",
-        _ => "",
+        _ => valuations::scope(case.valuations),
     };
     format!("{scope}verified {names}{}", on_this_instance(case))
 }

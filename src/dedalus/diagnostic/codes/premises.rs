@@ -17,9 +17,6 @@ table! {
     LEMMA_NOT_TESTED = "W2203", "a lemma that is not tested with crashes",
         "`notin` in a lemma means \"in no step of the run\", so a search tests the lemma at the end of fair runs,\n\
          where it cannot see the facts of crashed nodes. With `--crashes`, such a lemma is neither tested nor used.";
-    ASSUMPTION_NOT_USED = "W2204", "an assumption that a search of unknown inputs does not use",
-        "`check` answers for all values of the unknown inputs, including those that violate `assume never`,\n\
-         `assume shared`, `assume once` or `assume ring`. To exclude such values, compare them: `assume ?v != ?w;`.";
     PROOF_WITHDRAWN = "W2205", "internal error: a proof that a run contradicts",
         "Before Watershed reports a proof for every network, it runs small instances, and checks that everything the proof\n\
          took for granted is true of these runs. Here something was not, so the proof was withdrawn and the answer comes from\n\

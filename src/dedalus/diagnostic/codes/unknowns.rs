@@ -26,7 +26,7 @@ table! {
          `--instance`, checkpoints or several processes. Checkpoints and several processes work once you choose\n\
          values with `--valuation`. For `--up-to` and `--instance`, write the values into the program.";
     CONTRADICTORY = "E1206", "contradictory assumptions",
-        "No values of the unknown constants satisfy all assumptions of the program, so there is nothing to check.\n\n\
+        "No values of the unknown inputs satisfy all assumptions of the program, so there is nothing to check.\n\n\
          wrong: assume ?a < ?b, ?b < ?a;\n\
          right: assume ?a < ?b;";
     NOT_COMPARABLE = "E1207", "programs that cannot be compared",

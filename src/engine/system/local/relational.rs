@@ -21,7 +21,7 @@ pub struct RelationalSteps {
     engine: SemiNaive,
     nodes: Vec<Node>,
     watched: Watched,
-    /// For each relation, how its last column merges. Empty if none does.
+    /// For each relation, the lattice in which outcomes compare its values. Empty if no column merges.
     lattices: Vec<Option<Lattice>>,
     input: Vec<FactId>,
     numbers: Vec<u32>,
