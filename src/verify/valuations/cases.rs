@@ -329,7 +329,9 @@ type Way = fn(&Program, &mut Oracle<'_>) -> Result<(), Halt>;
 /// Settles the oracle's case with one of two methods, and tries the other if the first reaches a limit. If a program
 /// has counters, the method that takes steps comes first, because the other one would not end.
 fn settle(analysis: &Analysis, program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
-    if program.environment.words.iter().any(|(word, _)| *word != Word::Reachable) {
+    // `check` refuses these programs, but `prove` only needs some values for them.
+    let has_other_words = program.environment.words.iter().any(|(word, _)| *word != Word::Reachable);
+    if has_other_words || program.first_compound().is_some() {
         return Err(Halt::Stopped(Bound::Solver));
     }
     // The method that takes steps takes no restarts, and doubles no message. Its runs cover those with losses and crashes.
