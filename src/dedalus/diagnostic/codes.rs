@@ -52,7 +52,6 @@ impl Code {
             HIDDEN_BY_CRASH,
             NEGATED_EVERYWHERE,
             INPUT_NEEDS_ARRIVAL,
-            OBSERVED_OUTPUT,
             NO_ZERO,
             NOTHING_LEAVES,
             REPLICAS_DIFFER,
@@ -282,6 +281,11 @@ table! {
          `crashed` and for history.\n\n\
          wrong:  suspect(N, M)@next :- peer(N, M), crash(N, M, T);\n\
          right:  post(N, M) :- log(N, M), notin crash(N, N, _);";
+    OBSERVED_OUTPUT = "E0307", "an output that observer rules derive",
+        "An output or a choice is a relation of a single node, whereas history, and a rule that reads several nodes,\n\
+         describe the whole network. Properties can read such a relation, but outcomes cannot be compared by it.\n\n\
+         wrong:  never differ;   output differ;   differ(#X) :- val(#X, A), val(#Y, B), A != B;\n\
+         right:  never differ;   output val;      differ(#X) :- val(#X, A), val(#Y, B), A != B;";
     UNSAFE_VARIABLE = "E0401", "an unbound variable",
         "Each variable in a head, in a comparison or in a negated atom must be bound: it is also an argument of a\n\
          positive body atom, or equal to an expression over such variables. A variable that occurs only in one\n\
@@ -530,11 +534,6 @@ table! {
          misspelled.\n\n\
          unsure: told(#N, M)@async :- knows(#X, M), peer(#X, Y);\n\
          sure:   told(#Y, M)@async :- knows(#X, M), peer(#X, Y);      told(#_All, M)@async :- knows(#X, M);";
-    OBSERVED_OUTPUT = "W0302", "an output that observer rules derive",
-        "An output is a relation of a single node. A rule that reads several nodes describes global snapshots. Its\n\
-         relation can be used for `never`, `pre` and `post`, but it is left out of the outputs.\n\n\
-         wrong:  never differ;   output differ;   differ(#X) :- val(#X, A), val(#Y, B), A != B;\n\
-         right:  never differ;                    differ(#X) :- val(#X, A), val(#Y, B), A != B;";
     SYNCHRONOUS_RULE = "W0303", "a rule that works only with synchronous rounds",
         "The rule reads several nodes, or the facts of a numbered round. With synchronous rounds, all nodes step\n\
          together, so the rule has a meaning. In an asynchronous network it has none, and the other commands\n\
