@@ -68,6 +68,8 @@ impl Code {
             ORDERS_SETS,
             LIMIT_ENDS_RUN,
             NO_TIMERS,
+            NO_EFFECT,
+            EMPTY_ROLE,
             UNDECLARED_TIMER,
             STAYS_BUSY,
             RACING_INPUT,

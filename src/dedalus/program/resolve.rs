@@ -28,6 +28,7 @@ mod facts;
 pub mod forall;
 mod head;
 mod hints;
+mod ineffective;
 mod integers;
 mod lattices;
 mod laws;
@@ -299,6 +300,7 @@ fn check_whole(program: &Program, drafts: &Drafts<'_>, options: &Options, diagno
         diagnostics.retain(|finding| finding.code != codes::SMALL_VALUES_ONLY);
     } else {
         lints::warnings(program, diagnostics);
+        ineffective::warnings(program, drafts, diagnostics);
     }
 }
 

@@ -90,7 +90,11 @@ impl Bare {
     pub(super) fn with_given(&self, text: &str) -> Read {
         let mut sources = self.sources.clone();
         let file = sources.add(NAME, text);
-        let (mut tree, _) = parser::parse(&sources, file);
+        let (mut tree, syntax_errors) = parser::parse(&sources, file);
+        if any_error(&syntax_errors) {
+            return Read { sources, program: None, diagnostics: syntax_errors, open: None };
+        }
+
         let definitions = Definitions::of(&self.trees);
         definitions.apply(&mut tree);
         let misplaced: Vec<Diagnostic> = tree.items.iter().filter_map(|item| self.misplaced(item)).collect();
@@ -101,6 +105,9 @@ impl Bare {
         if let Some(excluded) = read.program.as_ref().and_then(|(program, _)| assumptions::broken(program)) {
             read.diagnostics.push(excluded);
             read.program = None;
+        }
+        if let Some((program, _)) = &read.program {
+            read.diagnostics.extend(empty_roles(program));
         }
         Read { diagnostics: misplaced.into_iter().chain(read.diagnostics).collect(), ..read }
     }
@@ -199,6 +206,22 @@ impl Bare {
         });
         (Read { sources, program, diagnostics, open: None }, trees)
     }
+}
+
+/// Warns about each role that rules read, but to which the instance gives no node.
+fn empty_roles(program: &Program) -> Vec<Diagnostic> {
+    let mut warnings = Vec::new();
+    for &role in &program.premises.roles {
+        let mut rules = program.rules.iter().chain(&program.observers).chain(&program.premises.initial);
+        let is_read = rules.any(|rule| rule.reads().any(|read| read == role));
+        if is_read && program.facts.iter().all(|given| given.fact.relation != role) {
+            let name = &program.relation(role).name;
+            let message = format!("no node of the instance has the role `{name}`");
+            let help = format!("`--instance` replaces the facts of `{name}` too, so list them there");
+            warnings.push(Diagnostic::new(codes::EMPTY_ROLE, message).help(help));
+        }
+    }
+    warnings
 }
 
 /// Returns the error for unknown inputs in an instance that replaces another one.

@@ -35,4 +35,7 @@ table! {
         "`flow` and `--up-to` take the facts of derived relations as fixed, but a fact with a body varies with the\n\
          instance. Use `prove`, try other sizes with `--const`, or derive the initial state:\n\
          `start()@1; term(0) :- start();`. After a restart, this rule needs a twin that reads `restarted()`.";
+    EMPTY_ROLE = "W2141", "an instance in which a role has no nodes",
+        "The members of a role are input facts, which `--instance` replaces. Without them, rules that need the role never\n\
+         apply, and `converge` among it compares nothing. List them in the instance: `nodes a, b; replica(a); replica(b);`.";
 }
