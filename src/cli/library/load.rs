@@ -85,6 +85,14 @@ impl Checker {
         if self.instance.is_some() && self.valuation.is_some() {
             return Err(Diagnostic::new(codes::USAGE, "an instance cannot be combined with a valuation").into());
         }
+        if self.instance.is_some() && self.options.nodes.is_some() {
+            let finding = Diagnostic::new(codes::USAGE, "`--nodes` and `--instance` both replace the network");
+            return Err(finding.help("remove `--nodes`, and start the instance with its nodes: `nodes a, b;`").into());
+        }
+        if !self.properties.is_empty() && self.options.outputs.is_some() {
+            let finding = Diagnostic::new(codes::USAGE, "`--compare` asks for confluence, which `--property` skips");
+            return Err(finding.help("remove one of the two").into());
+        }
         Error::if_any(faulty_without_faults(&self.options.faults).into_iter().collect())
     }
 }
