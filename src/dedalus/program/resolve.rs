@@ -28,6 +28,7 @@ mod facts;
 pub mod forall;
 mod head;
 mod hints;
+mod ineffective;
 mod integers;
 mod lattices;
 mod laws;
@@ -204,7 +205,6 @@ fn checked(
     underived(&drafts, &normalised, &environment, suggestions, diagnostics);
     let outputs = options.outputs.as_deref();
     let mut declared = declarations::read(&drafts, &relations, (outputs, &helpers), suggestions, diagnostics);
-    lattices::outputs(&relations, &mut declared, diagnostics);
     let (promised, keys) = promises.properties(&drafts, &relations, &rules.operational, diagnostics);
     declared.properties.extend(promised);
     let restricted = deliveries::read(&drafts, &nodes, &constants, options, suggestions, diagnostics);
@@ -300,6 +300,7 @@ fn check_whole(program: &Program, drafts: &Drafts<'_>, options: &Options, diagno
         diagnostics.retain(|finding| finding.code != codes::SMALL_VALUES_ONLY);
     } else {
         lints::warnings(program, diagnostics);
+        ineffective::warnings(program, drafts, diagnostics);
     }
 }
 
