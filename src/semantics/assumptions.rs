@@ -42,7 +42,9 @@ pub fn first_breach(program: &Program) -> Option<(Span, Breach)> {
 
 fn why_false(program: &Program, premise: &Premise) -> Result<Option<String>, EvalError> {
     Ok(match premise {
-        Premise::Never(rule) => apply_to_inputs(program, rule)?.first().map(|fact| show_match(program, rule, &fact.values)),
+        Premise::Never(rule) => {
+            apply_to_inputs(program, rule)?.first().map(|fact| show_match(program, rule, &fact.values))
+        }
         Premise::Shared(relation) => unshared(program, *relation),
         Premise::Once(relation) => repeated(program, *relation),
         Premise::Ring(relation) => no_ring(program, *relation),
@@ -81,7 +83,7 @@ pub fn program_for(program: &Program, rule: &Rule) -> Program {
 /// Fails if this rule fails, or a rule of a static relation that it reads.
 pub fn apply_to_inputs(program: &Program, rule: &Rule) -> Result<BTreeSet<Fact>, EvalError> {
     let alone = program_for(program, rule);
-let (mut evaluator, mut steps) = (Naive::within(&alone, Budget::default()), Vec::new());
+    let (mut evaluator, mut steps) = (Naive::within(&alone, Budget::default()), Vec::new());
     for node in program.node_ids() {
         let given =
             program.facts.iter().filter(|given| given.node == node && given.fact.relation != rule.head.relation);
@@ -92,7 +94,7 @@ let (mut evaluator, mut steps) = (Naive::within(&alone, Budget::default()), Vec:
 
 /// Names the facts that match the body of an assumption, given the values of its head.
 fn show_match(program: &Program, rule: &Rule, values: &[Value]) -> String {
-let show = |term: &Term| match *term {
+    let show = |term: &Term| match *term {
         Term::Constant(value) => Some(program.show_value(value)),
         Term::Variable(variable) => {
             let is_it = |column: &HeadTerm| matches!(column, HeadTerm::Expr(expr) if expr.variables().eq([variable]));

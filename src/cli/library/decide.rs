@@ -112,8 +112,8 @@ impl Checker {
         let plan = self.plan(plan);
         if let Some(open) = &subject.open {
             check_unknowns(open, &model.sources)?;
-            let outcome =
-                valuations::search(open, |_| true, problem.goals, plan, budget, host).map_err(|why| without_answer(why, &model.sources))?;
+            let outcome = valuations::search(open, |_| true, problem.goals, plan, budget, host)
+                .map_err(|why| without_answer(why, &model.sources))?;
             let decided = Decided::new(model, outcome.found, outcome.answer)?;
             return Ok(Decided { valuations: Some(outcome.searched), ..decided });
         }
@@ -156,8 +156,9 @@ fn check_unknowns(open: &Open, sources: &SourceMap) -> Result<(), Error> {
 }
 
 /// Explains why a search of unknown inputs has no answer.
-fn without_answer(why: NoAnswer, sources: &SourceMap) -> Error { match why {
-NoAnswer::Assumption(finding) => Error::new(sources, [*finding]),
+fn without_answer(why: NoAnswer, sources: &SourceMap) -> Error {
+    match why {
+        NoAnswer::Assumption(finding) => Error::new(sources, [*finding]),
         NoAnswer::Contradictory => {
             let message =
                 "the assumptions contradict each other: no values of the unknown constants satisfy all of them";

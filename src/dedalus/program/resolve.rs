@@ -235,7 +235,7 @@ fn checked(
         properties_declared: declared.properties.iter().any(|property| property.promise.is_none()),
         choices: declared.choices,
         properties: declared.properties,
-        premises: Premises { facts: written, seen, ..Premises::default() },
+        premises: Premises { facts: written, seen, constants: definitions.used, ..Premises::default() },
         keys,
         columns: Default::default(),
         table_writes: Default::default(),

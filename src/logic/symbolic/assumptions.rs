@@ -17,7 +17,8 @@ use semantics::budget::Bound;
 pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
     for (premise, _) in &program.premises.assumptions {
         let is_read = program.cone_of_influence(premise.reads().into_iter());
-        let facts: Vec<&InitialFact> = program.facts.iter().filter(|given| is_read[given.fact.relation.0 as usize]).collect();
+        let facts: Vec<&InitialFact> =
+            program.facts.iter().filter(|given| is_read[given.fact.relation.0 as usize]).collect();
         let mut values = facts.iter().flat_map(|given| &given.fact.values);
         if values.all(|&value| oracle.line().unknown(value).is_none()) {
             continue;
@@ -44,7 +45,11 @@ fn evaluate(program: &Program, rule: &Rule, oracle: &mut Oracle<'_>) -> Result<(
 }
 
 /// Asks whether two facts of one relation have the same values, for each pair that `matters`.
-fn compare_pairs(facts: &[&InitialFact], matters: fn(&InitialFact, &InitialFact) -> bool, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
+fn compare_pairs(
+    facts: &[&InitialFact],
+    matters: fn(&InitialFact, &InitialFact) -> bool,
+    oracle: &mut Oracle<'_>,
+) -> Result<(), Halt> {
     for (index, one) in facts.iter().enumerate() {
         oracle.spend()?;
         for other in facts[..index].iter().filter(|other| matters(one, other)) {

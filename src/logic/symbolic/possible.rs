@@ -78,7 +78,7 @@ pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(
 
 /// Like [`decide_conditions`], but evaluates the relations that `relevant` marks. They must include all that their rules read.
 pub(super) fn decide_relations(program: &Program, relevant: &[bool], oracle: &mut Oracle<'_>) -> Result<(), Halt> {
-let mut possible = Possible::new(program, oracle, relevant, false);
+    let mut possible = Possible::new(program, oracle, relevant, false);
     possible.given()?;
     loop {
         let before = possible.count;

@@ -108,7 +108,7 @@ pub fn choose_values(open: &Open, budget: &Budget) -> Result<(String, Read), Box
         }
         Err(NoAnswer::RuntimeError(_, _, text)) => Some(text),
         Err(NoAnswer::Contradictory) => None,
-Err(NoAnswer::Assumption(finding)) => return Err(finding),
+        Err(NoAnswer::Assumption(finding)) => return Err(finding),
     };
     let read = text.as_ref().and_then(|text| open.valuation(text).ok()).map(|values| open.with(&values));
     text.zip(read)

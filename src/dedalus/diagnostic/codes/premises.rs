@@ -28,4 +28,11 @@ table! {
          location and only variables or constants, and a comparison may also use `X + 1` or `X % 2`.\n\n\
          wrong: go(#a)@1; got()@next :- go(); lemma never kept got(#N), notin go(#N);\n\
          right: go(#a)@1; got()@next :- go(); lemma never kept got(#N), notin happened go(#N);";
+    CANNOT_PROVE = "W2207", "a goal that the prover cannot handle",
+        "Some goals are beyond the prover, whatever lemmas you add: for example, confluence under faults, or liveness if nodes\n\
+         can crash. `prove` says so before it starts, and then only looks for a counterexample to such a goal. Use `check` to\n\
+         decide it for one network, and `prove --property` to select the other goals.";
+    NOT_TRANSLATED = "W2208", "a rule that the prover leaves out",
+        "The prover has no formula for this rule, fact or assumption. It lets the relation in the head have any facts instead, or\n\
+         does without the assumption. A proof that succeeds anyway is valid, but one that needs this item cannot succeed.";
 }
