@@ -94,8 +94,7 @@ fn budget() -> Budget {
 
 fn least(subject: &Subject) -> Option<Answered> {
     let Subject { program, analysis, trees, .. } = subject;
-    coordinate(program, analysis, trees, (Prices::default(), None, &[]), &budget(), Options::default(), &mut |_| ())
-        .ok()
+    coordinate(program, analysis, trees, (Prices::default(), &[]), &budget(), Options::default(), &mut |_| ()).ok()
 }
 
 fn in_full(subject: &Subject) -> Option<Coordinated> {

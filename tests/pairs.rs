@@ -1,5 +1,5 @@
 //! Runs each command with every pair of options and declarations. No command may panic, and each witness must replay.
-//! A limit, `--points`, an unread `maybe` and the like must not change the answer to a question, except to open.
+//! A limit, `--why`, an unread `maybe` and the like must not change the answer to a question, except to open.
 //!
 //! One process for each pair would take minutes. So a process gets a group of ingredients, and each pair is in some
 //! group. With `WATERSHED_RANDOM`, each pair runs alone. `make test` checks a sample of the groups, in which nearly
@@ -258,7 +258,7 @@ fn each_ingredient_matters() {
 /// Tests `check` on a variant of the base program for which the answer is "yes". Only the pairs with the most
 /// important ingredients that must not change this answer are tested again.
 fn check_variant(common: &[&str]) {
-    let important = named(&["maybe", "--points", "--max-states=4"]);
+    let important = named(&["maybe", "--max-states=4"]);
     let campaign = Campaign::new("check", common);
     // A third ingredient could make the answer "no", so the pairs without a meaning of their own run alone.
     let is_pure = |&(one, other): &Pair| {

@@ -152,7 +152,7 @@ impl Program {
         &self.relations[id.0 as usize]
     }
 
-    /// Returns an error if the program has [`Program::computed_facts`]. `what` is the command or the option that asks about
+    /// Returns an error if the program has [`Program::computed_facts`]. `what` is the command that asks about
     /// all instances.
     pub fn refuses_all_instances(&self, what: &str) -> Option<Diagnostic> {
         let message = format!("{what} does not support a fact with a body for a derived relation");

@@ -14,7 +14,6 @@ mod explanation;
 mod faults;
 mod flow;
 mod instances;
-mod points;
 mod polarity;
 mod proof;
 mod recheck;
@@ -36,7 +35,6 @@ pub use explanation::{CodeObject, ExplanationObject};
 pub use faults::{CounterexampleObject, FaultsObject, shown as shown_tuples};
 pub use flow::FlowObject;
 pub use instances::InstancesObject;
-pub use points::{MessageObject, PointsObject, RaceObject, RankedPointObject};
 pub use polarity::{PolarityObject, SpoilerObject, polarity};
 pub use proof::ProofObject;
 pub use recheck::RecheckObject;
@@ -195,14 +193,6 @@ pub struct CheckObject {
     /// Why the contested fact holds in one run and not in the other, and why each violation happens. Only with `--why`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub why: Option<Vec<RunWhyObject>>,
-    /// The points of order, with the races that were found at them. `null` without `--points`.
-    pub points: Option<PointsObject>,
-    /// The small instances that were searched. Only with `--up-to`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub instances: Option<InstancesObject>,
-    /// The small instance that the answer is about, as a text for `--instance`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub instance: Option<String>,
     /// The cases of unknown inputs. Only for programs that have any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub valuations: Option<ValuationsObject>,
@@ -300,9 +290,6 @@ impl CheckObject {
                 _ => Vec::new(),
             },
             why: case.in_depth.then(|| crate::view::runs::of_case(case).iter().flat_map(RunWhyObject::all).collect()),
-            points: PointsObject::new(case),
-            instances: case.instances.map(InstancesObject::new),
-            instance: case.instance.map(str::to_string),
             valuations: case.valuations.map(ValuationsObject::new),
         }
     }

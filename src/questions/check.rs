@@ -1,13 +1,13 @@
 //! Answers whether the outcome of a program depends on when messages arrive, and shows the answer.
 
 pub mod environment;
-pub mod points;
+pub mod race;
 mod replicas;
 pub mod vacuous;
 pub mod view;
 pub mod warnings;
 
-use crate::check::points::{Points, Race, RaceSite};
+use crate::check::race::Race;
 use crate::check::vacuous::Vacuity;
 use analysis::Analysis;
 use dedalus::program::Program;
@@ -35,16 +35,14 @@ pub struct Case<'a> {
     pub answer: &'a Answer,
     /// Whether `--why` asks for all reasons.
     pub in_depth: bool,
-    /// The points of order with their races, which `--points` requests.
-    pub points: Option<&'a Points>,
     /// A rule in which message order matters, and the messages that race there. `None` if it was not searched or not
     /// found.
-    pub race: Option<&'a (RaceSite, Race)>,
+    pub race: Option<&'a Race>,
     /// The rules that never fire and the limits that runs reach, if they were looked for.
     pub vacuity: Option<&'a Vacuity<'a>>,
     /// Whether a violated property is known to hold with `timely`.
     pub needs_timely: bool,
-    /// The search of small instances, if `--up-to` requests one.
+    /// The small instances that `prove` has searched.
     pub instances: Option<Searched>,
     /// The text of the small instance that was found. `program` and `answer` are about this instance.
     pub instance: Option<&'a str>,
@@ -71,7 +69,6 @@ impl<'a> Case<'a> {
             analysis,
             answer,
             in_depth: false,
-            points: None,
             race: None,
             vacuity: None,
             needs_timely: false,

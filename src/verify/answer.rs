@@ -266,24 +266,6 @@ impl Answer {
         let is_proved = matches!(self.basis, Basis::Theorem(_));
         !is_proved && matches!(self.known.bound(), Some(States | Transitions | Time | Memory | Interrupt))
     }
-
-    /// Adds two fair runs of the program that were found later. They count only if the outcome is an open goal, and if
-    /// they refute it.
-    ///
-    /// # Panics
-    /// Panics if the runs contradict the answer. That is an internal error.
-    pub fn add_witness(&mut self, problem: &Problem<'_>, witness: &Witness, budget: &Budget) {
-        let Witness { fact, schedules: [holds, lacks], runs } = witness.clone();
-        let refutes = check_divergence(&problem.program, &fact, runs.each_ref()).is_ok();
-        if refutes && self.goal_status(Goal::Outcome) == GoalStatus::Open {
-            let [one, other] = runs.each_ref().map(|run| run.ultimate_model(&problem.program));
-            let contested = one.symmetric_difference(&other).cloned().collect();
-            let outcome = Status::Fails(Divergence { fact, holds, lacks });
-            self.known.merge(Evidence { outcome, contested, ..Evidence::default() });
-            self.witness = Some(witness.clone());
-            (self.verdict, self.scope, self.basis) = judge(problem, &self.known, budget);
-        }
-    }
 }
 
 /// Returns the verdict on all goals together.

@@ -136,11 +136,6 @@ impl<'f> Family<'f> {
         verdict
     }
 
-    /// Returns whether some case has refuted a goal.
-    pub fn has_counterexample(&self) -> bool {
-        self.found.is_some()
-    }
-
     /// Returns whether no further case is needed.
     pub fn is_over(&self) -> bool {
         self.is_over

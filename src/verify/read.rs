@@ -65,16 +65,6 @@ pub fn read_trees(inputs: &[Input], options: &resolve::Options) -> (Read, Vec<As
     (read_loaded(loaded, options), trees)
 }
 
-/// Like [`read_trees`], but also returns the program without its instance.
-pub fn read_trees_bare(inputs: &[Input], options: &resolve::Options) -> (Read, Vec<Ast>, Option<Bare>) {
-    let unwritten = load(inputs);
-    let loaded = with_facts(unwritten.clone(), options);
-    let trees = loaded.trees.clone();
-    let read = read_loaded(loaded, options);
-    let bare = read.program.as_ref().map(|(program, _)| Bare::new(&unwritten, program, options));
-    (read, trees, bare)
-}
-
 /// Like [`read()`], but also returns the program without its instance.
 pub fn read_bare(inputs: &[Input], options: &resolve::Options) -> (Read, Option<Bare>) {
     let loaded = load(inputs);

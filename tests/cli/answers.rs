@@ -231,7 +231,6 @@ fn quiet_is_one_line_and_no_warning() {
         &["run", program],
         &["coordinate", program],
         &["test", program],
-        &["check", program, "--up-to", "nodes<=1, facts<=1"],
         &["replay", program, "--schedule", "a"],
         &["faults", program, "--eot", "3"],
         &["equiv", program, "--", program],

@@ -13,7 +13,6 @@ use crate::session::format::{Format, PageOptions};
 use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
 use crate::{Checker, Error};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::gap;
 use dedalus::source::SourceMap;
 use questions::check::Case;
 use search::explore::Progress;
@@ -45,17 +44,6 @@ pub struct Arguments {
     /// Search the state space even if a theorem or proof applies
     #[arg(long, help_heading = "Search")]
     no_theorems: bool,
-    /// Check small networks and inputs within these bounds, such as `nodes<=2, values<=2, facts<=4`
-    #[arg(
-        long = "up-to",
-        help_heading = None,
-        value_name = "BOUNDS",
-        conflicts_with_all = [
-            "instance", "valuation", "nodes", "checkpoint", "workers", "processes", "rank",
-            "hostfile", "secret_file", "faulty",
-        ],
-    )]
-    instances: Option<String>,
 }
 
 /// Adds SARIF to the option `--format`, which `check` otherwise shares with `explore`.
@@ -80,9 +68,6 @@ pub struct QuestionOptions {
     /// Explain a counterexample in full, quoting every rule
     #[arg(long, help_heading = None)]
     why: bool,
-    /// Find the rules where message order matters, with the messages that race there and two runs that prove it
-    #[arg(long, help_heading = None)]
-    points: bool,
     /// Save the traces to this file, for `replay`
     #[arg(long, help_heading = None, value_name = "FILE")]
     witness: Option<PathBuf>,
@@ -96,10 +81,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let mut asking = Asking::new("check", &arguments.program, &arguments.question, Plan::CHECK, session)?;
     asking.checker = arguments.property.iter().fold(asking.checker, Checker::property);
     asking.checker = asking.checker.theorems(!arguments.no_theorems).keep_going(arguments.all);
-    match &arguments.instances {
-        Some(bounds) => super::instances::answer(&asking, bounds, session),
-        None => asking.answer(session),
-    }
+    asking.answer(session)
 }
 
 /// A command line of `check` or `explore` with valid options.
@@ -132,7 +114,6 @@ impl<'a> Asking<'a> {
             session.request.format = Format::Text;
             session.request.denied.clear();
         }
-        session.gap = question.points.then_some(&gap::POINTS);
         let budget = limits.budget(session);
         let checker = Checker { limits, ..session.checker(&program) };
         Ok(Asking { command, program, question, plan, budget, checker, shape })
@@ -151,8 +132,7 @@ impl<'a> Asking<'a> {
             Role::Answers(cluster) => cluster,
             Role::Ended(exit) => return Ok(exit),
         };
-        let mut host = CommandHost::new(self, session, |options| &mut options.reading.valuation);
-        host.cluster = cluster;
+        let mut host = CommandHost { asking: self, watch: session.progress(), session, cluster };
         let decided = self.checker.decide(&subject, self.plan, &self.budget, &mut host);
         let CommandHost { cluster, watch, .. } = host;
         drop(watch);
@@ -177,22 +157,12 @@ impl<'a> Asking<'a> {
     }
 }
 
-/// Finds the option that takes the text of a case in a family of instances.
-type CaseOption = fn(&mut ProgramOptions) -> &mut Option<String>;
-
 /// What a command adds to a check: a progress line, checkpoints, other machines, and early answers for the watchdog.
-pub(super) struct CommandHost<'a> {
+struct CommandHost<'a> {
     asking: &'a Asking<'a>,
     session: &'a mut Session,
     watch: Box<dyn FnMut(Progress)>,
     cluster: Cluster,
-    option: CaseOption,
-}
-
-impl<'a> CommandHost<'a> {
-    pub fn new(asking: &'a Asking<'a>, session: &'a mut Session, option: CaseOption) -> Self {
-        CommandHost { asking, watch: session.progress(), session, cluster: Cluster::Alone(None), option }
-    }
 }
 
 impl Watcher for CommandHost<'_> {
@@ -203,7 +173,7 @@ impl Watcher for CommandHost<'_> {
     fn violation(&mut self, answer: &Answer, text: &str, read: &Read) {
         let (program, analysis) = readable(read, text);
         let mut options = self.asking.program.clone();
-        *(self.option)(&mut options) = Some(text.to_string());
+        options.reading.valuation = Some(text.to_string());
         let names = [options.names(), options.shell_words()];
         let case = Case::new(self.asking.command, [&names[0], &names[1]], &read.sources, (program, analysis), answer);
         secure(self.asking, &case, self.session);

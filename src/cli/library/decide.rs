@@ -17,7 +17,7 @@ use verify::read::open::Open;
 use verify::read::{Model, Read};
 use verify::scheduler::decide_by_rules;
 use verify::valuations::NoAnswer;
-use verify::{Answer, Basis, Plan, Problem, instances, valuations};
+use verify::{Answer, Basis, Plan, Problem, valuations};
 
 /// The caller of a check, which watches it and may provide storage for its searches.
 pub trait Host: Watcher {
@@ -47,11 +47,9 @@ impl Host for Silent {
 
 /// An answer, and the instance that it is about.
 pub struct Decided<'m> {
-    /// The model. If the runs of the answer belong to a small instance or a valuation, it has these.
+    /// The model. If the runs of the answer belong to a valuation, it has these values.
     pub model: Cow<'m, Model>,
     pub answer: Answer,
-    /// The small instances that were searched, and the text of the one that was found.
-    pub instances: Option<(instances::Searched, Option<String>)>,
     /// The cases of the unknown inputs.
     pub valuations: Option<valuations::Searched>,
 }
@@ -64,15 +62,13 @@ impl<'m> Decided<'m> {
         if answer.basis == Basis::Bound(Bound::Law) {
             return Err(Error::new(&model.sources, model.program.broken_law().as_slice()));
         }
-        Ok(Decided { model, answer, instances: None, valuations: None })
+        Ok(Decided { model, answer, valuations: None })
     }
 
     /// Returns the answer in the form that views take. `names` is as for [`Case::new`].
     pub fn case<'a>(&'a self, command: &'a str, names: &'a [Vec<String>; 2]) -> Case<'a> {
         let Model { sources, program, analysis } = &*self.model;
         Case {
-            instances: self.instances.as_ref().map(|(searched, _)| *searched),
-            instance: self.instances.as_ref().and_then(|(_, instance)| instance.as_deref()),
             valuations: self.valuations.as_ref(),
             ..Case::new(command, [&names[0], &names[1]], sources, (program, analysis), &self.answer)
         }

@@ -1,11 +1,11 @@
 //! The table of diagnostic codes, each with its explanation (`watershed explain CODE`).
 //!
-//! `E…` codes are errors, `W…` warnings and `N…` notes. The first two digits name the subject:
+//! `E…` codes are errors, and `W…` codes are warnings. The first two digits name the subject:
 //!
 //! - `01` text and syntax, `02` names, columns and types, `03` locations, `04` safety, time and stratification
 //! - `05` facts and network, `06` usage and files, `07` schedules and witnesses, `08` runtime errors
 //! - `09` fault injection, `10` component graphs, `12` unknown inputs
-//! - `13` points of order, `14` coordination, `15` artifacts, `16` pictures, `17` lattices, `18` shorthands
+//! - `14` coordination, `15` artifacts, `16` pictures, `17` lattices, `18` shorthands
 //! - `19` logs, `20` the page in the browser, `21` timers, inputs, history and roles, `22` assumptions and lemmas
 
 use super::Severity;
@@ -24,11 +24,7 @@ impl<'de> Deserialize<'de> for Code {
 impl Code {
     /// Returns the severity, which follows from the first letter of the code.
     pub fn severity(self) -> Severity {
-        match self.0.as_bytes().first() {
-            Some(b'E') => Severity::Error,
-            Some(b'W') => Severity::Warning,
-            _ => Severity::Note,
-        }
+        if self.0.starts_with('E') { Severity::Error } else { Severity::Warning }
     }
 
     /// Returns whether a diagnostic with this code is printed even if the user asks for the verdict only.
@@ -105,7 +101,6 @@ mod lattices;
 mod lints;
 mod logs;
 mod pictures;
-mod points;
 mod premises;
 mod roles;
 mod searching;
@@ -116,8 +111,8 @@ mod unknowns;
 
 pub use {
     artifacts::*, coordination::*, environment::*, faults::*, files::*, flow::*, large_searches::*, lattices::*,
-    lints::*, logs::*, pictures::*, points::*, premises::*, roles::*, searching::*, serving::*, shorthands::*,
-    table::Entry, table::TABLE, unknowns::*,
+    lints::*, logs::*, pictures::*, premises::*, roles::*, searching::*, serving::*, shorthands::*, table::Entry,
+    table::TABLE, unknowns::*,
 };
 
 table! {

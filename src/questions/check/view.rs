@@ -1,6 +1,5 @@
 //! The answer of `check` and `explore` as a document.
 
-pub(crate) mod points;
 mod size;
 pub(crate) mod vacuous;
 mod valuations;
@@ -30,11 +29,10 @@ pub fn headline(case: &Case<'_>) -> Headline {
         Verdict::Confluent => {
             let meaning = match answer.scope {
                 Scope::AllInstances => format!("for any number of nodes and any input, {SAME}"),
-                Scope::Bounded => format!("{}{SAME}", small_instances(case)),
-                Scope::ThisInstance if case.valuations.is_some() => {
+                _ if case.valuations.is_some() => {
                     format!("for all values of the unknown inputs, {SAME}")
                 }
-                Scope::ThisInstance => SAME.to_string(),
+                _ => SAME.to_string(),
             };
             // A race may decide the `choice` relations, so there can be several outcomes.
             let chosen: Vec<String> = (case.program.choices.iter())
@@ -54,7 +52,7 @@ pub fn headline(case: &Case<'_>) -> Headline {
         }
         Verdict::Diffluent => (Tone::Bad, "the outcome depends on when messages arrive".to_string()),
         Verdict::Violated => {
-            let inputs = if case.valuations.is_some() || case.instances.is_some() { "for some inputs, " } else { "" };
+            let inputs = if case.valuations.is_some() { "for some inputs, " } else { "" };
             (Tone::Bad, format!("{inputs}{}", violated_properties(case)))
         }
         Verdict::Inconclusive => {
@@ -77,11 +75,7 @@ fn holding_properties(case: &Case<'_>) -> String {
         all.retain(|one| !case.program.is_implicit_key(one));
     }
     let (_, names) = properties(case.program, &all);
-    let scope = match case.answer.scope {
-        Scope::Bounded => small_instances(case),
-        _ if case.valuations.is_some() => "for all values of the unknown inputs, ",
-        _ => "",
-    };
+    let scope = if case.valuations.is_some() { "for all values of the unknown inputs, " } else { "" };
     format!("{scope}verified {names}{}", on_this_instance(case))
 }
 
@@ -136,15 +130,6 @@ pub fn violated_properties(case: &Case<'_>) -> String {
     }
 }
 
-/// Returns the beginning of a sentence about all small instances.
-fn small_instances(case: &Case<'_>) -> &'static str {
-    if case.instances.is_some_and(|searched| searched.erring > 0) {
-        "in the small instances that were tried and in which no rule fails, "
-    } else {
-        "in the small instances that were tried, "
-    }
-}
-
 /// Returns the properties with a certain kind of answer.
 fn with_status<'a>(case: &Case<'a>, is_wanted: fn(GoalStatus<'_>) -> bool) -> Vec<&'a Property> {
     let all = case.program.properties.iter().enumerate();
@@ -188,9 +173,6 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics) -> Document<'a> {
     }
     parts.extend(vacuous::counts(case));
 
-    if let Some(points) = case.points {
-        parts.push(points::part(case, points));
-    }
     let rows = view::search(statistics, search).into_iter().chain(size::obstacles(case)).collect();
     parts.push(view::rows("search", rows).shown(Shown::Verbose));
     parts.extend(view::jobs(case.program, &case.answer.jobs));
@@ -230,9 +212,9 @@ fn refutation_or_limit(case: &Case<'_>) -> Vec<Text> {
     }
     if answer.witness.is_some() {
         let mut sentences = Vec::new();
-        if let Some((place, race)) = case.race {
-            let rule = Text::from("The order matters at ").and(Text::place(case.sources, place.spans()[0]));
-            sentences.push(rule.and(format!(": {}.", points::races(program, race))));
+        if let Some(race) = case.race {
+            let rule = Text::from("The order matters at ").and(Text::place(case.sources, race.span));
+            sentences.push(rule.and(format!(": {}.", race.describe(program))));
         }
         // The runs fill a screen, and the answers to these questions follow them.
         let stated = |is_wanted| {
@@ -277,15 +259,8 @@ pub fn rows(case: &Case<'_>) -> Vec<Row> {
     let mut rows = questions(case);
     rows.extend(outcome(case));
 
-    if case.instances.is_none() || case.instance.is_some() {
-        rows.extend(view::network(case.program));
-    }
+    rows.extend(view::network(case.program));
     rows.extend(view::environment(case.program));
-    if let Some(searched) = case.instances {
-        rows.extend(view::instances(searched, case.instance));
-        let domains = verify::instances::domains(case.program, searched.bounds).into_iter().map(Text::from);
-        rows.extend(view::labeled("values", domains).filter(|_| case.instance.is_none()));
-    }
     if let Some(searched) = case.valuations {
         rows.extend(valuations::rows(searched, case.command == "explore"));
     }
@@ -392,9 +367,6 @@ fn basis(case: &Case<'_>) -> String {
             let each = if case.answer.examples.is_empty() { " in each case" } else { "" };
             format!("{basis}: a replayed run proves each property{each}")
         }
-        Basis::Explored if case.instances.is_some() && case.instance.is_none() => {
-            "explored: exhaustive search, within these bounds and for these values only".to_string()
-        }
         Basis::Explored if answered_for_all.is_some_and(|searched| searched.answered.is_some()) => {
             "explored: exhaustive search, for these values".to_string()
         }
@@ -443,13 +415,8 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
         steps.extend(advice::advice(program, case.analysis, bound, answer));
     }
     match answer.verdict {
-        Verdict::Diffluent if !has_faults(case) => {
-            if gap::POINTS.refusal(program).is_none() && case.points.is_none() {
-                steps.push("`--points` finds the rules where message order matters".to_string());
-            }
-            if gap::COORDINATE.refusal(program).is_none() {
-                steps.push("`watershed coordinate` looks for a fix".to_string());
-            }
+        Verdict::Diffluent if !has_faults(case) && gap::COORDINATE.refusal(program).is_none() => {
+            steps.push("`watershed coordinate` looks for a fix".to_string());
         }
         Verdict::Violated if answer.violations.iter().any(breaks_key_in_batch) => {
             steps.push(

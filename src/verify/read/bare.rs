@@ -97,7 +97,7 @@ impl Bare {
         if any_error(&misplaced) {
             return Read { sources, program: None, diagnostics: misplaced, open: None };
         }
-        let (mut read, _) = self.read(text, &definitions);
+        let mut read = self.read(text, &definitions);
         if let Some(excluded) = read.program.as_ref().and_then(|(program, _)| assumptions::broken(program)) {
             read.diagnostics.push(excluded);
             read.program = None;
@@ -107,7 +107,7 @@ impl Bare {
 
     /// Returns the program with a generated instance: its network and the facts of EDB relations.
     pub fn with(&self, text: &str) -> Read {
-        self.trees_with(text).0
+        self.read(text, &Definitions::default())
     }
 
     /// Returns a diagnostic if an item cannot be part of an instance.
@@ -161,13 +161,8 @@ impl Bare {
         format!("an instance can have facts of {}", names.join(", "))
     }
 
-    /// Like [`Self::with`], but also returns the syntax trees.
-    pub fn trees_with(&self, text: &str) -> (Read, Vec<Ast>) {
-        self.read(text, &Definitions::default())
-    }
-
     /// Reads the program with an instance, in which the names of `definitions` stand for their values.
-    fn read(&self, text: &str, definitions: &Definitions) -> (Read, Vec<Ast>) {
+    fn read(&self, text: &str, definitions: &Definitions) -> Read {
         let mut sources = self.sources.clone();
         let file = sources.add(NAME, format!("{text}\n{}", self.kinds));
         let (mut tree, mut diagnostics) = parser::parse(&sources, file);
@@ -197,7 +192,7 @@ impl Bare {
             let analysis = analyse(&program);
             (program, analysis)
         });
-        (Read { sources, program, diagnostics, open: None }, trees)
+        Read { sources, program, diagnostics, open: None }
     }
 }
 

@@ -11,11 +11,10 @@ use crate::session::format::Format;
 use crate::session::options::ProgramOptions;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
-use dedalus::program::gap;
 use dedalus::source::SourceMap;
 use questions::answer::{self, CheckObject, DiagnosticObject, Statistics};
 use questions::check::environment::needs_timely;
-use questions::check::points::{first_race, points, unsearched};
+use questions::check::race::first_race;
 use questions::check::vacuous::{doubtful, examine, unreached};
 use questions::check::warnings::warnings;
 use questions::check::{Case, view};
@@ -34,9 +33,6 @@ use witness::file::WitnessFile;
 /// Returns the options that name the instance of the answer.
 fn instance_options(decided: &Decided<'_>, program: &ProgramOptions) -> ProgramOptions {
     let mut options = program.clone();
-    if let Some((_, instance)) = &decided.instances {
-        options.reading.instance.clone_from(instance);
-    }
     if let Some(searched) = &decided.valuations {
         options.reading.valuation = searched.valuation().map(str::to_string);
     }
@@ -44,7 +40,7 @@ fn instance_options(decided: &Decided<'_>, program: &ProgramOptions) -> ProgramO
 }
 
 /// Adds the explanations to an answer, and prints it. They use the rest of the time limit, not a new one.
-pub fn show(asking: &Asking<'_>, mut decided: Decided<'_>, session: &mut Session) -> Result<Exit, Error> {
+pub fn show(asking: &Asking<'_>, decided: Decided<'_>, session: &mut Session) -> Result<Exit, Error> {
     let Asking { command, question, ref budget, .. } = *asking;
     let names = [asking.program.names(), instance_options(&decided, &asking.program).shell_words()];
     let is_refuted = matches!(decided.answer.verdict, Verdict::Diffluent | Verdict::Violated);
@@ -53,34 +49,23 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided<'_>, session: &mut Session
         let headline = decided.case(command, &names).headline();
         session.output().headline = Some((terminal::headline(&headline, session.style()), Exit::No));
     }
-    let is_single = decided.instances.is_none() && decided.valuations.is_none();
+    let is_single = decided.valuations.is_none();
     let Model { program, analysis, .. } = &*decided.model;
     let is_verbose = session.verbosity == Verbosity::Verbose;
     let examines = is_single && (is_verbose || !doubtful(program, &decided.answer).is_empty())
         || !unreached(program, &decided.answer).is_empty();
     // Beside a small search, preparing the answer for the watchdog would cost more than the examination.
     let may_be_ended = budget.deadline.is_some() || decided.answer.known.statistics.transitions > SMALL;
-    if examines && may_be_ended || is_refuted && question.points {
+    if examines && may_be_ended {
         secure(asking, &decided.case(command, &names), session);
     }
-    // Without a counterexample, an answer about many instances has no instance to run.
-    let points = question.points.then(|| {
-        if is_single || is_refuted {
-            points(program, analysis, &mut decided.answer, budget)
-        } else {
-            unsearched(program, analysis)
-        }
-    });
     let answer = &decided.answer;
     let is_read = matches!(question.page.format, Format::Text | Format::Html) && session.verbosity > Verbosity::Quiet;
-    let race = (is_single && is_read && points.is_none() && gap::POINTS.refusal(program).is_none())
-        .then(|| first_race(program, analysis, answer, budget))
-        .flatten();
+    let race = if is_single && is_read { first_race(program, analysis, answer, budget) } else { None };
     let reductions = asking.checker.limits.reductions;
     let vacuity = examines.then(|| examine(&decided.case(command, &names), reductions, is_verbose, budget));
     let case = Case {
         in_depth: question.why,
-        points: points.as_ref(),
         race: race.as_ref(),
         vacuity: vacuity.as_ref(),
         needs_timely: is_read && needs_timely(&decided.case(command, &names), budget),

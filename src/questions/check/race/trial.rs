@@ -1,7 +1,7 @@
 //! Tries one place where the order may matter, in one run. Finds out what the rule could have read instead, and
 //! constructs runs in which it reads that.
 
-use crate::check::points::RaceSite;
+use crate::check::race::RaceSite;
 use analysis::Sign;
 use dedalus::program::{Fact, HeadTerm, LocatedFact, NodeId, Program, Rule};
 use semantics::StepRecord;
