@@ -22,6 +22,7 @@ mod reproduce;
 mod run_why;
 mod runs;
 pub mod schema;
+mod sizes;
 mod tests_run;
 mod valuations;
 mod why;
@@ -42,6 +43,7 @@ pub use reclaim::ReclaimObject;
 pub use reproduce::{ArtifactObject, ReproduceObject, RowObject};
 pub use run_why::{CitationObject, RunWhyObject};
 pub use runs::{CostObject, ReplayObject, ReplayedRun, RunObject};
+pub use sizes::SizesObject;
 pub use tests_run::{FailureObject, TestObject, TestedProgram};
 pub use valuations::{CaseObject, ValuationsObject};
 pub use why::{ClaimObject, WhyObject};
@@ -196,6 +198,9 @@ pub struct CheckObject {
     /// The cases of unknown inputs. Only for programs that have any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub valuations: Option<ValuationsObject>,
+    /// The sizes that were checked. Only if `--const` has a range. The other fields describe the last size that was tried.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sizes: Option<SizesObject>,
 }
 
 /// What reductions left out of a search.
@@ -291,6 +296,7 @@ impl CheckObject {
             },
             why: case.in_depth.then(|| crate::view::runs::of_case(case).iter().flat_map(RunWhyObject::all).collect()),
             valuations: case.valuations.map(ValuationsObject::new),
+            sizes: case.sizes.map(if case.is_verified() { SizesObject::complete } else { SizesObject::stopped }),
         }
     }
 }
@@ -383,6 +389,9 @@ pub struct Refusal {
     /// The run that leads to a runtime error, as a schedule. Only if a rule fails with a runtime error.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub schedule: Option<String>,
+    /// The sizes that were checked. Only if `--const` has a range.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sizes: Option<SizesObject>,
 }
 
 impl Refusal {
@@ -421,6 +430,7 @@ impl Refusal {
             diagnostics,
             statistics,
             schedule: None,
+            sizes: None,
         }
     }
 }

@@ -3,18 +3,20 @@
 pub mod environment;
 pub mod race;
 mod replicas;
+pub mod sizes;
 pub mod vacuous;
 pub mod view;
 pub mod warnings;
 
 use crate::check::race::Race;
+use crate::check::sizes::Sizes;
 use crate::check::vacuous::Vacuity;
 use analysis::Analysis;
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
-use verify::Answer;
 use verify::instances::Searched;
 use verify::valuations::Searched as Cases;
+use verify::{Answer, Verdict};
 
 /// A program and the answer of `check` or `explore`, with everything that the output shows.
 #[derive(Debug, Clone, Copy)]
@@ -48,6 +50,8 @@ pub struct Case<'a> {
     pub instance: Option<&'a str>,
     /// The cases of the unknown inputs. `program` and `answer` are about the case that was found, if there is one.
     pub valuations: Option<&'a Cases>,
+    /// The last size that was tried, if `--const` has a range. `program` and `answer` are about this size.
+    pub sizes: Option<&'a Sizes>,
 }
 
 impl<'a> Case<'a> {
@@ -75,6 +79,12 @@ impl<'a> Case<'a> {
             instances: None,
             instance: None,
             valuations: None,
+            sizes: None,
         }
+    }
+
+    /// Returns whether everything that was asked holds.
+    pub fn is_verified(&self) -> bool {
+        matches!(self.answer.verdict, Verdict::Holds | Verdict::Confluent)
     }
 }

@@ -9,6 +9,7 @@
 
 use crate::answer::{DiagnosticObject, SpanObject, TestedProgram};
 use crate::check::Case;
+use crate::check::sizes::Sizes;
 use crate::check::vacuous::unreached;
 use crate::check::view::vacuous::why_unreached;
 use crate::view::advice;
@@ -32,6 +33,17 @@ pub struct Finding {
     level: &'static str,
     message: String,
     places: Vec<SpanObject>,
+}
+
+impl Finding {
+    /// Names the size at which the check stopped, if `--const` has a range.
+    #[must_use]
+    pub fn at_size(mut self, sizes: Option<&Sizes>) -> Self {
+        if let Some(sizes) = sizes {
+            self.message = sizes.qualify(&self.message);
+        }
+        self
+    }
 }
 
 /// Returns the log of a command: its diagnostics, and then the other findings.
@@ -107,7 +119,7 @@ pub fn of_verdict(case: &Case<'_>) -> Vec<Finding> {
     if let (Verdict::Inconclusive, Basis::Bound(bound)) = (answer.verdict, answer.basis) {
         findings.push(of_bound(bound));
     }
-    findings
+    findings.into_iter().map(|finding| finding.at_size(case.sizes)).collect()
 }
 
 /// Returns a result for each violated property.

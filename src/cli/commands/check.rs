@@ -1,6 +1,7 @@
 //! `watershed check`: whether the outcome of a program depends on when messages arrive.
 
 pub(super) mod show;
+mod sizes;
 
 use crate::commands::Exit;
 use crate::library::decide::Host;
@@ -15,6 +16,7 @@ use crate::{Checker, Error};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
 use questions::check::Case;
+use questions::check::sizes::Sizes;
 use search::explore::Progress;
 use semantics::budget::Budget;
 use show::{secure, show};
@@ -28,6 +30,7 @@ use verify::{Answer, Plan, Problem};
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example: watershed check --restarts 1 -o page.html program.ded")]
 #[command(mut_arg("format", with_sarif))]
+#[command(mut_arg("constants", with_ranges))]
 pub struct Arguments {
     #[command(flatten)]
     pub(super) program: ProgramOptions,
@@ -50,6 +53,11 @@ pub struct Arguments {
 fn with_sarif(format: clap::Arg) -> clap::Arg {
     let formats = [Format::Sarif].into_iter().chain(Format::with_runs());
     format.value_parser(Format::among(formats))
+}
+
+/// Mentions ranges in the help for `--const`, because only `check` takes them.
+fn with_ranges(constants: clap::Arg) -> clap::Arg {
+    constants.help("Override a `const`, such as `n=5`, or try each value in `n=2..5`. Can be repeated")
 }
 
 /// The options that `check` and `explore` share.
@@ -81,7 +89,9 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let mut asking = Asking::new("check", &arguments.program, &arguments.question, Plan::CHECK, session)?;
     asking.checker = arguments.property.iter().fold(asking.checker, Checker::property);
     asking.checker = asking.checker.theorems(!arguments.no_theorems).keep_going(arguments.all);
-    asking.answer(session)
+
+    let ranges = sizes::take_ranges(&mut asking.program.reading.constants)?;
+    if ranges.is_empty() { asking.answer(session) } else { sizes::answer(asking, ranges, session) }
 }
 
 /// A command line of `check` or `explore` with valid options.
@@ -95,6 +105,8 @@ pub(super) struct Asking<'a> {
     pub budget: Budget,
     pub checker: Checker,
     shape: Option<Shape>,
+    /// The size that `program` and `checker` have, if `--const` has a range.
+    sizes: Option<Sizes>,
 }
 
 impl<'a> Asking<'a> {
@@ -116,7 +128,7 @@ impl<'a> Asking<'a> {
         }
         let budget = limits.budget(session);
         let checker = Checker { limits, ..session.checker(&program) };
-        Ok(Asking { command, program, question, plan, budget, checker, shape })
+        Ok(Asking { command, program, question, plan, budget, checker, shape, sizes: None })
     }
 
     /// Answers for the program's own instance, or for all values of its unknown inputs.
@@ -139,6 +151,14 @@ impl<'a> Asking<'a> {
         let exit = decided.and_then(|decided| show(self, decided, session));
         cluster.finish(*exit.as_ref().unwrap_or(&Exit::Wrong));
         exit
+    }
+
+    /// Reports warnings, except those that a smaller size had too.
+    fn warn(&self, sources: &SourceMap, mut warnings: Vec<Diagnostic>, session: &mut Session) {
+        if let Some(sizes) = &self.sizes {
+            sizes::retain_new_warnings(&mut warnings, sources, sizes, session);
+        }
+        session.report(sources, &warnings);
     }
 
     /// Returns who makes the searches: this process with its checkpoints, or several workers.
@@ -182,7 +202,7 @@ impl Watcher for CommandHost<'_> {
 
 impl Host for CommandHost<'_> {
     fn warn(&mut self, sources: &SourceMap, warning: Diagnostic) {
-        self.session.report(sources, &[warning]);
+        self.asking.warn(sources, vec![warning], self.session);
     }
 
     fn search(&mut self, model: &Model, problem: &Problem<'_>, plan: Plan, budget: &Budget) -> Result<Answer, Error> {

@@ -9,7 +9,7 @@ use crate::session::{Session, json_text, quantity};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::source::SourceMap;
-use questions::answer::{DiagnosticObject, Refusal, Statistics};
+use questions::answer::{DiagnosticObject, Refusal, SizesObject, Statistics};
 use questions::sarif::{self, Finding};
 use report::document::{Block, Document, Headline, Part, Piece, Shown, Target, Text};
 use report::formats::{Drawable, FORMATS, Write};
@@ -124,7 +124,8 @@ impl Session {
             Format::Json => {
                 let statistics = self.statistics(&SearchStatistics::default());
                 let refusal = Refusal::new(self.request.files.clone(), self.diagnostics(), statistics);
-                self.print_exactly(&self.request.json(Refusal { schedule, ..refusal }), Exit::Wrong)
+                let sizes = self.output().sizes.as_ref().map(SizesObject::stopped);
+                self.print_exactly(&self.request.json(Refusal { schedule, sizes, ..refusal }), Exit::Wrong)
             }
             Format::Sarif => self.print_json(&sarif::log(&self.diagnostics(), Vec::new()), Exit::Wrong),
             _ => Exit::Wrong,

@@ -14,7 +14,8 @@ use crate::session::console::Verbosity;
 use crate::session::format::{Format, Request};
 use crate::session::{console, json_text, progress};
 use dedalus::diagnostic::codes;
-use questions::answer::{DiagnosticObject, Refusal};
+use questions::answer::{DiagnosticObject, Refusal, SizesObject};
+use questions::check::sizes::Sizes;
 use questions::view::advice;
 use questions::{sarif, view};
 use report::document::Headline;
@@ -61,6 +62,8 @@ pub struct Output {
     pub headline: Option<(String, Exit)>,
     /// The whole answer in the requested format, once a counterexample is known and other work goes on.
     pub fallback: Option<String>,
+    /// The size that is being checked, if `--const` has a range.
+    pub sizes: Option<Sizes>,
     /// The exit code of the answer, once the answer is printed.
     pub answered: Option<Exit>,
 }
@@ -166,7 +169,7 @@ impl Watchdog {
 
     /// Prints an `inconclusive` answer, or the verdict if it is already known. Returns the exit code of a known
     /// verdict.
-    fn answer(&self, bound: Bound, Output { diagnostics, headline, fallback, .. }: &Output) -> Option<Exit> {
+    fn answer(&self, bound: Bound, Output { diagnostics, headline, fallback, sizes, .. }: &Output) -> Option<Exit> {
         let Request { command, files, format, output_file, is_silent, .. } = &self.request;
         // Standard output is for a picture or a program then, and not for the verdict.
         let draws = command == "fmt" || !matches!(format, Format::Text | Format::Json | Format::Sarif);
@@ -186,14 +189,18 @@ impl Watchdog {
         let known = headline.as_ref().filter(|_| format == Format::Text);
         let text = match format {
             Format::Json => {
-                self.request.json(Refusal::inconclusive(bound, files.clone(), diagnostics.clone(), statistics))
+                let refusal = Refusal::inconclusive(bound, files.clone(), diagnostics.clone(), statistics);
+                self.request.json(Refusal { sizes: sizes.as_ref().map(SizesObject::stopped), ..refusal })
             }
-            Format::Sarif => json_text(&sarif::log(diagnostics, vec![sarif::of_bound(bound)])),
+            Format::Sarif => json_text(&sarif::log(diagnostics, vec![sarif::of_bound(bound).at_size(sizes.as_ref())])),
             _ => {
                 let headline = match known {
                     Some((known, _)) => format!("{known}  The details are missing, because {why}.\n"),
                     None => {
-                        let no_answer = Headline::new("inconclusive", Tone::Open, advice::no_answer(bound, why));
+                        let mut no_answer = Headline::new("inconclusive", Tone::Open, advice::no_answer(bound, why));
+                        if let Some(sizes) = sizes {
+                            no_answer.meaning = sizes.qualify(&no_answer.meaning);
+                        }
                         terminal::headline(&no_answer, self.style)
                     }
                 };

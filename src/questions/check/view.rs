@@ -5,7 +5,7 @@ pub(crate) mod vacuous;
 mod valuations;
 
 use crate::answer::Statistics;
-use crate::check::Case;
+use crate::check::{Case, sizes};
 use crate::view;
 use crate::view::{advice, classification, runs};
 use dedalus::program::{Program, Promise, Property, PropertyKind, gap};
@@ -25,7 +25,7 @@ const MAX_MODELS: usize = 60;
 pub fn headline(case: &Case<'_>) -> Headline {
     const SAME: &str = "all fair runs have the same outcome";
     let answer = case.answer;
-    let (tone, meaning) = match answer.verdict {
+    let (tone, mut meaning) = match answer.verdict {
         Verdict::Confluent => {
             let meaning = match answer.scope {
                 Scope::AllInstances => format!("for any number of nodes and any input, {SAME}"),
@@ -34,14 +34,15 @@ pub fn headline(case: &Case<'_>) -> Headline {
                 }
                 _ => SAME.to_string(),
             };
-            // A race may decide the `choice` relations, so there can be several outcomes.
-            let chosen: Vec<String> = (case.program.choices.iter())
-                .filter(|_| !answer.known.chosen.is_empty())
-                .map(|&relation| format!("`{}`", case.program.relation(relation).name))
-                .collect();
-            let besides = match &chosen[..] {
-                [] => String::new(),
-                names => format!("apart from the choice of {}, ", listed(names, MAX_FACTS)),
+            // A race may decide the `choice` relations, so there can be several outcomes, if only at a smaller size.
+            let may_differ = !answer.known.chosen.is_empty() || case.sizes.is_some();
+            let choices = case.program.choices.iter();
+            let names: Vec<String> =
+                choices.map(|&relation| format!("`{}`", case.program.relation(relation).name)).collect();
+            let besides = if may_differ && !names.is_empty() {
+                format!("apart from the choice of {}, ", listed(&names, MAX_FACTS))
+            } else {
+                String::new()
             };
             let inputs = if case.program.compares_inputs() { "for the same inputs, " } else { "" };
             (Tone::Good, format!("{inputs}{besides}{meaning}{}", on_this_instance(case)))
@@ -65,6 +66,11 @@ pub fn headline(case: &Case<'_>) -> Headline {
             (Tone::Open, meaning)
         }
     };
+    if let Some(sizes) = case.sizes
+        && !case.is_verified()
+    {
+        meaning = sizes.qualify(&meaning);
+    }
     Headline::new(answer.verdict.name(), tone, meaning)
 }
 
@@ -82,6 +88,9 @@ fn holding_properties(case: &Case<'_>) -> String {
 /// Returns the end of a verdict about a single instance, such as ` on this instance (3 nodes, at most 1 restart)`.
 /// It is empty if the verdict has a wider scope.
 fn on_this_instance(case: &Case<'_>) -> String {
+    if let Some(sizes) = case.sizes {
+        return for_all_sizes(case.program, sizes);
+    }
     if case.answer.scope != Scope::ThisInstance {
         return String::new();
     }
@@ -95,6 +104,16 @@ fn on_this_instance(case: &Case<'_>) -> String {
     let faulty =
         if names.is_empty() || !limits.allow_any() { String::new() } else { format!("; faulty: {}", names.join(", ")) };
     format!(" on this instance ({}{faults}{faulty})", counted(case.program.nodes.len() as u64, "node"))
+}
+
+/// Returns the end of a verdict about a range, such as ` for n=2..5 (no faults)`. It names no nodes, since they vary with the size.
+fn for_all_sizes(program: &Program, sizes: &sizes::Sizes) -> String {
+    let ranges = sizes::describe(sizes.ranges());
+    if !program.faults.allow_any() {
+        return format!(" for {ranges} (no faults)");
+    }
+    let faulty = if program.faults.nodes.is_some() { ", only at the nodes of `--faulty`" } else { "" };
+    format!(" for {ranges} (at most {}{faulty})", view::fault_limits(&program.faults))
 }
 
 /// Returns a clause that says what can go wrong, or that lists the violated properties if there are several.
@@ -195,6 +214,11 @@ fn is_about_outcome(case: &Case<'_>) -> bool {
 /// Returns the sentences below the headline: what happens, and where.
 fn summary(case: &Case<'_>) -> Vec<Text> {
     let mut sentences = vacuous::all_unreached(case);
+    if let Some(sizes) = case.sizes
+        && case.is_verified()
+    {
+        sentences.push(format!("The details are for the largest size, {}.", sizes::describe(&sizes.current())).into());
+    }
     sentences.extend(refutation_or_limit(case));
     if case.answer.violations.iter().flat_map(|found| &found.schedule.cycle).any(|step| !step.waiting_loops.is_empty())
     {
@@ -412,6 +436,10 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
     let (program, answer) = (case.program, case.answer);
     let mut steps = Vec::from_iter(view::wrong_lemma(case));
     if let Basis::Bound(bound) = answer.basis {
+        if let Some(sizes) = case.sizes {
+            let options: Vec<String> = sizes.current().iter().map(|value| format!("--const {value}")).collect();
+            steps.push(format!("continue with this size alone: `{}`", options.join(" ")));
+        }
         steps.extend(advice::advice(program, case.analysis, bound, answer));
     }
     match answer.verdict {

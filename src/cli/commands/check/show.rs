@@ -46,7 +46,7 @@ pub fn show(asking: &Asking<'_>, decided: Decided<'_>, session: &mut Session) ->
     let is_refuted = matches!(decided.answer.verdict, Verdict::Diffluent | Verdict::Violated);
     if is_refuted {
         // The verdict stands, even if a limit ends the command while it looks for the race.
-        let headline = decided.case(command, &names).headline();
+        let headline = Case { sizes: asking.sizes.as_ref(), ..decided.case(command, &names) }.headline();
         session.output().headline = Some((terminal::headline(&headline, session.style()), Exit::No));
     }
     let is_single = decided.valuations.is_none();
@@ -66,6 +66,7 @@ pub fn show(asking: &Asking<'_>, decided: Decided<'_>, session: &mut Session) ->
     let vacuity = examines.then(|| examine(&decided.case(command, &names), reductions, is_verbose, budget));
     let case = Case {
         in_depth: question.why,
+        sizes: asking.sizes.as_ref(),
         race: race.as_ref(),
         vacuity: vacuity.as_ref(),
         needs_timely: is_read && needs_timely(&decided.case(command, &names), budget),
@@ -76,6 +77,7 @@ pub fn show(asking: &Asking<'_>, decided: Decided<'_>, session: &mut Session) ->
 
 /// Hands an answer to the watchdog, which prints it if it has to end the command.
 pub fn secure(asking: &Asking<'_>, case: &Case<'_>, session: &Session) {
+    let case = &Case { sizes: asking.sizes.as_ref(), ..*case };
     let is_printed = session.request.output_file.is_none() && !asking.question.is_served;
     let fallback = match session.request.format {
         Format::Text if is_printed => session.render(case).ok().map(|text| escape::terminal(&text).to_string()),
@@ -89,10 +91,12 @@ pub fn secure(asking: &Asking<'_>, case: &Case<'_>, session: &Session) {
 
 /// Prints the answer and writes the witness.
 fn conclude(asking: &Asking<'_>, case: &Case<'_>, session: &mut Session) -> Result<Exit, Error> {
-    // One warning must not hide another that is denied.
-    let reported = session.diagnostics().into_iter().filter(|_| session.request.denied.is_empty());
-    let reported: Vec<_> = reported.map(|finding| codes::Code(finding.code)).collect();
-    session.report(case.sources, &warnings(case, &reported));
+    // One warning must not hide another that is denied, or that is about another size.
+    let mut reported = Vec::new();
+    if session.request.denied.is_empty() && case.sizes.is_none() {
+        reported.extend(session.diagnostics().iter().map(|finding| codes::Code(finding.code)));
+    }
+    asking.warn(case.sources, warnings(case, &reported), session);
     session.report_without_span(missing_run(case, asking.question.why || asking.question.witness.is_some()).as_slice());
     let witness = asking.question.witness.as_ref().and_then(|path| Some((path, witness_file(case)?)));
     let is_written = witness.is_none_or(|(path, file)| session.write_file(path, &file.to_json()));
@@ -103,6 +107,11 @@ fn conclude(asking: &Asking<'_>, case: &Case<'_>, session: &mut Session) -> Resu
         let page = session.render(case)?;
         let text = crate::commands::serve::answer::verdict(case, &statistics, &page, session);
         return Ok(session.print_exactly(&text, exit));
+    }
+    let prints_picture = matches!(session.request.format, Format::Runs(_)) && session.request.output_file.is_none();
+    if case.sizes.is_some() && prints_picture && !runs::of_case(case).is_empty() {
+        // A picture does not say which size it shows.
+        session.print_aside(&terminal::headline(&case.headline(), session.style()));
     }
     Ok(session.answer(case))
 }

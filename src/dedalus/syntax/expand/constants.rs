@@ -108,6 +108,11 @@ fn given_values(texts: &[&str], declared: &[&str], diagnostics: &mut Vec<Diagnos
     let mut values = BTreeMap::new();
     for text in texts {
         let (message, help) = match given_value(text) {
+            None if text.contains("..") => (
+                format!("expected a name and a single value after `--const`, found `{text}`"),
+                "give one value, as in `--const n=5`; only `watershed check` takes a range such as `n=2..5`"
+                    .to_string(),
+            ),
             None => (
                 format!("expected a name and a value after `--const`, found `{text}`"),
                 "write an integer or a symbol, and repeat the option for each name: `--const n=5`".to_string(),
