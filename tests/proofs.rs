@@ -160,9 +160,11 @@ fn no_axiom_contradicts_a_run() {
         let result = audit::check_run(task(&sample, RUNS), seed, RUN_WORK)?;
         Some(result.map_err(|script| println!("seed {seed}\n{}\n{script}", sample.text)))
     };
-    let results: Vec<Result<(), ()>> = parallel_seeds(seeds::size(36, 180)).filter_map(check).collect();
+    let size = seeds::size(36, 180);
+    let results: Vec<Result<(), ()>> = parallel_seeds(size).filter_map(check).collect();
     println!("{} runs", results.len());
-    assert!(results.iter().all(Result::is_ok) && !results.is_empty());
+    assert!(results.iter().all(Result::is_ok));
+    seeds::share("runs that were checked", results.len() as u64, seeds::count(size)).at_least(1, 10);
 }
 
 #[test]
@@ -183,7 +185,9 @@ fn no_search_refutes_what_is_proved() {
         "with an endless counter",
         "with a wide relation",
     ];
-    assert!(results.len() < seeds::size(50, 100) || wanted.iter().all(|kind| counts.contains_key(kind)));
+    for kind in wanted {
+        seeds::share(kind, counts.get(kind).copied().unwrap_or(0), results.len() as u64).at_least(1, 300);
+    }
 }
 
 /// With `WATERSHED_WITHOUT=swap` or the name of another obligation, this should fail.
@@ -201,7 +205,8 @@ fn no_search_refutes_what_is_proved_of_replicas() {
     let mut counts = BTreeMap::new();
     results.iter().flatten().for_each(|&kind| *counts.entry(kind).or_insert(0) += 1);
     println!("{} programs: {counts:?}", results.len());
-    assert!(results.len() < 40 || counts["by commuting updates"] * 8 >= results.len());
+    let commuting = counts.get("by commuting updates").copied().unwrap_or(0);
+    seeds::share("by commuting updates", commuting, results.len() as u64).at_least(1, 8);
 }
 
 #[test]

@@ -128,8 +128,9 @@ fn traces_of_random_programs_are_well_formed() {
         assert!(matches!(output.code, Some(0..=3)), "seed {seed}: {output:#?}");
         output.stdout.contains("\nReplay").then(|| check_form(&output.stdout, &program)).is_some()
     };
-    let seeds = seeds::range(seeds::size(60, 600));
-    assert!(seeds.clone().into_par_iter().filter(has_trace).count() * 8 >= seeds.count());
+    let count = seeds::capped(seeds::size(60, 600));
+    let traces = seeds::range(count).into_par_iter().filter(has_trace).count();
+    seeds::share("with a trace", traces as u64, count).at_least(1, 8);
 }
 
 #[test]

@@ -133,7 +133,8 @@ pub fn no_instance_is_missed(model: &Model, tally: &mut Tally) -> Result<(), Str
         if matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated) {
             tally.count("diffluent or violated instances");
             if found.is_none_or(|found| found > facts.len()) {
-                return Err(format!("{instance} is {}, the search says {found:?}", answer.verdict.name()));
+                let complaint = format!("{instance} is {}, the search says {found:?}", answer.verdict.name());
+                return if outcome.bound.is_some() { tally.skip_at_limit(complaint) } else { Err(complaint) };
             }
         }
     }

@@ -31,5 +31,5 @@ fn racing_messages_are_sent(model: &Model, tally: &mut Tally) -> Result<(), Stri
 #[test]
 fn races_are_between_messages_of_the_runs() {
     let tally = campaign(500, random, racing_messages_are_sent);
-    assert!(tally.of("races") * 50 >= tally.programs(), "too few programs have a race");
+    tally.share("races").at_least(1, 50);
 }
