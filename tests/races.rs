@@ -3,6 +3,7 @@
 use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
 use questions::check::race::first_race;
+use questions::check::view::race::describe;
 use semantics::budget::Budget;
 use verify::read::{Model, read};
 use verify::{Plan, Problem, Verdict, decide};
@@ -17,7 +18,7 @@ fn race(input: Input) -> Option<String> {
     assert_eq!(answer.verdict, Verdict::Diffluent);
 
     let race = first_race(&program, &analysis, &answer, &budget)?;
-    Some(format!("{}: {}", sources.text(race.span), race.describe(&program)))
+    Some(format!("{}: {}", sources.text(race.span), describe(&program, &race)))
 }
 
 fn race_in_corpus(name: &str) -> Option<String> {

@@ -5,6 +5,7 @@ use super::model::Model;
 use super::{library, random};
 use analysis::analyse;
 use questions::check::race::first_race;
+use questions::check::view::race::describe;
 use verify::{Plan, Problem, decide};
 
 /// Each message of a race must be sent to the node of the race, by the sender that it names, in a run of the answer.
@@ -22,7 +23,7 @@ fn racing_messages_are_sent(model: &Model, tally: &mut Tally) -> Result<(), Stri
         let mut steps = witness.runs.iter().flat_map(|run| &run.records);
         let is_sent = steps.any(|step| step.node == *sender && step.sent.contains(message));
         if !is_sent || message.node != race.node {
-            return Err(format!("a message of this race is never sent: {}", race.describe(&program)));
+            return Err(format!("a message of this race is never sent: {}", describe(&program, &race)));
         }
     }
     Ok(())

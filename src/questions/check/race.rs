@@ -36,7 +36,6 @@ use analysis::{Analysis, Meeting, PointOfOrder};
 use dedalus::program::environment::Word;
 use dedalus::program::{LocatedFact, NodeId, Program, RuleId};
 use dedalus::source::Span;
-use report::words::listed;
 use semantics::budget::Budget;
 use semantics::{LassoRun, StepRecord};
 use std::collections::BTreeSet;
@@ -52,9 +51,6 @@ const MAX_WORK: usize = 1 << 13;
 
 /// The maximum number of steps of a run.
 const MAX_STEPS: usize = 1 << 10;
-
-/// The maximum number of messages in a sentence.
-const MAX_MESSAGES: usize = 8;
 
 /// A place in a rule where the order of deliveries may matter.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -97,17 +93,6 @@ pub struct Race {
     pub moved: BTreeSet<Message>,
     /// The messages with which they race. Empty if they race with the node's own steps.
     pub against: BTreeSet<Message>,
-}
-
-impl Race {
-    /// Returns which messages race, as a sentence without a full stop.
-    pub fn describe(&self, program: &Program) -> String {
-        let show = |(message, from): &Message| {
-            format!("{} from {}", program.show_fact(message.node, &message.fact), program.show_node(*from))
-        };
-        let list = |messages: &BTreeSet<Message>| listed(&Vec::from_iter(messages.iter().map(show)), MAX_MESSAGES);
-        format!("at {}, {} races with {}", program.show_node(self.node), list(&self.moved), list(&self.against))
-    }
 }
 
 /// Returns the places of a program. A meeting with a single positive literal depends on its negated literals, and these

@@ -3,7 +3,6 @@
 //! A *size* gives one value to each constant that has a range. Sizes are tried in lexicographic order, so each comes after
 //! all that are smaller in some constants and equal in the others. They are never listed, since a range may be huge.
 
-use report::words::conjoined;
 use std::fmt;
 
 /// The values of a constant from `first` to `last`, which are both included.
@@ -96,5 +95,5 @@ impl Sizes {
 /// Returns a product of ranges in words, such as `n=2..5 and k=1`.
 pub fn describe(ranges: &[ConstantRange]) -> String {
     let texts: Vec<String> = ranges.iter().map(ToString::to_string).collect();
-    conjoined(&texts, texts.len())
+    texts.join(" and ")
 }

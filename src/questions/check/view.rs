@@ -1,5 +1,6 @@
 //! The answer of `check` and `explore` as a document.
 
+pub mod race;
 mod size;
 pub(crate) mod vacuous;
 mod valuations;
@@ -238,7 +239,7 @@ fn refutation_or_limit(case: &Case<'_>) -> Vec<Text> {
         let mut sentences = Vec::new();
         if let Some(race) = case.race {
             let rule = Text::from("The order matters at ").and(Text::place(case.sources, race.span));
-            sentences.push(rule.and(format!(": {}.", race.describe(program))));
+            sentences.push(rule.and(format!(": {}.", race::describe(program, race))));
         }
         // The runs fill a screen, and the answers to these questions follow them.
         let stated = |is_wanted| {
