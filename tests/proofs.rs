@@ -133,8 +133,11 @@ fn compare(sample: &Sample, theory: &str, limits: Limits) -> Result<Vec<&'static
     if !kinds.is_empty() && theory == RUNS {
         let task = Task { properties: &proved.properties, outcome: proved.outcome, ..task(sample, theory) };
         let examined = audit::cross_examine(task, true, &Budget::default());
-        let count = examined.map_err(|contradiction| format!("{contradiction}\n{}", sample.text))?;
-        kinds.extend((count < 20).then_some("examined on fewer than 20 instances"));
+        let audit = examined.map_err(|contradiction| format!("{contradiction}\n{}", sample.text))?;
+        kinds.extend((audit.instances < 20).then_some("examined on fewer than 20 instances"));
+        if !audit.unexamined.is_empty() {
+            kinds.push("with a rule that the audit did not reach");
+        }
         kinds.extend(sample.program.nodes.is_empty().then_some("without a network"));
         kinds.extend((!sample.analysis.counters.is_empty()).then_some("with an endless counter"));
         kinds.extend(

@@ -50,7 +50,7 @@ pub use why::{ClaimObject, WhyObject};
 
 use crate::check::Case;
 use crate::keywords::{ClassName, Network, RefusalScope, RefusalVerdict};
-use crate::view::advice;
+use crate::view::{advice, scope};
 use dedalus::program::{Program, Property};
 use report::words::{shown, shown_models};
 use schemars::JsonSchema;
@@ -186,6 +186,11 @@ pub struct CheckObject {
     pub theorem: Option<TheoremObject>,
     /// The kinds of the EDB relations. An answer for all instances assumes them.
     pub edb: Vec<EdbObject>,
+    /// What the goals that hold take for granted, such as the limit of a `may` rule. Each one is a sentence.
+    pub assumptions: Vec<String>,
+    /// The places of the rules whose translation the audit of a proof could not test. Only if there are any.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unexamined: Vec<String>,
     /// The reasons why the program is not in a smaller class.
     pub reasons: Vec<ReasonObject>,
     /// The literals whose truth depends on which messages have arrived.
@@ -288,6 +293,8 @@ impl CheckObject {
             reduction: ReductionObject::new(search),
             theorem: theorem(case),
             edb: classification::edb(program),
+            assumptions: scope::sentences(program, sources, &answer.restrictions),
+            unexamined: scope::unexamined(sources, &findings.unexamined),
             reasons: classification::reasons(program, sources, analysis),
             points_of_order: classification::points(program, sources, analysis),
             bound_advice: match answer.basis {

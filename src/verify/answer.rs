@@ -5,6 +5,7 @@
 
 use crate::knowledge::{Divergence, ErrorFree, Evidence, Knowledge, Reason, Status, StopReason};
 use crate::problem::{Goal, Goals, Inputs, Problem};
+use crate::restriction::{self, Restriction};
 use analysis::Theorem;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Feature, LocatedFact, Program, Property, PropertyKind};
@@ -14,6 +15,7 @@ use semantics::budget::{Bound, Budget};
 use semantics::divergence::{check_divergence, check_faults};
 use semantics::replay::{ClaimError, HISTORY, LassoError, LassoRun, check_claim, check_lasso};
 use semantics::violation::{Violation, check_violation};
+use std::collections::BTreeSet;
 use witness::reorder::{are_close, neighbors};
 use witness::shrink::{Claim, shrink_loop};
 
@@ -133,6 +135,8 @@ pub struct Answer {
     pub scope: Scope,
     /// The reason for the verdict.
     pub basis: Basis,
+    /// What the goals that hold take for granted.
+    pub restrictions: BTreeSet<Restriction>,
     /// The questions that were asked.
     pub goals: Goals,
     /// What is known. If a theorem answered, this contains the single ultimate model, if it could be computed.
@@ -220,10 +224,18 @@ impl Answer {
         }
         violations.sort_by_key(|found| program.properties.iter().position(|property| *property == found.property));
         let (verdict, scope, basis) = judge(problem, &known, budget);
+        let restrictions = if scope == Scope::AllInstances || problem.inputs == Inputs::Any {
+            restriction::of_proved_goals(program, &problem.goals, &known)
+        } else if problem.goals.iter().any(|goal| known.status(goal).holds()) {
+            restriction::of_instance(program)
+        } else {
+            BTreeSet::new()
+        };
         Answer {
             verdict,
             scope,
             basis,
+            restrictions,
             goals: problem.goals.clone(),
             known: Knowledge::new(known),
             witness,

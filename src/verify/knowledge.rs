@@ -8,6 +8,7 @@ use analysis::Theorem;
 use analysis::faultless::{are_faultless, is_faultless};
 use dedalus::program::{LocatedFact, Program, Property, PropertyKind, RelationId, Rule};
 use dedalus::schedule::Schedule;
+use dedalus::source::Span;
 pub use engine::fair::Ending;
 pub use engine::system::asynchronous::profile::StateProfile;
 use engine::tables::End;
@@ -302,6 +303,8 @@ pub struct Evidence {
     pub findings: Vec<logic::runs::Findings>,
     /// What contradicts the first proof that was withdrawn. That is a bug in Watershed.
     pub withdrawn: Option<String>,
+    /// The rules whose translation the audit of a proof could not test.
+    pub unexamined: BTreeSet<Span>,
     /// Why the latest search or replay is not complete. `None` if it is.
     pub cut: Option<StopReason>,
     /// What varies most in the states of the latest search that a limit on its size has cut.
@@ -331,6 +334,11 @@ impl Evidence {
             Goal::Outcome => self.outcome.summary(),
             Goal::Property(index) => self.properties[index].summary(),
         }
+    }
+
+    /// Returns what the latest attempt from the axioms about runs has found for a goal.
+    pub fn finding(&self, goal: Goal) -> Option<&logic::runs::Finding> {
+        self.findings.iter().rev().find_map(|findings| findings.of(goal.property()))
     }
 
     /// Returns whether some property is violated.
@@ -449,6 +457,7 @@ impl Evidence {
         self.run = self.run.take().or(other.run);
         self.findings.append(&mut other.findings);
         self.withdrawn = self.withdrawn.take().or(other.withdrawn);
+        self.unexamined.append(&mut other.unexamined);
         self.profile = other.profile.or(self.profile.take());
         self.cut = StopReason::worse(self.cut.take(), other.cut);
     }

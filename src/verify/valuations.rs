@@ -9,10 +9,13 @@ use crate::plan::{Clock, Plan, Until};
 use crate::problem::{Goals, Inputs, Problem};
 use crate::read::Read;
 use crate::read::open::Open;
+use crate::restriction::Restriction;
 use crate::scheduler::decide_by_rules;
 use cases::{Case, Cases, Next};
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
+use logic::runs::Assumption;
+use logic::symbolic::condition::Line;
 use logic::symbolic::oracle::Counts;
 use semantics::budget::{Bound, Budget};
 
@@ -160,6 +163,11 @@ pub fn search(
     searched.bound = family.bound().or(cases.bound);
     let (mut answer, found) = family.finish(cases.bound);
     answer.known.count_solver_calls(searched.counts.solved);
+    // A goal holds only if it does in all cases, even if the answer shows the runs of one.
+    answer.restrictions.retain(|restriction| !matches!(restriction, Restriction::Valuation(_)));
+    if answer.goals.iter().any(|goal| answer.known.status(goal).holds()) {
+        answer.restrictions.extend(restrictions(open));
+    }
     searched.answered =
         found.as_ref().and_then(|found| searched.cases.iter().position(|case| case.valuation == found.text));
     Ok(FamilyAnswer { answer, found: found.map(|found| found.read), searched })
@@ -171,6 +179,22 @@ fn without_cases(cases: Cases<'_>) -> NoAnswer {
         Some(finding) => NoAnswer::Assumption(Box::new(finding)),
         None => NoAnswer::Contradictory,
     }
+}
+
+/// Returns what limits the values of the unknown inputs.
+fn restrictions(open: &Open) -> Vec<Restriction> {
+    let Open { program, unknowns, stand_ins, .. } = open;
+    let declared = (0..program.premises.assumptions.len()).map(Assumption::Declared);
+    let mut restrictions: Vec<Restriction> = declared.map(Restriction::Assumed).collect();
+    restrictions.extend(unknowns.assumptions.iter().map(|comparison| Restriction::Comparison(comparison.to_string())));
+
+    let are_integers = Line::new(program, unknowns, stand_ins).integers(program);
+    for ((name, _), is_integer) in unknowns.constants.iter().zip(are_integers) {
+        if is_integer {
+            restrictions.push(Restriction::IntegerUnknown(name.clone()));
+        }
+    }
+    restrictions
 }
 
 /// Decides one case within the first budget. Returns `None` if it has to wait, because only the second one may be enough.

@@ -14,6 +14,7 @@ use crate::session::format::{Format, PageOptions};
 use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
 use crate::{Checker, Error};
 use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::source::SourceMap;
 use questions::check::Case;
 use questions::check::sizes::Sizes;
 use search::explore::Progress;
@@ -204,12 +205,15 @@ impl Host for CommandHost<'_> {
         let CommandHost { asking, session, watch, cluster, .. } = self;
         let checkpoints = session.output().checkpoints.clone();
         let names = [asking.program.names(), asking.program.shell_words()];
-        let on_violation = &mut |answer: &Answer| {
+        let on_interim = &mut |answer: &Answer| {
             let program = (&model.program, &model.analysis);
             let case = Case::new(asking.command, [&names[0], &names[1]], &model.sources, program, answer);
-            secure(asking, &case, session);
+            // One size that holds says nothing about the rest of a range.
+            if asking.sizes.is_none() || !case.is_verified() {
+                secure(asking, &case, session);
+            }
         };
-        let context = Context { budget, storage: cluster.storage(), watch, on_violation: Some(on_violation) };
+        let context = Context { budget, storage: cluster.storage(), watch, on_interim: Some(on_interim) };
         let decide = || decide_in(problem, plan, context).map(|(answer, _)| answer);
         let rests_on_file = checkpoints.as_ref().is_some_and(|checkpoints| !checkpoints.is_empty());
         let file = &asking.question.checkpoint;

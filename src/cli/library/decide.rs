@@ -3,8 +3,9 @@
 use crate::library::error::{no_nodes, no_solver, runtime_error_diagnostic};
 use crate::library::load::Subject;
 use crate::{Checker, Error};
+use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::gap;
+use dedalus::program::{Program, gap};
 use dedalus::source::SourceMap;
 use questions::check::Case;
 use questions::prove::question::{Found, prove};
@@ -77,7 +78,20 @@ impl Checker {
 
     /// Returns what is asked about a model, or an error if it lacks a selected property.
     pub(crate) fn problem<'m>(&self, model: &'m Model) -> Result<Problem<'m>, Error> {
-        let Model { program, analysis, .. } = model;
+        self.selected(&model.program, &model.analysis)
+    }
+
+    /// Returns what `prove` is asked about a program, or an error if a selected property is missing or is an assumption.
+    pub(crate) fn proof_problem<'m>(&self, program: &'m Program, analysis: &'m Analysis) -> Result<Problem<'m>, Error> {
+        let problem = self.selected(program, analysis)?.for_any_inputs();
+        if problem.goals.count() == 0 {
+            let message = "`--property` selects only the key of an input, which `prove` assumes";
+            return Err(Diagnostic::new(codes::NO_SUCH_PROPERTY, message).help("`watershed check` tests it").into());
+        }
+        Ok(problem)
+    }
+
+    fn selected<'m>(&self, program: &'m Program, analysis: &'m Analysis) -> Result<Problem<'m>, Error> {
         let is_declared = |name: &str| program.properties.iter().any(|property| program.is_named(property, name));
         if let Some(name) = self.properties.iter().find(|name| !is_declared(name)) {
             let all: Vec<String> =
@@ -128,9 +142,11 @@ impl Checker {
         subject: &Subject,
         budget: &Budget,
         watch: &mut dyn FnMut(Progress),
+        on_interim: &mut dyn FnMut(&Found),
     ) -> Result<Found, Error> {
         let Subject { model, bare, .. } = subject;
-        let found = prove(&model.program, &model.analysis, bare.as_ref(), budget, self.limits.instance(), watch);
+        let problem = Problem { bare: bare.as_ref(), ..self.proof_problem(&model.program, &model.analysis)? };
+        let found = prove(&problem, budget, self.limits.instance(), watch, on_interim);
         let found = found.map_err(|failure| Error::with_failing_run(model, &failure))?;
         model.program.broken_law().map_or(Ok(found), |broken| Err(Error::new(&model.sources, [broken])))
     }

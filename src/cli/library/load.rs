@@ -69,7 +69,9 @@ impl Checker {
         self.check_settings()?;
         let (mut read, bare) = read_bare(&self.inputs, &self.options);
         let Some(open) = take_unknowns(&mut read) else { return Ok(Subject { bare, ..Subject::closed(read)? }) };
-        let chosen = if cfg!(feature = "z3") { choose_values(&open, budget) } else { Err(Box::new(no_solver())) };
+        let goals = self.proof_problem(&open.program, &open.analysis)?.goals;
+        let chosen =
+            if cfg!(feature = "z3") { choose_values(&open, goals, budget) } else { Err(Box::new(no_solver())) };
         match chosen {
             Ok((text, valued)) => {
                 self.valuation = Some(text);

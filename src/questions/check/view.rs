@@ -8,13 +8,15 @@ mod valuations;
 use crate::answer::Statistics;
 use crate::check::{Case, sizes};
 use crate::view;
-use crate::view::{advice, classification, runs};
+use crate::view::{advice, classification, runs, scope};
 use dedalus::program::{Program, Promise, Property, PropertyKind, gap};
+use logic::runs::Assumption;
 use report::document::{Block, Document, Headline, Part, Row, Shown, Text};
 use report::style::Tone;
 use report::words::{conjoined, counted, listed, shown, shown_models};
 use verify::answer::ReplayedViolation;
 use verify::knowledge::Reason;
+use verify::restriction::Restriction;
 use verify::{Basis, Goal, GoalStatus, Scope, Verdict};
 
 /// The maximum number of facts in a sentence.
@@ -29,7 +31,7 @@ pub fn headline(case: &Case<'_>) -> Headline {
     let (tone, mut meaning) = match answer.verdict {
         Verdict::Confluent => {
             let meaning = match answer.scope {
-                Scope::AllInstances => format!("for any number of nodes and any input, {SAME}"),
+                Scope::AllInstances => format!("{}, {SAME}", scope::all_instances(case.program, &answer.restrictions)),
                 _ => format!("{}{SAME}", valuations::scope(case.valuations)),
             };
             // A race may decide the `choice` relations, so there can be several outcomes, if only at a smaller size.
@@ -101,7 +103,9 @@ fn on_this_instance(case: &Case<'_>) -> String {
     let names = Vec::from_iter(limits.nodes.iter().flatten().map(|&node| case.program.show_node(node)));
     let faulty =
         if names.is_empty() || !limits.allow_any() { String::new() } else { format!("; faulty: {}", names.join(", ")) };
-    format!(" on this instance ({}{faults}{faulty})", counted(case.program.nodes.len() as u64, "node"))
+    let mut parts = vec![counted(case.program.nodes.len() as u64, "node")];
+    parts.extend(scope::highlights(case.program, &case.answer.restrictions));
+    format!(" on this instance ({}{faults}{faulty})", parts.join(", "))
 }
 
 /// Returns the end of a verdict about a range, such as ` for n=2..5 (no faults)`. It names no nodes, since they vary with the size.
@@ -291,7 +295,23 @@ pub fn rows(case: &Case<'_>) -> Vec<Row> {
         rows.push(Row::new("inputs", classification::inputs(case.program)));
     }
 
+    let restrictions = case.answer.restrictions.iter().filter(|restriction| !has_own_row(restriction));
+    rows.extend(scope::rows(case.program, case.sources, restrictions));
+    rows.extend(scope::audit_row(&scope::unexamined(case.sources, &case.answer.known.unexamined)));
+
     rows
+}
+
+/// Whether the rows about the environment or the unknown inputs show a restriction, whatever the verdict is.
+fn has_own_row(restriction: &Restriction) -> bool {
+    use Restriction::{Assumed, Comparison, Drift, Timely};
+    matches!(
+        restriction,
+        Assumed(Assumption::Serial(..) | Assumption::Fifo | Assumption::InputLimit(_))
+            | Drift(_)
+            | Timely
+            | Comparison(_)
+    )
 }
 
 /// Returns a row for each question. If confluence is the only one, the verdict says it all.

@@ -11,7 +11,7 @@ use crate::statistics::SearchStatistics;
 use crate::task::LARGE;
 use analysis::faultless::is_faultless;
 use dedalus::program::PropertyKind;
-use logic::runs::{self, Limits, THEOREM, Task};
+use logic::runs::{self, Limits, THEOREM};
 use semantics::assumptions::is_excluded;
 
 /// A short attempt with the lemmas that the user wrote.
@@ -88,8 +88,17 @@ impl Job<'_> for Attempt {
     }
 }
 
-/// Returns the goals that need a proof, and can have one. Among all inputs, a search of one instance is not enough.
-pub(super) fn provable(Request { problem, known, .. }: &Request<'_, '_>) -> Goals {
+/// Returns the [unproved](unproved_goals) goals that the prover can handle.
+fn provable(request: &Request<'_, '_>) -> Goals {
+    let mut goals = unproved_goals(request);
+    let can_handle = |goal| request.problem.obstacle(goal).is_none();
+    goals.outcome = goals.outcome && can_handle(Goal::Outcome);
+    goals.properties.retain(|&index| can_handle(Goal::Property(index)));
+    goals
+}
+
+/// Returns the goals about all runs that still need a proof. Among all inputs, a search of one instance is not enough.
+pub(super) fn unproved_goals(Request { problem, known, .. }: &Request<'_, '_>) -> Goals {
     let is_wanted =
         |status: &Status<()>| status.is_open() || problem.inputs == Inputs::Any && *status == Status::EXPLORED;
     let is_about_all_runs = |index: usize| problem.program.properties[index].kind != PropertyKind::Reachable;
@@ -102,10 +111,7 @@ pub(super) fn provable(Request { problem, known, .. }: &Request<'_, '_>) -> Goal
 
 fn attempt(request: &Request<'_, '_>, goals: &Goals, limits: Limits) -> Evidence {
     let program = &*request.problem.program;
-    let analysis = request.problem.analysis;
-    let task =
-        Task { program, analysis, properties: &goals.properties, outcome: goals.outcome, theory: logic::theory::RUNS };
-    let findings = runs::prove(task, limits, request.budget);
+    let findings = runs::prove(request.problem.proof_task(goals), limits, request.budget);
     let is_proved = |goal| findings.of(goal).is_some_and(|finding| finding.proof().is_some());
     let status = |index| if is_proved(Some(index)) { Status::Holds(Reason::Theorem(THEOREM)) } else { Status::Open };
     // With `choice` or inputs, there is no single ultimate model to compute.

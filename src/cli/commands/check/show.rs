@@ -10,7 +10,6 @@ use crate::session::console::Verbosity;
 use crate::session::format::Format;
 use crate::session::options::ProgramOptions;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::escape;
 use dedalus::source::SourceMap;
 use questions::answer::{self, CheckObject, DiagnosticObject, Statistics};
 use questions::check::environment::needs_timely;
@@ -26,6 +25,7 @@ use report::terminal;
 use serde::Serialize;
 use verify::probe::SMALL;
 use verify::read::Model;
+use verify::scheduler::SUDDEN_LIMITS;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Verdict, valuations};
 use witness::file::WitnessFile;
@@ -78,15 +78,14 @@ pub fn show(asking: &Asking<'_>, decided: Decided<'_>, session: &mut Session) ->
 /// Hands an answer to the watchdog, which prints it if it has to end the command.
 pub fn secure(asking: &Asking<'_>, case: &Case<'_>, session: &Session) {
     let case = &Case { sizes: asking.sizes.as_ref(), ..*case };
-    let is_printed = session.request.output_file.is_none() && !asking.question.is_served;
-    let fallback = match session.request.format {
-        Format::Text if is_printed => session.render(case).ok().map(|text| escape::terminal(&text).to_string()),
-        Format::Json | Format::Sarif if is_printed => session.render(case).ok(),
-        _ => None,
-    };
-    let mut output = session.output();
-    output.headline = Some((terminal::headline(&case.headline(), session.style()), case.exit()));
-    output.fallback = fallback;
+    if case.answer.verdict != Verdict::Inconclusive {
+        return session.secure(case);
+    }
+    let mut answer = case.answer.clone();
+    for bound in SUDDEN_LIMITS {
+        answer.basis = Basis::Bound(bound);
+        session.secure_partial(&Case { answer: &answer, ..*case }, bound);
+    }
 }
 
 /// Prints the answer and writes the witness.

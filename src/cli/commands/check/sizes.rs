@@ -59,6 +59,7 @@ pub fn answer(mut asking: Asking<'_>, ranges: Vec<ConstantRange>, session: &mut 
     loop {
         select(&mut asking, &fixed, &sizes);
         session.output().sizes = Some(sizes.clone());
+        session.output().partial.clear();
 
         let mut subject = asking.checker.load().map_err(|error| name_size(error, &sizes, session))?;
         retain_new_warnings(&mut subject.warnings, &subject.model.sources, &sizes, session);
