@@ -105,8 +105,9 @@ fn violations_do_not_depend_on_dead_messages() {
         // `check` searches only the part of the program on which the property depends.
         let analysis = analysis::analyse(&program);
         let options = Plan::CHECK.without_theorems();
-        let answer = decide(&Problem::new(&program, &analysis), options, &library::budget(), &mut |_| ())
-            .expect("no rule fails");
+        let answer =
+            decide(&Problem::new(&program, &analysis).without_outcome(), options, &library::budget(), &mut |_| ())
+                .expect("no rule fails");
         if answer.verdict == verify::Verdict::Inconclusive {
             cut += 1;
             continue;
