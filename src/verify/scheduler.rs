@@ -246,7 +246,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             Found::Evidence(found) if self.plan.cross_examines => {
                 self.merge(cross_examined(found, self.problem, self.budget));
             }
-            Found::Evidence(found) => self.merge(found),
+            Found::Evidence(found) | Found::Audited(found) => self.merge(found),
             Found::Searched(found) => self.end_task(found, false),
             Found::Dismissed(found) => self.end_task(found, true),
             Found::Elsewhere(found) => self.elsewhere.merge(found),

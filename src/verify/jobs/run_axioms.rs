@@ -5,12 +5,13 @@
 
 use super::theorem::consequences;
 use crate::knowledge::{Evidence, Reason, Status};
-use crate::plan::{Job, Kind, Method, Report, Request, Resources};
+use crate::plan::{Found, Job, Kind, Method, Report, Request, Resources};
 use crate::problem::{Goal, Goals, Inputs, Problem};
 use crate::statistics::SearchStatistics;
 use crate::task::LARGE;
 use analysis::faultless::is_faultless;
 use dedalus::program::PropertyKind;
+use logic::runs::audit::{Audit, cross_examine};
 use logic::runs::{self, Limits, THEOREM};
 use semantics::assumptions::is_excluded;
 
@@ -84,8 +85,29 @@ impl Job<'_> for Attempt {
             limits =
                 Limits { work, query, commuting: work, guesses: limits.guesses, certifies: false, ..Limits::FIRST };
         }
-        Report::new(attempt(request, &provable(request), limits), 0)
+
+        let goals = provable(request);
+        let audit = audit_in_advance(request, &goals);
+        let mut evidence = attempt(request, &goals, limits);
+        let Some(audit) = audit else { return Report::new(evidence, 0) };
+        if goals.iter().any(|goal| evidence.status(goal).holds()) {
+            evidence.unexamined = audit.unexamined;
+        }
+        Report { found: Found::Audited(evidence), ..Report::default() }
     }
+}
+
+/// Audits the proofs of several goals before they exist, which is possible because an audit does not read their queries.
+///
+/// If a timeout or an interrupt ends the attempt after some of the goals, there is no time left for an audit, and their proofs
+/// would be lost. A contradiction means nothing yet, because a goal may be false, so the proofs are then audited as usual.
+fn audit_in_advance(request: &Request<'_, '_>, goals: &Goals) -> Option<Audit> {
+    if goals.count() < 2 || request.problem.inputs != Inputs::Any {
+        return None;
+    }
+    let audit = cross_examine(request.problem.proof_task(goals), true, request.budget).ok()?;
+    request.budget.check().ok()?;
+    Some(audit)
 }
 
 /// Returns the [unproved](unproved_goals) goals that the prover can handle.

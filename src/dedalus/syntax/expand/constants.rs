@@ -122,7 +122,8 @@ fn used(trees: &[Ast], values: &BTreeMap<String, TermKind>) -> Vec<String> {
                 read::Visitor(&mut note).atom(&rule.head);
                 read::Visitor(&mut note).literals(&rule.body);
             }
-            ItemKind::Fact(_) | ItemKind::Declaration(Declaration::Const(_) | Declaration::Nodes(_)) => {}
+            ItemKind::Fact(_)
+            | ItemKind::Declaration(Declaration::Const(_) | Declaration::Nodes(_) | Declaration::Roles(_)) => {}
             _ => read::parts([item], &mut note),
         }
     }

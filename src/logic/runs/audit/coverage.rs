@@ -370,9 +370,11 @@ impl Examiner<'_> {
             Translation::Relation(copies) => copies,
         };
         let predicate = subject.relation.0 as usize;
+        let has_addressee = self.scratch.is_message(subject.relation) || self.scratch.is_timer(subject.relation);
         for effect in BTreeSet::from_iter(copies.keys().chain(expected.keys())) {
             let mut rows = model.facts(evaluator, subject.relation, copies.get(effect).copied().flatten())?;
-            if *effect != Effect::Sent && evaluator.rules.predicates[predicate].is_located {
+            // Apart from what is sent, the copies of a step may have rows at other nodes, which mean nothing.
+            if !(*effect == Effect::Sent && has_addressee) && evaluator.rules.predicates[predicate].is_located {
                 rows.retain(|row| row[0] == state.actor);
             }
             if rows != evaluator.rows_among(predicate, expected.get(effect).unwrap_or(&BTreeSet::new()))? {
