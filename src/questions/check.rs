@@ -6,6 +6,7 @@ mod replicas;
 pub mod vacuous;
 pub mod view;
 pub mod warnings;
+pub mod wrong_node;
 
 use crate::check::points::{Points, Race, RaceSite};
 use crate::check::vacuous::Vacuity;

@@ -6,7 +6,7 @@ pub mod open;
 
 use crate::read::bare::Bare;
 use crate::read::open::Open;
-use analysis::{Analysis, analyse};
+use analysis::{Analysis, analyse, convergence};
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{Program, resolve};
 use dedalus::source::SourceMap;
@@ -135,8 +135,13 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
     let mut program = program.filter(|_| !broken).map(|program| {
         laws::prove(&program, &mut diagnostics);
         let analysis = analyse(&program);
+        diagnostics.extend(convergence::warnings(&program, &analysis.dependencies));
         (program, analysis)
     });
+    if program.is_none() {
+        // An error often makes a name look unused, and one mistake should be reported once.
+        diagnostics.retain(|finding| ![codes::SINGLETON_VARIABLE, codes::UNREAD_HEAD].contains(&finding.code));
+    }
     let mut open = None;
     let sources = loaded.sources.clone();
     if !unknowns.is_empty() {

@@ -123,7 +123,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         }
     }
     if matches!(run.end, End::Stopped(_)) && violations.is_empty() {
-        session.report(&model.sources, &model.analysis.warnings(&model.program));
+        let cause = model.analysis.warnings(&model.program).into_iter().find(|one| !model.sources.silences(one));
+        session.report(&model.sources, cause.as_slice());
     }
     Ok(session.answer(&Ran { arguments, model, run, violations, cut, max_facts: budget.max_facts }))
 }

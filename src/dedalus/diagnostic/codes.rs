@@ -42,6 +42,8 @@ impl Code {
             OUTPUT_UNDERIVABLE,
             UNKNOWN_SYMBOL,
             UNREAD_HEAD,
+            SINGLETON_VARIABLE,
+            VACUOUS_GOAL,
             EMPTY_LOG,
             LOG_FIELD,
             SEES_ONE_NODE,

@@ -50,6 +50,7 @@ mod sizes;
 mod strata;
 mod suggest;
 mod unlocated;
+mod unread;
 mod user_types;
 
 use super::{Environment, Kind, Order, Premises, Program, Relation, RelationId, Rule, RuleKind, Spelling};
@@ -65,6 +66,7 @@ use constants::Constants;
 use integers::IntegerColumns;
 use observers::{Role, Roles};
 use promises::Promises;
+pub use receivers::possible_locations;
 use relations::Drafts;
 use rustc_hash::FxHashSet;
 use suggest::Suggestions;
@@ -136,8 +138,8 @@ pub fn resolve(sources: &SourceMap, trees: &[Ast], options: &Options) -> (Option
         moments::align(&mut program, &mut diagnostics);
         diagnostics.extend(crashes::vacuous_premises(&program));
     }
-    if !program.facts.is_empty() && !any_error(&diagnostics) {
-        diagnostics.extend(lints::misspelled_heads(&program));
+    if !any_error(&diagnostics) {
+        diagnostics.extend(unread::warnings(&program, options));
     }
     diagnostics.sort_by_key(|d| d.primary.as_ref().map(|label| (label.span.file, label.span.start)));
     // Shorthands repeat literals, and with them their mistakes.
