@@ -5,6 +5,7 @@
 
 mod certificates;
 mod examination;
+mod interim;
 mod obligations;
 mod odd;
 mod programs;

@@ -7,6 +7,7 @@ pub mod sizes;
 pub mod vacuous;
 pub mod view;
 pub mod warnings;
+pub mod wrong_node;
 
 use crate::check::race::Race;
 use crate::check::sizes::Sizes;
