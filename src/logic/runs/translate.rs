@@ -384,6 +384,15 @@ impl Translator<'_> {
         rules
             .numbers
             .extend(rules.compounds.values().flat_map(BTreeMap::values).filter(|&&class| classes.is_number(class)));
+        let mut nested: Vec<usize> = rules.compounds.values().flat_map(BTreeMap::values).copied().collect();
+        while let Some(class) = nested.pop() {
+            if !rules.compounds.contains_key(&class)
+                && let Some(fields) = classes.fields(class)
+            {
+                nested.extend(fields.values());
+                rules.compounds.insert(class, fields);
+            }
+        }
         rules.constants.iter_mut().for_each(|constant| constant.class = classes.root(constant.class));
         rules.divisors.iter_mut().for_each(|(class, _)| *class = classes.root(*class));
         rules.constants.sort_by_key(|constant| (constant.class, constant.value));
