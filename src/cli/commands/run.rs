@@ -212,7 +212,8 @@ impl Ran<'_> {
     /// Returns the part of the run that violates each property, preceded by the whole run unless one of them is all of it.
     fn subjects(&self) -> Vec<Subject<'_>> {
         let Model { program, sources, .. } = &self.model;
-        let violating: Vec<_> = self.violations.iter().map(|found| view::runs::violation(program, found)).collect();
+        let violating_part = |found| Recorded { shows_idle_steps: false, ..view::runs::violation(program, found) };
+        let violating: Vec<_> = self.violations.iter().map(violating_part).collect();
         let is_longer = violating.iter().all(|part| part.records.len() < self.run.records.len());
         let whole = is_longer.then(|| self.whole());
         whole.into_iter().chain(violating).map(|run| Subject::new(program, sources, [run])).collect()
