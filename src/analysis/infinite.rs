@@ -270,7 +270,9 @@ fn stops(
         };
         let counts =
             |atom: &Atom| (0..).zip(&atom.terms).any(|(at, term)| *term == root && is_counted(atom.relation, at));
-        is_ahead && ranges.is_fixed(limit) && rule.positive.iter().any(counts)
+        // A counter never reaches a placeholder such as `none`.
+        let is_symbol = matches!(limit, Expr::Constant(value) if value.integer().is_none());
+        is_ahead && !is_symbol && ranges.is_fixed(limit) && rule.positive.iter().any(counts)
     })
 }
 

@@ -5,9 +5,14 @@
 //! them. The runs come from the reference evaluator, and the instances include odd ones that nobody would write, because
 //! that is where such mistakes hide ([`Generator::varied`]).
 //!
-//! Three comparisons are about the translation: [`clauses`] checks that a run is a model of the clauses, [`transitions`] that its
-//! steps are those of the transition system, and [`coverage`] goes through the rules one by one, so that it also reaches those
-//! that no run fires.
+//! The translation is compared with the reference evaluator in four ways:
+//!
+//! | Module | What it checks |
+//! |---|---|
+//! | [`clauses`] | A run is a model of the clauses and the assumptions. |
+//! | [`transitions`] | Its first state and its steps are those of the transition system. |
+//! | [`coverage`] | Each rule agrees with its clauses in states that fire it, even if no run does. |
+//! | [`network`] | The first two also hold under random traffic, which exercises `fifo`, timers and restarts. |
 //!
 //! Passing the examination proves nothing, whereas failing it means that Watershed has a bug.
 #![expect(clippy::disallowed_fields, clippy::disallowed_methods, reason = "this module runs single instances")]
@@ -17,6 +22,7 @@ mod coverage;
 mod evaluate;
 mod firing;
 mod model;
+mod network;
 mod schemas;
 mod states;
 #[cfg(all(test, feature = "z3"))]
@@ -46,6 +52,9 @@ use transitions::Transitions;
 
 /// The number of instances that are examined. Those that raise a runtime error do not count.
 const INSTANCES: usize = 20;
+
+/// The number of steps of a run that are compared with the transition system.
+const MAX_TRANSITIONS: usize = 8;
 
 /// A run ends once it has evaluated this many rules and facts, unless a relation is still growing.
 const MAX_RUN_WORK: usize = 1_500;
@@ -126,6 +135,18 @@ fn examine(task: Task<'_>, prover: Option<&Prover<'_>>, budget: &Budget) -> Resu
     if let Some((prover, transitions)) = translation {
         let evaluator = Evaluator { program: task.program, rules: &prover.rules };
         audit.unexamined = coverage::examine(evaluator, &transitions.system, &runs, budget)?;
+
+        if let Some(offer) = clauses::unstable_offer(&prover.rules, &prover.structure) {
+            return Err(format!("it assumed that no input can disable `{}`", task.program.relation(offer).name));
+        }
+        // With two or three nodes, a few steps are enough for messages to overtake each other.
+        let network = runs
+            .iter()
+            .map(|(instance, _)| instance)
+            .min_by_key(|instance| (instance.nodes.len() == 1, instance.nodes.len()));
+        if let Some(what) = network.and_then(|instance| network::mistranslated(instance, budget)) {
+            return Err(format!("it assumed that its axioms describe {what}, which is false under random traffic"));
+        }
     }
     Ok(audit)
 }
@@ -202,12 +223,10 @@ impl Examination<'_> {
         }
         if let Some((prover, transitions)) = self.translation {
             for trace in traces {
-                if let Some(what) = clauses::mistranslated(instance, prover, trace) {
+                let wrong = clauses::mistranslated(instance, &prover.rules, &prover.structure, trace)
+                    .or_else(|| transitions.mistranslated(instance, trace, MAX_TRANSITIONS));
+                if let Some(what) = wrong {
                     return Some(format!("it assumed that its axioms describe {what}"));
-                }
-                if let Some(relation) = transitions.mistranslated(instance, trace) {
-                    let name = &instance.relation(relation).name;
-                    return Some(format!("it assumed that its encoding of a step describes `{name}`"));
                 }
             }
         }

@@ -6,7 +6,6 @@
 //! such as a predicate about which the axioms know nothing, is `None`, and whatever reads it is not compared.
 
 use super::evaluate::{Binding, Evaluator, Rows};
-use crate::runs::claims::Prover;
 use crate::runs::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Structure, Time};
 use crate::runs::snapshots::ReadAt;
 use crate::runs::trace::{Trace, facts_of};
@@ -18,25 +17,31 @@ use std::rc::Rc;
 const MAX_STEPS: usize = 24;
 
 /// Returns the name of what the translation describes wrongly, if the run shows such a mistake.
-pub fn mistranslated(program: &Program, prover: &Prover<'_>, trace: &Trace) -> Option<String> {
-    let rules = &prover.rules;
+pub fn mistranslated(program: &Program, rules: &Rules, structure: &Structure, trace: &Trace) -> Option<String> {
     let mut model = Model { program, rules, trace, known: BTreeMap::new() };
     for at in 0..trace.steps.len().min(MAX_STEPS) {
         let is_wrong = |&predicate: &usize| {
             model.has_right_facts(predicate, at) == Some(false)
                 || model.sends_right_facts(predicate, at) == Some(false)
-                || model.shows_right_facts(&prover.structure, predicate, at) == Some(false)
+                || model.shows_right_facts(structure, predicate, at) == Some(false)
         };
         if let Some(predicate) = (0..program.relations.len()).find(is_wrong) {
             return Some(format!("`{}`", program.relations[predicate].name));
         }
     }
-    let is_false = |(_, statement): &(_, Statement)| match statement {
-        Statement::Never(body) => model.matches(body, Time::Static, 0).is_some_and(|found| !found.is_empty()),
-        Statement::Some(body) => model.matches(body, Time::Static, 0).is_some_and(|found| found.is_empty()),
-        _ => false,
-    };
+    let is_false = |(_, statement): &(_, Statement)| model.satisfies(statement) == Some(false);
     rules.assumptions.iter().any(is_false).then(|| "the assumptions".to_string())
+}
+
+/// Returns an input whose clause reads something that taking an input can change.
+///
+/// The axioms evaluate this clause in the step that takes the input, whereas its rule is about the idle step.
+pub fn unstable_offer(rules: &Rules, structure: &Structure) -> Option<RelationId> {
+    let is_offer = |predicate: usize| rules.predicates[predicate].arrival == Some(Arrival::Offer);
+    let is_unstable = |atom: &Atom| structure.disturbances(rules, atom.predicate, false).into_iter().any(is_offer);
+    let mut offering = rules.clauses.iter().filter(|clause| is_offer(clause.head.predicate));
+    let clause = offering.find(|clause| clause.body.iter().filter_map(Literal::atom).any(is_unstable))?;
+    Some(RelationId(clause.head.predicate as u32))
 }
 
 struct Model<'m> {
@@ -59,6 +64,49 @@ impl<'m> Model<'m> {
             && self.program.cancellation(RelationId(predicate as u32)).is_none()
             && self.rules.lemmas.iter().all(|(lemma, _)| lemma.0 as usize != predicate)
             && !matches!(self.rules.predicates[predicate].role, Role::BuiltIn(_))
+    }
+
+    /// Whether the run satisfies what the translation has made of an assumption.
+    fn satisfies(&mut self, statement: &Statement) -> Option<bool> {
+        let steps = &self.trace.steps[..self.trace.steps.len().min(MAX_STEPS)];
+        match statement {
+            Statement::Never(body) => Some(self.matches(body, Time::Static, 0)?.is_empty()),
+            Statement::Some(body) => Some(!self.matches(body, Time::Static, 0)?.is_empty()),
+            Statement::Once(predicate) => {
+                let mut seen = Rows::new();
+                let mut rows = (0..steps.len()).filter_map(|at| self.listed(*predicate, at)).flatten();
+                Some(rows.all(|row| seen.insert(row)))
+            }
+            Statement::Key(predicate, columns) => {
+                let mut by_key = BTreeMap::new();
+                for (at, record) in steps.iter().enumerate() {
+                    for row in self.listed(*predicate, at)? {
+                        let key: Vec<Value> = columns.iter().map(|&column| row[column]).collect();
+                        if *by_key.entry((record.step, key)).or_insert(row.clone()) != row {
+                            return Some(false);
+                        }
+                    }
+                }
+                Some(true)
+            }
+            Statement::OneInput(offer) => {
+                let inputs = steps.iter().filter_map(|record| record.input.as_ref());
+                Some(inputs.filter(|input| input.relation.0 as usize == *offer).count() <= 1)
+            }
+            Statement::Serial(None) => Some(steps.iter().all(|record| record.delivered.len() <= 1)),
+            Statement::Serial(Some((roles, nodes))) => {
+                let mut serial = self.evaluator().values(nodes, &Binding::new())?;
+                for &role in roles {
+                    serial.extend(self.rows(role, 0)?.iter().flatten());
+                }
+                let mut batches = steps.iter().filter(|record| record.delivered.len() > 1);
+                Some(batches.all(|record| !serial.contains(&self.program.node_value(record.node))))
+            }
+            // These are compared with the facts of each step, and as constraints of the transition system.
+            Statement::Shared(_) | Statement::Fifo => None,
+            // This only selects schemas of the theory.
+            Statement::Ring(_) => None,
+        }
     }
 
     fn has_right_facts(&mut self, predicate: usize, at: usize) -> Option<bool> {

@@ -146,7 +146,7 @@ impl<'e> Encoder<'e> {
             }
             subjects.push(match rules.lemmas.iter().find(|(lemma, _)| *lemma == relation) {
                 Some((_, body)) => self.forbidden(&items[0].rule, body),
-                None => Subject { relation, items, translation: self.relation(relation) },
+                None => Subject { relation, translation: self.relation(relation, &items), items },
             });
         }
 
@@ -178,7 +178,7 @@ impl<'e> Encoder<'e> {
         }
     }
 
-    fn relation(&mut self, relation: RelationId) -> Translation {
+    fn relation(&mut self, relation: RelationId, items: &[Item]) -> Translation {
         let Evaluator { program, rules } = self.evaluator;
         let written = rules.written(relation.0 as usize);
         let mut copies = match rules.predicates[written].time {
@@ -186,7 +186,7 @@ impl<'e> Encoder<'e> {
                 self.include_given(written, written);
                 [(Effect::Holds, Some(written))].into()
             }
-            Time::Local => self.step(relation),
+            Time::Local => self.step(relation, items),
             Time::Global if program.is_history(relation) => [(Effect::Holds, self.history(written))].into(),
             Time::Global => [(Effect::Holds, self.observer(relation))].into(),
         };
@@ -201,7 +201,7 @@ impl<'e> Encoder<'e> {
         Translation::Relation(copies)
     }
 
-    fn step(&mut self, relation: RelationId) -> BTreeMap<Effect, Option<usize>> {
+    fn step(&mut self, relation: RelationId, items: &[Item]) -> BTreeMap<Effect, Option<usize>> {
         let Evaluator { program, rules } = self.evaluator;
         let written = rules.written(relation.0 as usize);
         let enabled = rules.predicates[written].enabled;
@@ -209,7 +209,13 @@ impl<'e> Encoder<'e> {
         let mut cone = BTreeSet::from([relation.0 as usize, written]);
         cone.extend(enabled);
         cone.extend(self.helpers(&cone));
-        let step = self.encoding.step(&self.encoding.at(&self.system.actor), &self.given, &State::new(), &cone);
+
+        // The encoding takes shortcuts for a relation that starts the step without facts, so leave them out if possible.
+        let mut state = self.given.clone();
+        if !items.iter().flat_map(|item| item.rule.reads()).any(|read| read == relation) {
+            state.retain(|predicate, _| !cone.contains(predicate));
+        }
+        let step = self.encoding.step(&self.encoding.at(&self.system.actor), &state, &State::new(), &cone);
 
         let copy = |state: &State| state.get(&written).copied();
         if let Some(enabled) = enabled {

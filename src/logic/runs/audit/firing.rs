@@ -75,6 +75,9 @@ impl<'f> StateFinder<'f> {
                 for blocking in body.negative.iter().filter_map(|atom| self.fact(atom)) {
                     states.extend(state.varying(&blocking));
                 }
+                if rule.head.is_aggregated() || self.evaluator.program.relation(rule.head.relation).lattice.is_some() {
+                    states.extend(self.with_second_match(&body, &state));
+                }
                 states.insert(state);
             }
             for conditions in body.boundaries() {
@@ -85,6 +88,25 @@ impl<'f> StateFinder<'f> {
             return Candidates { states, is_contradictory };
         }
         Candidates { states, is_contradictory: false }
+    }
+
+    /// Adds another match of the body to the `state` of the latest model, once for each unknown in which the two can differ.
+    fn with_second_match(&mut self, body: &Constraints<'_>, state: &TestState) -> Vec<TestState> {
+        let is_as_before = |unknown: &Term| unknown.clone().equals(Term::integer(self.number(unknown)));
+        let unchanged: Vec<Term> = body.unknowns.iter().map(is_as_before).collect();
+
+        let mut states = Vec::new();
+        for changed in &unchanged {
+            let mut formulas = body.conditions();
+            formulas.push(changed.clone().negated());
+            self.prefer(&mut formulas, &unchanged);
+            if self.check(&formulas) == Answer::Possible
+                && let Some(second) = self.state(body)
+            {
+                states.push(TestState { facts: &state.facts | &second.facts, ..state.clone() });
+            }
+        }
+        states
     }
 
     /// Looks for a model of some formulas. As far as they allow, the unknowns get different small numbers, so that a mix-up of
@@ -135,11 +157,15 @@ impl<'f> StateFinder<'f> {
         Some(Fact { relation: atom.relation, values })
     }
 
+    fn number(&mut self, term: &Term) -> i64 {
+        let id = self.arena.add(term, &mut Vec::new());
+        self.solver.value(&self.arena, id)
+    }
+
     fn value(&mut self, value: &Symbolic) -> Option<Value> {
         match value {
             Symbolic::Scalar(term) => {
-                let id = self.arena.add(term, &mut Vec::new());
-                let number = self.solver.value(&self.arena, id);
+                let number = self.number(term);
                 let symbols = FIRST_SYMBOL..FIRST_SYMBOL + self.evaluator.program.symbols.len() as i64;
                 if symbols.contains(&number) {
                     Some(Value::Symbol(SymbolId((number - FIRST_SYMBOL) as u32)))

@@ -84,6 +84,12 @@ impl<'m> Model<'m> {
         evaluator.summarized(relation.0 as usize, &self.rows_of_copy(copy)?)
     }
 
+    /// Whether a body has a match.
+    pub fn has_match(&mut self, body: &[Literal]) -> Option<bool> {
+        let evaluator = Evaluator { program: self.program, rules: &self.definitions.rules };
+        Some(!evaluator.matches(body, self.constants.clone(), &mut |read| self.rows(read))?.is_empty())
+    }
+
     fn rows(&mut self, predicate: usize) -> Option<Rc<Rows>> {
         if let Some(known) = self.known.get(&predicate) {
             return known.clone();

@@ -1,13 +1,13 @@
 //! Plants mistakes in the translation of rules that no run of a small instance fires, and checks that the audit finds them.
 
-use super::{Audit, examine};
+use super::{Audit, examine, network};
 use crate::runs::claims::Prover;
 use crate::runs::rules::{Clause, Structure};
 use crate::runs::{Limits, Task};
 use crate::terms::Theory;
 use crate::theory::RUNS;
 use analysis::analyse;
-use dedalus::program::{Program, resolve};
+use dedalus::program::{Program, RuleKind, resolve};
 use dedalus::syntax::load::{Input, load};
 use semantics::budget::Budget;
 
@@ -87,6 +87,35 @@ fn a_fact_that_misses_the_first_state_is_found() {
     for step in [1, 500] {
         let spoil = |clauses: &mut Vec<Clause>| clauses.retain(|clause| clause.step != Some(step));
         assert!(audit(&program, &program, spoil).is_err(), "{step}");
+    }
+}
+
+#[test]
+fn an_offer_that_its_own_input_disables_is_found() {
+    let program = read("nodes a; never go; weight(#a, 10); may go() :- weight(W), 2 * W > 101, W < 90, notin go();");
+    let spoil = |clauses: &mut Vec<Clause>| {
+        let guard = clauses.last().expect("the whole body of the `may` rule").clone();
+        let offer = clauses.iter_mut().find(|clause| clause.kind == RuleKind::Async).expect("the offer");
+        offer.head.arguments = guard.head.arguments;
+        offer.place = guard.place;
+        offer.body = guard.body;
+    };
+    assert!(audit(&program, &program, spoil).is_err_and(|why| why.contains("no input can disable")));
+}
+
+#[test]
+fn random_traffic_shows_a_wrong_declaration() {
+    let text = "nodes a, b; never late; weight(#a, 10); timer late; durable late; fifo one; fifo two; serial a;
+        may 2 go() :- weight(W), 2 * W > 101, W < 90;
+        one(#b)@async :- go(); two(#b)@async :- go(); late()@async :- one(), two();";
+    let traffic = |text: &str| network::with_random_traffic(&read(text)).expect("messages");
+    let compare = |translated: &str| network::compare(&traffic(text), &traffic(translated), &Budget::default());
+
+    assert_eq!(compare(text), None);
+    let mistakes =
+        [("durable late;", ""), ("fifo one; fifo two;", "fifo;"), ("serial a;", "serial;"), ("may 2", "may 1")];
+    for (right, wrong) in mistakes {
+        assert!(compare(&text.replace(right, wrong)).is_some(), "{right}");
     }
 }
 

@@ -1,7 +1,8 @@
 //! Compares the [transition system](System) that inductive invariants are about with the first state and the steps of a run.
 //!
 //! The system leaves open what a node has before a step and what it receives. The audit fills that in from the run, and the
-//! system must then derive, store, send and record exactly what the reference evaluator did.
+//! system must then derive, store, send and record exactly what the reference evaluator did, and its constraints, such as
+//! those for `fifo`, must allow the step.
 
 use super::evaluate::{Evaluator, Rows};
 use super::model::{Definitions, Model};
@@ -14,9 +15,6 @@ use dedalus::program::{Fact, Fault, NodeId, Program, RelationId, Value, When};
 use semantics::StepRecord;
 use semantics::snapshot::located;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Only this many steps of a run are compared.
-const MAX_STEPS: usize = 8;
 
 /// The transition system for all relations that can have one.
 pub struct Transitions {
@@ -37,8 +35,8 @@ impl Transitions {
         Transitions { definitions: Definitions::new(system.encoding.rules.clone()), system }
     }
 
-    /// Returns a relation that the system describes wrongly, if a run of `instance` shows such a mistake.
-    pub fn mistranslated(&self, instance: &Program, trace: &Trace) -> Option<RelationId> {
+    /// Returns what the system describes wrongly, if the first state or the first `max_steps` busy steps of a run show it.
+    pub fn mistranslated(&self, instance: &Program, trace: &Trace, max_steps: usize) -> Option<String> {
         let evaluator = Evaluator { program: instance, rules: &self.system.encoding.program };
 
         // The system has an event of its own for a fact such as `r()@3`, which the run does not list.
@@ -50,8 +48,10 @@ impl Transitions {
         };
         let steps = trace.steps.iter().enumerate().filter(|(_, record)| !has_late_fact(record) && !is_idle(record));
 
-        self.wrong_at_start(evaluator, trace)
-            .or_else(|| steps.take(MAX_STEPS).find_map(|(index, _)| self.wrong_in_step(evaluator, trace, index)))
+        if let Some(relation) = self.wrong_at_start(evaluator, trace) {
+            return Some(format!("`{}` in the first state", instance.relation(relation).name));
+        }
+        steps.take(max_steps).find_map(|(index, _)| self.wrong_in_step(evaluator, trace, index))
     }
 
     fn copy(&self, table: Table, version: usize) -> Option<usize> {
@@ -92,7 +92,7 @@ impl Transitions {
         })
     }
 
-    fn wrong_in_step(&self, evaluator: Evaluator<'_>, trace: &Trace, index: usize) -> Option<RelationId> {
+    fn wrong_in_step(&self, evaluator: Evaluator<'_>, trace: &Trace, index: usize) -> Option<String> {
         let Evaluator { program, rules } = evaluator;
         let record = &trace.steps[index];
         let actor = program.node_value(record.node);
@@ -101,16 +101,27 @@ impl Transitions {
         let carried = at_node(program, record.node, &record.carried);
         let mut in_flight = at_node(program, record.node, record.waiting.difference(&record.cancelled));
         in_flight.extend(record.sent.iter().map(|message| located(program, message.node, &message.fact)));
+        let messages = Messages::before(program, trace, index);
+        in_flight.extend(messages.waiting.iter().map(|message| message.fact.clone()));
         let history = history_after(&trace.steps[..=index]);
 
-        // All other choices of the system, such as the older messages in flight and the lost ones, are empty.
-        let given = self.before_step(evaluator, trace, index, &derived);
+        // All other choices of the system, such as the state of other nodes and the lost messages, are empty.
+        let mut given = self.before_step(evaluator, trace, index, &derived);
+        for message in messages.waiting.iter().chain(&messages.delivered) {
+            message.add_to(&mut given, self.copy((Aspect::Flying, message.predicate()), BEFORE));
+        }
+        for message in &messages.delivered {
+            message.add_to(&mut given, self.system.delivered.get(&message.predicate()).copied());
+        }
         let is_choice = |copy: usize| self.system.encoding.rules.predicates[copy].role == Role::Subset;
         let given = |copy| given.get(&copy).cloned().or_else(|| is_choice(copy).then(Rows::new));
         let constants = vec![(self.system.actor.clone(), actor), (now(), Value::Int(index as i64))];
         let mut model = Model::new(&self.definitions, program, constants, &given);
 
-        self.compared(evaluator).find(|&relation| {
+        if self.system.encoding.forbidden.iter().any(|(_, body)| model.has_match(body) == Some(true)) {
+            return Some("the steps that the network allows".to_string());
+        }
+        let wrong = self.compared(evaluator).find(|&relation| {
             let predicate = relation.0 as usize;
             let written = rules.written(predicate);
             let own = &rules.predicates[written];
@@ -130,7 +141,8 @@ impl Transitions {
                 carried.iter().any(|fact| fact.relation == relation)
             };
             carries_wrongly || is_wrong(Aspect::Latest, &derived) || is_wrong(Aspect::Flying, &in_flight)
-        })
+        })?;
+        Some(format!("`{}` after a step", program.relation(wrong).name))
     }
 
     /// Returns the rows of the copies that say what the actor has before a step, and what it receives. `derived` has all facts
@@ -186,6 +198,74 @@ impl Transitions {
             given.insert(copy, actor);
         }
         given
+    }
+}
+
+/// One copy of a message, as the system identifies it.
+struct Stamped {
+    /// The message, with its addressee as the first value.
+    fact: Fact,
+    sender: Value,
+    /// The index of the step that sent it.
+    sent_at: usize,
+}
+
+impl Stamped {
+    fn predicate(&self) -> usize {
+        self.fact.relation.0 as usize
+    }
+
+    fn add_to(&self, given: &mut BTreeMap<usize, Rows>, copy: Option<usize>) {
+        if let Some(copy) = copy {
+            let row = [&self.fact.values[..], &[self.sender, Value::Int(self.sent_at as i64)]].concat();
+            given.entry(copy).or_default().insert(row);
+        }
+    }
+}
+
+/// The messages in flight to a node before its step, apart from those that merge.
+#[derive(Default)]
+struct Messages {
+    delivered: Vec<Stamped>,
+    waiting: Vec<Stamped>,
+}
+
+impl Messages {
+    /// Returns the messages for the step with this index, or none after a duplication, whose copies have the same stamp.
+    fn before(program: &Program, trace: &Trace, index: usize) -> Messages {
+        let node = trace.steps[index].node;
+        let mut messages = Messages::default();
+        for (sent_at, record) in trace.steps[..index].iter().enumerate() {
+            if record.node == node {
+                messages.deliver(program, record);
+            }
+            for message in record.sent.iter().filter(|message| message.node == node) {
+                let relation = message.fact.relation;
+                let is_plain = program.is_message(relation) && program.relation(relation).lattice.is_none();
+                match record.copies(message) {
+                    1 if is_plain => {
+                        let fact = located(program, node, &message.fact);
+                        messages.waiting.push(Stamped { fact, sender: program.node_value(record.node), sent_at });
+                    }
+                    0 | 1 => {}
+                    _ => return Messages::default(),
+                }
+            }
+        }
+        messages.deliver(program, &trace.steps[index]);
+        messages
+    }
+
+    /// Makes the oldest copies of what a step receives the delivered ones.
+    fn deliver(&mut self, program: &Program, record: &StepRecord) {
+        self.delivered.clear();
+        for message in &record.delivered {
+            let fact = located(program, record.node, &message.fact);
+            let is_copy = |copy: &mut Stamped| {
+                copy.fact == fact && message.from.is_none_or(|from| program.node_value(from) == copy.sender)
+            };
+            self.delivered.extend(self.waiting.extract_if(.., is_copy).take(message.copies as usize));
+        }
     }
 }
 
