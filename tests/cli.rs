@@ -22,6 +22,7 @@ mod mistakes;
 mod newcomers;
 mod pages;
 mod pictures;
+mod points;
 mod proofs;
 mod questions;
 mod reasons;

@@ -18,6 +18,7 @@ mod explore;
 mod faults;
 mod flow;
 mod fmt;
+mod instances;
 mod lsp;
 mod man;
 mod prove;

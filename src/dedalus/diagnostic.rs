@@ -17,14 +17,17 @@ pub enum Severity {
     Error,
     /// The input is valid, but it may not mean what the author intended.
     Warning,
+    /// Information that may be useful.
+    Note,
 }
 
 impl Severity {
-    /// Returns `error` or `warning`.
+    /// Returns `error`, `warning` or `note`.
     pub fn name(self) -> &'static str {
         match self {
             Severity::Error => "error",
             Severity::Warning => "warning",
+            Severity::Note => "note",
         }
     }
 }

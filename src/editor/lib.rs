@@ -8,7 +8,6 @@ mod check;
 mod completion;
 mod diagnostics;
 mod document;
-mod framing;
 mod hover;
 mod names;
 mod navigation;

@@ -49,7 +49,6 @@
     reason = "this module is about the values of one instance"
 )]
 
-pub mod assumptions;
 pub mod condition;
 pub mod oracle;
 pub mod possible;

@@ -4,7 +4,6 @@
 //! process answers it. [`walk`] changes and replays the schedule with the reference evaluator, and [`reach`] finds
 //! steps that make a fact true.
 
-mod connections;
 mod http;
 pub mod offers;
 pub mod page;

@@ -57,7 +57,7 @@ impl<'d> Agenda<'d> {
             plan,
             programs,
             budget,
-            required: ErrorFree::required(&problem.program),
+            required: ErrorFree::required(problem),
             task: None,
             purpose: None,
             comparison: None,

@@ -31,7 +31,6 @@ pub mod plan;
 pub mod probe;
 pub mod problem;
 pub mod read;
-pub mod restriction;
 pub mod scheduler;
 pub mod simplify;
 pub mod statistics;

@@ -2,6 +2,7 @@
 //! to files, and it reads the logs of real systems. It executes runs with [`semantics`] alone.
 
 pub mod file;
+pub mod hold;
 pub mod log;
 pub mod provenance;
 pub mod reorder;

@@ -1,4 +1,4 @@
-//! The small instances in which `prove` looked for a counterexample.
+//! The results of searching all small instances (`--up-to`).
 
 use schemars::JsonSchema;
 use serde::Serialize;

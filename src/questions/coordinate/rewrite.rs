@@ -54,11 +54,10 @@ pub fn rewrite(program: &Program, trees: &[Ast], channels: &Channels, plan: &Pla
             (order::ordered(&context, &surgery, (chosen, *queue, *copies), items, &mut writer), Some(writer))
         }
     };
-    let changed = Ast { items, ..Ast::default() };
-    let mut text = print(&changed);
+    let mut text = print(&Ast { items, ..Ast::default() });
     let mut rules_added = 0;
     if let Some(writer) = added {
-        let (more, rules) = writer.finish(&changed);
+        let (more, rules) = writer.finish();
         text.push_str(&more);
         rules_added = rules;
     }
@@ -85,6 +84,5 @@ pub fn lasting(program: &Program, trees: &[Ast]) -> String {
         let columns: Vec<String> = (1..=relation.arity).map(|column| format!("X{column}")).collect();
         writer.keep(&relation.name, &columns.iter().map(String::as_str).collect::<Vec<_>>());
     }
-    let changed = Ast { items, ..Ast::default() };
-    format!("{}{}", print(&changed), writer.finish(&changed).0)
+    format!("{}{}", print(&Ast { items, ..Ast::default() }), writer.finish().0)
 }
