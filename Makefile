@@ -1,7 +1,7 @@
 # Commands for developers. `make` without a target lists them.
 
 CARGO ?= cargo
-# Number of random programs in `test-all`. In `test`, each test has its own default.
+# Number of random programs in `test-all`, which also scales its fuzzing. In `test`, each test has its own default.
 RANDOM_PROGRAMS ?= 200000
 # The seed of `test-all`, which is new each time. `make test-all SEED=N` repeats a run.
 SEED := $(strip $(shell od -An -N4 -tu4 /dev/urandom))
@@ -91,9 +91,9 @@ test-all: lint
 	@.ci/setup --answer-sets --browser --editors
 	@echo "seed: $(SEED)"
 	$(RANDOMIZED) $(CARGO) test $(OPTIONS) --workspace --no-fail-fast
-	$(FUZZ) classify --inputs 1000000 --seed $(SEED)
-	$(FUZZ) check --inputs 100000 --seed $(SEED)
-	$(FUZZ) replay --inputs 100000 --seed $(SEED)
+	$(FUZZ) classify --inputs $$(($(RANDOM_PROGRAMS) * 5)) --seed $(SEED)
+	$(FUZZ) check --inputs $$(($(RANDOM_PROGRAMS) / 2)) --seed $(SEED)
+	$(FUZZ) replay --inputs $$(($(RANDOM_PROGRAMS) / 2)) --seed $(SEED)
 
 bench: build
 	$(CARGO) build --locked --release --manifest-path benchmarks/peers/Cargo.toml

@@ -41,7 +41,7 @@ plain "Two writes got the same timestamp. The saved run can be replayed without 
 answers 0 replay "$program" --schedule "$directory/bug.json" --quiet
 
 plain "The fix breaks ties by value, with (T, V) > (U, W) instead of T > U."
-sed 's/T > U/(T, V) > (U, W)/' "$program" > "$directory/fixed.ded"
+sed 's/_), T > U/W), (T, V) > (U, W)/' "$program" > "$directory/fixed.ded"
 answers 0 check "$directory/fixed.ded" --quiet
 
 if [ -s .z3/options ]; then

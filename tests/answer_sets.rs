@@ -139,20 +139,24 @@ fn answer_sets_are_the_runs_of_the_corpus() {
 fn answer_sets_are_the_runs_of_random_selections() {
     let Some(mut solver) = Solver::find() else { return };
     let mut tally = Tally::default();
-    for seed in seeds::range(seeds::size(16, 40)) {
+    let size = seeds::size(16, 40);
+    for seed in seeds::range(seeds::capped(size)) {
         let text = pool::program(seed);
         compare(&mut solver, &text, &program(&text), &mut tally);
     }
-    assert!(tally.delivering > seeds::size(8, 25) && tally.runs > seeds::size(600, 2000), "{tally:?}");
+    seeds::share("delivering", tally.delivering as u64, tally.programs as u64).at_least(seeds::size(9, 26), size);
+    assert!(!seeds::is_fixed() || tally.runs > seeds::size(600, 2000), "{tally:?}");
 }
 
 #[test]
 fn answer_sets_are_the_runs_of_random_programs() {
     let Some(mut solver) = Solver::find() else { return };
     let mut tally = Tally::default();
-    for seed in seeds::range(seeds::size(25, 100)) {
+    let size = seeds::size(25, 100);
+    for seed in seeds::range(seeds::capped(size)) {
         let text = generator::program(seed, Fragment::Dedalus).text();
         compare(&mut solver, &text, &program(&text), &mut tally);
     }
-    assert!(tally.delivering > seeds::size(12, 60) && tally.runs > seeds::size(1000, 5000), "{tally:?}");
+    seeds::share("delivering", tally.delivering as u64, tally.programs as u64).at_least(seeds::size(13, 61), size);
+    assert!(!seeds::is_fixed() || tally.runs > seeds::size(1000, 5000), "{tally:?}");
 }

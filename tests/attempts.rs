@@ -182,7 +182,7 @@ fn random_program(seed: u64) -> String {
 #[test]
 fn random_programs_have_the_answers_of_the_search_without_reductions() {
     let count = seeds::count(150);
-    let (mut holding, mut failing) = (0, 0);
+    let (mut holding, mut failing, mut open) = (0, 0, 0);
     for seed in seeds::range(count) {
         let text = random_program(seed);
         let plain = Options { reductions: Reductions::NONE, ..Options::DEFAULT };
@@ -190,7 +190,11 @@ fn random_programs_have_the_answers_of_the_search_without_reductions() {
         for goal in plain.goals.iter() {
             let [right, given] = [&plain, &found].map(|answer| answer.goal_status(goal).holds());
             assert!(right.is_none() || given.is_none() || right == given, "seed {seed}: {goal:?}\n{text}");
-            assert!(given.is_some() || right.is_none() || plain.known.cut.is_some(), "seed {seed}: open\n{text}");
+            if given.is_none() && right.is_some() && plain.known.cut.is_none() {
+                assert!(found.known.bound().is_some(), "seed {seed}: open without a limit\n{text}");
+                println!("seed {seed}: {goal:?} is open");
+                open += 1;
+            }
             holding += u64::from(right == Some(true));
             failing += u64::from(right == Some(false));
         }
@@ -199,5 +203,7 @@ fn random_programs_have_the_answers_of_the_search_without_reductions() {
         }
     }
     println!("{holding} goals hold, and {failing} fail");
-    assert!(holding.min(failing) > count / 10);
+    seeds::share("goals that hold", holding, count).at_least(16, 150);
+    seeds::share("goals that fail", failing, count).at_least(16, 150);
+    seeds::share("open only with reductions", open, count).at_most_a_few();
 }

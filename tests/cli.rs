@@ -22,7 +22,6 @@ mod mistakes;
 mod newcomers;
 mod pages;
 mod pictures;
-mod points;
 mod proofs;
 mod questions;
 mod reasons;

@@ -105,9 +105,9 @@ fn facts(key: usize, history: &[Operation], schedule: &[usize]) -> String {
 
 #[test]
 fn ready_made_properties_are_their_definitions() {
-    let programs: usize = seeds::size(16, 40);
+    let programs = seeds::capped(seeds::size(16, 40));
     let mut violated = [0; 3];
-    for seed in seeds::range(programs as u64) {
+    for seed in seeds::range(programs) {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let schedule: Vec<usize> = (0..STEPS).map(|_| rng.random_range(0..CLIENTS)).collect();
         let mut program = HEAD.to_string();
@@ -133,7 +133,10 @@ fn ready_made_properties_are_their_definitions() {
         let found: BTreeSet<String> = violations.filter(|fact| fact.starts_with("found")).map(String::from).collect();
         assert_eq!(found, expected, "{steps:?}\n{program}");
     }
-    println!("violated of {} histories: {violated:?}", programs * KEYS);
-    let is_mixed = |count: &usize| (programs * KEYS / 10..programs * KEYS * 9 / 10).contains(count);
-    assert!(violated.iter().all(is_mixed), "{violated:?}");
+    let histories = programs * KEYS as u64;
+    println!("violated of {histories} histories: {violated:?}");
+    for count in violated {
+        seeds::share("violated", count, histories).at_least(1, 10);
+        seeds::share("not violated", histories - count, histories).at_least(1, 10);
+    }
 }

@@ -114,7 +114,7 @@ fn a_program_is_diffluent_just_because_a_machine_halts() {
     let rules = rules("counter-machine-halts.ded", "// inc(Q, C, P)");
     let mut rng = ChaCha8Rng::seed_from_u64(seeds::first() + 1);
     let mut fates = [0; 3];
-    for _ in 0..300 {
+    for _ in 0..seeds::capped(300) {
         let machine = machine(&mut rng);
         let fate = fate(&machine, MOST);
         fates[fate as usize] += 1;
@@ -128,7 +128,9 @@ fn a_program_is_diffluent_just_because_a_machine_halts() {
         assert_eq!((answer.verdict, answer.basis), (expected, Basis::Explored), "{fate:?}\n{text}");
     }
     println!("halt, loop, grow: {fates:?}");
-    assert!(fates.iter().all(|&count| count >= 20), "{fates:?}");
+    for count in fates {
+        seeds::share("a fate", count, fates.iter().sum()).at_least(1, 15);
+    }
 }
 
 /// With unlimited counters, the question is undecidable. If the counters of a machine grow forever, the answer must not
@@ -145,7 +147,7 @@ fn a_machine_whose_counters_grow_is_never_answered() {
     let budget = Budget { max_states: 500, ..Budget::default() };
     let mut rng = ChaCha8Rng::seed_from_u64(seeds::first() + 2);
     let mut fates = [0; 3];
-    for _ in 0..60 {
+    for _ in 0..seeds::capped(60) {
         let machine = machine(&mut rng);
         let fate = fate(&machine, 2_000);
         fates[fate as usize] += 1;
@@ -164,7 +166,9 @@ fn a_machine_whose_counters_grow_is_never_answered() {
         }
     }
     println!("halt, loop, grow: {fates:?}");
-    assert!(fates.iter().all(|&count| count >= 5), "{fates:?}");
+    for count in fates {
+        seeds::share("a fate", count, fates.iter().sum()).at_least(1, 12);
+    }
 }
 
 /// A quantified formula. `universal` says for each variable, from the outermost one on, whether it is universal. Each
@@ -231,7 +235,7 @@ fn a_program_is_diffluent_just_because_a_formula_is_true() {
     let mut rng = ChaCha8Rng::seed_from_u64(seeds::first() + 3);
     for variables in 1..=5 {
         let mut truths = [0; 2];
-        for _ in 0..60 {
+        for _ in 0..seeds::capped(60) {
             let formula = Formula::random(variables, &mut rng);
             let holds = formula.holds(&mut Vec::new());
             truths[usize::from(holds)] += 1;
@@ -245,6 +249,8 @@ fn a_program_is_diffluent_just_because_a_formula_is_true() {
             assert_eq!((answer.verdict, answer.basis), (expected, Basis::Explored), "{formula:?}\n{text}");
         }
         println!("{variables} variables: {} formulas false, {} true", truths[0], truths[1]);
-        assert!(truths.iter().all(|&count| count >= 5), "{variables} variables: {truths:?}");
+        for count in truths {
+            seeds::share("a truth value", count, truths.iter().sum()).at_least(1, 12);
+        }
     }
 }

@@ -94,8 +94,7 @@ fn budget() -> Budget {
 
 fn least(subject: &Subject) -> Option<Answered> {
     let Subject { program, analysis, trees, .. } = subject;
-    coordinate(program, analysis, trees, (Prices::default(), None, &[]), &budget(), Options::default(), &mut |_| ())
-        .ok()
+    coordinate(program, analysis, trees, (Prices::default(), &[]), &budget(), Options::default(), &mut |_| ()).ok()
 }
 
 fn in_full(subject: &Subject) -> Option<Coordinated> {
@@ -120,6 +119,12 @@ struct Row {
     refused: Option<String>,
 }
 
+fn assert_no_unused_names(text: &str) {
+    let read = read(&[Input::Text { name: "plan.ded".to_string(), text: text.to_string() }], &Default::default());
+    let unused = read.diagnostics.iter().find(|finding| ["W0213", "W0214"].contains(&finding.code.0));
+    assert_eq!(unused, None, "{text}");
+}
+
 fn row(subject: &Subject) -> Row {
     let mut row = Row::default();
     let is_stratified = subject.analysis.classification.class <= Class::DedalusS;
@@ -130,6 +135,12 @@ fn row(subject: &Subject) -> Row {
         return row;
     }
     let whole = in_full(subject);
+    if let PlanResult::Found(found) = &answered.outcome {
+        assert_no_unused_names(&found.trial.text);
+    }
+    if let Some(whole) = &whole {
+        assert_no_unused_names(&whole.trial.text);
+    }
     let plan = match &answered.outcome {
         PlanResult::Unneeded => "not needed | 0 | | |".to_string(),
         PlanResult::NotFound(None) => "none found | | | |".to_string(),
@@ -339,7 +350,7 @@ fn mistakes_in_the_rewrite_are_detected() {
     }
 }
 
-/// If inductive rules keep `@next`, a chain of steps is sealed after its first step (semantics §6, erratum 5).
+/// If inductive rules keep `@next`, a chain of steps is sealed after its first step (semantics §6, item 5).
 #[test]
 fn seals_read_inductive_rules_as_deductive() {
     let text = "output r; end(#n1, 1); end(#n1, 9); counter(#n1, 1); counter(X + 1)@next :- counter(X), X < 9; p(X)@async :- counter(X), end(X); \

@@ -111,7 +111,7 @@ fn two_processes_answer_as_one() {
 
 #[test]
 fn two_processes_answer_as_one_about_random_programs() {
-    for seed in seeds::range(12) {
+    for seed in seeds::range(seeds::capped(12)) {
         let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
         file.write_all(random(1000 + seed).as_bytes()).expect("written");
         let file = file.path().to_str().expect("a name in UTF-8");

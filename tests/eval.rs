@@ -60,17 +60,15 @@ fn semi_naive_equals_naive(choices: &[u16]) -> Result<(), TestCaseError> {
     Ok(())
 }
 
-fn runner(cases: u32) -> TestRunner {
-    TestRunner::new(ProptestConfig::with_cases(cases))
-}
-
 fn choices() -> impl Strategy<Value = Vec<u16>> {
     prop::collection::vec(any::<u16>(), 20..800)
 }
 
 #[test]
 fn semi_naive_is_naive() {
-    if let Err(failure) = runner(seeds::size(1200, 6000)).run(&choices(), |choices| semi_naive_equals_naive(&choices)) {
+    let config = seeds::proptest_cases(seeds::size(1200, 6000));
+    let cases = config.cases;
+    if let Err(failure) = TestRunner::new(config).run(&choices(), |choices| semi_naive_equals_naive(&choices)) {
         panic!("{failure}");
     }
     let met = MET.lock().expect("no test panics while it counts");
@@ -85,9 +83,7 @@ fn semi_naive_is_naive() {
         "beyond 64 bits",
         "too many facts",
     ] {
-        assert!(
-            met.get(kind).is_some_and(|&times| times >= seeds::size(2, 10)),
-            "the random programs hardly ever show: {kind}; {met:?}"
-        );
+        let times = met.get(kind).map_or(0, |&times| times as u64);
+        seeds::share(kind, times, cases.into()).at_least(1, 600);
     }
 }

@@ -158,7 +158,7 @@ fn random_protocols_have_the_answers_of_the_reference_search() {
     }
     println!("{tally:?}");
     assert!(!tally.contains_key("wrong"));
-    assert!(count < 100 || tally["level 1"] * 3 >= count, "too few programs are compared");
+    seeds::share("level 1", tally.get("level 1").copied().unwrap_or(0), count).at_least(1, 3);
 }
 
 /// Compares the two searches directly if they test every snapshot, because [`verify::decide`] leaves that to a third one.

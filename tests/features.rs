@@ -106,7 +106,6 @@ fn each_command_refuses_exactly_its_gaps() {
         ("equiv P -- P", "", &[&gap::EQUIV]),
         ("flow GRAPH", "", &[&gap::FLOW]),
         ("run P --semantics stratified", "", &[&gap::STRATIFIED]),
-        ("check P --points", "", &[&gap::POINTS]),
         ("check P", "go(#a, ?v)@1;", &[&gap::UNKNOWN_INPUTS, &gap::UNKNOWN_CONSTANTS]),
     ];
     let directory = directory();

@@ -3,6 +3,7 @@
 
 mod white_box;
 
+use crate::seeds;
 use dedalus::syntax::load::Input;
 use proptest::prelude::*;
 use questions::flow::strategy::Measure;
@@ -295,7 +296,7 @@ fn severity(label: &Label) -> usize {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 400, ..ProptestConfig::default() })]
+    #![proptest_config(seeds::proptest_cases(400))]
 
     #[test]
     fn every_graph_has_labels_and_a_plan_that_works((text, _) in graphs()) {

@@ -31,7 +31,7 @@ fn files(directory: &Path) -> Vec<PathBuf> {
 
 /// Runs the stored inputs of `name`, and `mutants` mutants of these inputs and of some programs of the corpus. Returns
 /// what they reached.
-fn campaign(target: Target, name: &str, mutants: usize, max_states: usize) -> Trail {
+fn campaign(target: Target, name: &str, mutants: u64, max_states: usize) -> Trail {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut seeds: Vec<Vec<u8>> = Vec::new();
     let mut directories = vec![root.join("tests/fuzz/corpus").join(name)];
@@ -57,7 +57,7 @@ fn campaign(target: Target, name: &str, mutants: usize, max_states: usize) -> Tr
     let mut mutator = Mutator::new(crate::seeds::first() + 1, seeds, 16 << 10);
     // What the other targets reach depends on their time limit, so it must not change the later mutants.
     let is_guided = target == Target::Classify;
-    for _ in 0..mutants {
+    for _ in 0..crate::seeds::capped(mutants) {
         let input = mutator.mutant();
         if run(&input) && is_guided && input.len() <= LONGEST_SEED {
             mutator.add(&input);

@@ -5,9 +5,7 @@ use dedalus::program::{Program, resolve};
 use dedalus::syntax::load::Input;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
-use std::path::Path;
-use std::process::Command;
-use verify::instances::{Bounds, FamilyAnswer, NotSearched, search};
+use verify::instances::{Bounds, FamilyAnswer, NotSearched, search_briefly};
 use verify::read::bare::Bare;
 use verify::read::read_bare;
 use verify::{Plan, Problem, Verdict, decide};
@@ -91,10 +89,10 @@ fn options() -> Plan {
 
 fn searched(text: &str, bounds: Bounds) -> FamilyAnswer {
     let (program, bare) = read(text);
-    search(
+    search_briefly(
         &Problem::new(&program, &analysis::analyse(&program)),
         &bare,
-        bounds,
+        (bounds, usize::MAX),
         options(),
         &Budget::default(),
         &mut |_| {},
@@ -204,38 +202,17 @@ fn a_bound_leaves_the_question_open() {
     let (program, bare) = read(&format!("nodes a; {}", PROGRAMS[1].2));
     let bounds = Bounds { nodes: 2, values: 2, facts: 2, steps: 1 };
     let budget = Budget { max_states: 3, ..Budget::default() };
-    let outcome =
-        search(&Problem::new(&program, &analysis::analyse(&program)), &bare, bounds, options(), &budget, &mut |_| {})
-            .expect("a search");
+    let outcome = search_briefly(
+        &Problem::new(&program, &analysis::analyse(&program)),
+        &bare,
+        (bounds, usize::MAX),
+        options(),
+        &budget,
+        &mut |_| {},
+    )
+    .expect("a search");
     assert_eq!(outcome.answer.verdict, Verdict::Inconclusive);
     assert_eq!(outcome.answer.basis.to_string(), "bound:states");
-}
-
-#[test]
-fn a_witness_carries_its_instance() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let file = directory.path().join("p.ded");
-    let witness = directory.path().join("w.json");
-    std::fs::write(&file, format!("nodes a; {}", PROGRAMS[0].2)).expect("a file");
-    let run = |arguments: &[&Path]| {
-        let output = Command::new(env!("CARGO_BIN_EXE_watershed")).args(arguments).output().expect("the tool runs");
-        (output.status.code(), String::from_utf8(output.stdout).expect("text"))
-    };
-    let path = Path::new;
-    let (code, text) = run(&[
-        path("check"),
-        &file,
-        path("--up-to"),
-        path("nodes<=1, values<=2, facts<=2"),
-        path("--witness"),
-        &witness,
-    ]);
-    assert_eq!(code, Some(1), "{text}");
-    assert!(text.contains("nodes n1; w(#n1, n1, v1)@1; w(#n1, n1, v2)@1;"), "{text}");
-    let (code, text) = run(&[path("replay"), &file, path("--schedule"), &witness]);
-    assert_eq!(code, Some(0), "{text}");
-    let (code, text) = run(&[path("check"), &file, path("--up-to"), path("nodes<2")]);
-    assert_eq!(code, Some(2), "{text}");
 }
 
 /// A relation may have facts but no rules. It must exist in every instance, also without these facts.
@@ -251,12 +228,19 @@ fn relations_that_nothing_reads_are_there_without_facts() {
 }
 
 /// Returns the verdict for all instances with at most two nodes and this many facts.
-fn verdict_up_to(text: &str, facts: usize) -> Result<Verdict, NotSearched> {
+fn verdict_within(text: &str, facts: usize) -> Result<Verdict, NotSearched> {
     let input = Input::Text { name: "test.ded".to_string(), text: format!("never bad; {text}") };
     let (read, bare) = read_bare(&[input], &resolve::Options::default());
     let ((program, analysis), bare) = read.program.zip(bare).expect("a valid program");
     let bounds = Bounds { nodes: 2, values: 2, facts, steps: 1 };
-    let found = search(&Problem::new(&program, &analysis), &bare, bounds, Plan::CHECK, &Budget::default(), &mut |_| ());
+    let found = search_briefly(
+        &Problem::new(&program, &analysis),
+        &bare,
+        (bounds, usize::MAX),
+        Plan::CHECK,
+        &Budget::default(),
+        &mut |_| (),
+    );
     found.map(|found| found.answer.verdict)
 }
 
@@ -270,24 +254,56 @@ fn small_instances_follow_assumptions_and_the_kinds_of_inputs() {
         "nodes a; s(#a, 1); s(#a, 2)@1; old(X)@next :- s(X); bad() :- old(X), s(X);",
         "nodes a; r(#a, 1)@1; keep r; assume shared r; bad() :- r(_);",
     ] {
-        // A late event puts the program's own instance out of bounds.
-        assert_eq!(verdict_up_to(&format!("{text} unread(#a)@9;"), 2), Ok(Verdict::Violated), "{text}");
+        assert_eq!(verdict_within(text, 2), Ok(Verdict::Violated), "{text}");
     }
-}
-
-#[test]
-fn the_instance_of_the_program_counts_if_it_is_small() {
-    let sentinel = "nodes a; leader(#a, none)@1; ping(#M)@async :- leader(#N, M), M != none; bad() :- leader(none);";
-    assert_eq!(verdict_up_to(sentinel, 1), Ok(Verdict::Violated));
-    assert_eq!(verdict_up_to(sentinel, 0), Ok(Verdict::Holds));
 }
 
 #[test]
 fn instances_that_break_an_assumption_decide_nothing() {
     let keyed = "nodes a; r(#a, 1)@1; keep r; key r(_); bad() :- r(X), r(Y), X != Y;";
-    assert_eq!(verdict_up_to(keyed, 2), Ok(Verdict::Holds));
+    assert_eq!(verdict_within(keyed, 2), Ok(Verdict::Holds));
     let ring = "nodes a; after(#a, a); assume ring after; bad() :- after(_);";
     // No rule uses the column as a location, so the enumeration has no ring. It must refuse, and not say `holds`.
-    assert_eq!(verdict_up_to(&format!("{ring} unread(#a)@9;"), 2), Err(NotSearched::Excluded));
-    assert_eq!(verdict_up_to(ring, 0), Err(NotSearched::Excluded));
+    assert_eq!(verdict_within(ring, 2), Err(NotSearched::Excluded));
+}
+
+#[test]
+fn instances_avoid_the_names_of_constants() {
+    let text = "const n1 = 7, v1 = 7, v2 = 7; output first; event want; taken() :- first(_); keep first;
+                m(#N, X)@async :- want(#N, X); first(X)@next :- m(X), notin taken();";
+    let found = searched(text, Bounds { nodes: 1, values: 2, facts: 2, steps: 1 }).found.expect("a counterexample");
+    assert!(!found.text.contains("n1") && !found.text.contains("v1"), "{}", found.text);
+}
+
+#[test]
+fn instances_have_the_nodes_that_declarations_name() {
+    let text = "nodes a, s; serial s; fifo request; output owner; durable want; want(#a, s)@1; keep owner;
+                request(#S, N)@async :- want(#N, S); taken() :- owner(_); owner(N)@next :- request(N), notin taken();";
+    assert_eq!(searched(text, Bounds { nodes: 2, values: 2, facts: 2, steps: 1 }).answer.verdict, Verdict::Diffluent);
+}
+
+#[test]
+fn an_input_that_cancels_a_timer_gets_its_values() {
+    let text = "nodes a; timer t; input off(x); finally done; keep done;
+                t(#a, 7)@async :- notin done(#a); delete t(X)@next :- off(X); done() :- t(7);";
+    assert_eq!(searched(text, Bounds { nodes: 1, values: 2, facts: 2, steps: 1 }).answer.verdict, Verdict::Violated);
+}
+
+#[test]
+fn a_violation_counts_although_a_rule_fails_later() {
+    let text = "nodes a; never other; go(#a); c(0)@1; bad() :- go();
+                c(X + 1)@next :- c(X), X < 2000, go(); other() :- c(X), 1 / (2000 - X) == 7;";
+    assert_eq!(verdict_within(text, 1), Ok(Verdict::Violated));
+    let failing = "nodes a; go(#a); c(0)@1; c(1)@next :- c(0); bad() :- c(X), 1 / X == 7;";
+    assert_eq!(verdict_within(failing, 1), Err(NotSearched::Failing));
+}
+
+#[test]
+fn inputs_that_need_a_type_are_refused() {
+    for text in [
+        "nodes a; bad(X) :- s(S), X in S; s(#a, {x});",
+        "nodes a; lattice level = low < high; lattice t(V: level); t(#a, low); bad() :- t(V), V >= high;",
+    ] {
+        assert_eq!(verdict_within(text, 1), Err(NotSearched::Compound), "{text}");
+    }
 }

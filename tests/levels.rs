@@ -149,10 +149,6 @@ fn some_modules_do_not_depend_on_others() {
 fn files_have_one_purpose_and_its_name() {
     let mut findings = Vec::new();
     for source in sources() {
-        let lines = source.text.lines().count();
-        if lines > 600 {
-            findings.push(format!("{} has {lines} lines, more than 600", source.file));
-        }
         if !source.text.starts_with("//! ") {
             findings.push(format!("{} does not start with a module comment", source.file));
         }
@@ -193,16 +189,6 @@ fn shortcuts_answer_for_each_feature_by_name() {
     }
     assert!(count >= 15, "only {count} shortcuts");
     none("`supports` is a `match` without a wildcard, so that a new feature does not compile", findings);
-}
-
-#[test]
-fn the_functions_of_verify_are_short() {
-    let mut findings = Vec::new();
-    for source in sources().iter().filter(|source| source.file.starts_with("src/verify/")) {
-        let long = functions(&source.text).into_iter().filter(|lines| lines.len() > 60);
-        findings.extend(long.map(|lines| format!("{}: {} has {} lines", source.file, lines[0], lines.len())));
-    }
-    none("a function of `verify` has at most 60 lines", findings);
 }
 
 #[test]

@@ -25,7 +25,7 @@ fn warnings(text: &str) -> Vec<&'static str> {
 
 #[test]
 fn an_answer_has_the_warnings_that_the_program_does_not_allow() {
-    assert_eq!(warnings(include_str!("cases/answers/typo-passes-test.ded")), ["W0201", "W0707"]);
+    assert_eq!(warnings(include_str!("cases/answers/typo-passes-test.ded")), ["W0213", "W0201", "W0707"]);
     assert_eq!(warnings(include_str!("cases/answers/same-variable.ded")), ["W0709"]);
     assert!(warnings(include_str!("cases/vacuous/allowed.ded")).is_empty());
 }

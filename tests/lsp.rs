@@ -547,3 +547,10 @@ fn the_extension_starts() {
     let said = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success() && said.contains(" pass 5"), "{said}{}", String::from_utf8_lossy(&output.stderr));
 }
+
+#[test]
+fn unused_names_and_a_vacuous_convergence_get_warnings() {
+    let mut client = session("nodes a, b; put(#a, x)@1; late() :- put(Value); value(V) :- put(V); converge value;");
+    assert_eq!(client.codes(URI), ["W0214", "W0213", "W0711"]);
+    assert_eq!(client.end(), Some(0));
+}

@@ -304,17 +304,18 @@ fn answers_are_those_of_a_plain_enumeration() {
         let programs = reports.iter().filter(|report| report.cases[index].1).count();
         println!("{programs:>6}  {case}");
         let percent = if case.starts_with("verdict") { 5 } else { 1 };
-        rare.extend((programs * 100 < compared * percent).then_some(case));
+        if seeds::share(case, programs as u64, compared as u64).is_below(percent, 100) {
+            rare.push(case);
+        }
     }
     let failures: Vec<&str> = reports.iter().filter_map(|report| report.failures.first()).map(String::as_str).collect();
     assert!(failures.is_empty(), "{} programs get wrong answers\n\n{}", failures.len(), failures.join("\n\n"));
-    // The shares mean little for a few programs, such as the one of a seed that failed.
-    if count >= seeds::size(60, 2000) && focus.is_none() {
+    if focus.is_none() {
         // The sample is too small to have every one of the rarest cases.
         assert!(rare.len() <= seeds::size(2, 0), "too few programs have these cases: {rare:?}");
-        assert!(skipped * 10 <= compared, "too many programs are too large");
-        assert!(verdict_only * 10 <= compared, "too many programs have undefined rows");
-        assert!(cut * 5 <= compared, "too many programs are cut");
-        assert!(open * 50 <= compared, "too many programs have an open question");
+        seeds::share("too large", skipped as u64, count).at_most(1, 11);
+        seeds::share("undefined rows", verdict_only as u64, compared as u64).at_most(1, 10);
+        seeds::share("cut", cut as u64, compared as u64).at_most(1, 5);
+        seeds::share("an open question", open as u64, compared as u64).at_most(1, 50);
     }
 }

@@ -1,14 +1,14 @@
 //! Runs each command with every pair of options and declarations. No command may panic, and each witness must replay.
-//! A limit, `--points`, an unread `maybe` and the like must not change the answer to a question, except to open.
+//! A limit, `--why`, an unread `maybe` and the like must not change the answer to a question, except to open.
 //!
 //! One process for each pair would take minutes. So a process gets a group of ingredients, and each pair is in some
-//! group. With `WATERSHED_RANDOM`, each pair runs alone. `make test` checks a sample of the groups, in which nearly
+//! group. In a long `make test-all`, each pair runs alone. `make test` checks a sample of the groups, in which nearly
 //! every ingredient still occurs.
 
 mod command;
 mod ingredients;
 
-use crate::seeds::is_full;
+use crate::seeds::{is_full, is_long};
 use command::{Case, Command, Execution, ingredients, meaning, named};
 use ingredients::{EXEMPT, INGREDIENTS, Role};
 use rayon::prelude::*;
@@ -80,7 +80,7 @@ impl Campaign {
     ///
     /// If `size` is more than 2, the sample drops a pair as soon as both of its ingredients are in some group.
     fn groups(&self, size: usize, wanted: impl Fn(&Pair) -> bool) -> Vec<Group> {
-        let size = if std::env::var_os("WATERSHED_RANDOM").is_some() { 2 } else { size };
+        let size = if is_long() { 2 } else { size };
         let is_possible = |&(one, other): &Pair| self.is_possible(&Case::from([one, other]));
         let mut left: BTreeSet<Pair> = pairs(&self.accepted).filter(wanted).filter(is_possible).collect();
         let (mut groups, mut used) = (Vec::new(), Case::new());
@@ -258,7 +258,7 @@ fn each_ingredient_matters() {
 /// Tests `check` on a variant of the base program for which the answer is "yes". Only the pairs with the most
 /// important ingredients that must not change this answer are tested again.
 fn check_variant(common: &[&str]) {
-    let important = named(&["maybe", "--points", "--max-states=4"]);
+    let important = named(&["maybe", "--max-states=4"]);
     let campaign = Campaign::new("check", common);
     // A third ingredient could make the answer "no", so the pairs without a meaning of their own run alone.
     let is_pure = |&(one, other): &Pair| {

@@ -5,6 +5,7 @@
 
 mod certificates;
 mod examination;
+mod interim;
 mod obligations;
 mod odd;
 mod programs;
@@ -133,8 +134,11 @@ fn compare(sample: &Sample, theory: &str, limits: Limits) -> Result<Vec<&'static
     if !kinds.is_empty() && theory == RUNS {
         let task = Task { properties: &proved.properties, outcome: proved.outcome, ..task(sample, theory) };
         let examined = audit::cross_examine(task, true, &Budget::default());
-        let count = examined.map_err(|contradiction| format!("{contradiction}\n{}", sample.text))?;
-        kinds.extend((count < 20).then_some("examined on fewer than 20 instances"));
+        let audit = examined.map_err(|contradiction| format!("{contradiction}\n{}", sample.text))?;
+        kinds.extend((audit.instances < 20).then_some("examined on fewer than 20 instances"));
+        if !audit.unexamined.is_empty() {
+            kinds.push("with a rule that the audit did not reach");
+        }
         kinds.extend(sample.program.nodes.is_empty().then_some("without a network"));
         kinds.extend((!sample.analysis.counters.is_empty()).then_some("with an endless counter"));
         kinds.extend(
@@ -160,9 +164,11 @@ fn no_axiom_contradicts_a_run() {
         let result = audit::check_run(task(&sample, RUNS), seed, RUN_WORK)?;
         Some(result.map_err(|script| println!("seed {seed}\n{}\n{script}", sample.text)))
     };
-    let results: Vec<Result<(), ()>> = parallel_seeds(seeds::size(36, 180)).filter_map(check).collect();
+    let size = seeds::size(36, 180);
+    let results: Vec<Result<(), ()>> = parallel_seeds(size).filter_map(check).collect();
     println!("{} runs", results.len());
-    assert!(results.iter().all(Result::is_ok) && !results.is_empty());
+    assert!(results.iter().all(Result::is_ok));
+    seeds::share("runs that were checked", results.len() as u64, seeds::count(size)).at_least(1, 10);
 }
 
 #[test]
@@ -183,7 +189,9 @@ fn no_search_refutes_what_is_proved() {
         "with an endless counter",
         "with a wide relation",
     ];
-    assert!(results.len() < seeds::size(50, 100) || wanted.iter().all(|kind| counts.contains_key(kind)));
+    for kind in wanted {
+        seeds::share(kind, counts.get(kind).copied().unwrap_or(0), results.len() as u64).at_least(1, 300);
+    }
 }
 
 /// With `WATERSHED_WITHOUT=swap` or the name of another obligation, this should fail.
@@ -201,7 +209,8 @@ fn no_search_refutes_what_is_proved_of_replicas() {
     let mut counts = BTreeMap::new();
     results.iter().flatten().for_each(|&kind| *counts.entry(kind).or_insert(0) += 1);
     println!("{} programs: {counts:?}", results.len());
-    assert!(results.len() < 40 || counts["by commuting updates"] * 8 >= results.len());
+    let commuting = counts.get("by commuting updates").copied().unwrap_or(0);
+    seeds::share("by commuting updates", commuting, results.len() as u64).at_least(1, 8);
 }
 
 #[test]

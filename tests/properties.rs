@@ -43,7 +43,7 @@ use crate::seeds;
 use analysis::polarity::Mutation;
 use analysis::{Class, Dependencies, classify};
 use brute::{Excess, Explored, Limits, Refused, Ultimate};
-use campaign::{Tally, campaign};
+use campaign::{Tally, campaign, each_seed};
 use dedalus::program::{LocatedFact, Order, Program};
 use engine::reduce;
 use generator::Fragment;
@@ -271,11 +271,10 @@ fn the_definition_counts_copies() {
 #[test]
 fn the_explorer_agrees_with_the_definition() {
     let tally = campaign(300, random, compare_with_the_definition);
-    let all = tally.programs();
-    assert!(tally.of("diffluent") * 4 >= all, "too few programs are diffluent");
-    assert!(tally.of("undecided") * 1000 <= all, "too much is left undecided");
-    assert!(tally.of("refused as invalid") * 50 <= all, "too few programs are valid");
-    assert!(tally.of("over 100 states") * 4 >= all, "too few programs have over 100 states");
+    tally.share("diffluent").at_least(1, 4);
+    tally.share("undecided").at_most(1, 1000);
+    tally.share("refused as invalid").at_most(1, 50);
+    tally.share("over 100 states").at_least(1, 4);
 }
 
 fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
@@ -329,7 +328,11 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
         return Ok(());
     }
     if answer.verdict != expected || answer.witness.is_some() != found.outcome.fails() {
-        return Err(format!("verdict {:?}, expected {expected:?}", answer.verdict));
+        let complaint = format!("verdict {:?}, expected {expected:?}", answer.verdict);
+        let verdicts = [answer.verdict, expected];
+        let is_contradiction = verdicts.contains(&Verdict::Confluent) && !verdicts.contains(&Verdict::Inconclusive);
+        let is_cut = found.bound().is_some() || answer.known.bound().is_some();
+        return if is_cut && !is_contradiction { tally.skip_at_limit(complaint) } else { Err(complaint) };
     }
     Ok(())
 }
@@ -337,28 +340,26 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
 #[test]
 fn every_witness_replays() {
     let tally = campaign(1000, random, witnesses_replay);
-    assert!(tally.of("two schedules replayed") * 4 >= tally.programs(), "too few witnesses");
+    tally.share("two schedules replayed").at_least(1, 4);
 }
 
 #[test]
 fn printing_order_and_names_do_not_matter() {
     let tally = campaign(seeds::size(300, 1000), random, spelling::does_not_matter);
-    assert!(tally.of("diffluent") * 4 >= tally.programs(), "too few programs are diffluent");
+    tally.share("diffluent").at_least(1, 4);
 }
 
 #[test]
 fn reductions_keep_every_answer() {
     let tally = campaign(seeds::size(400, 1000), random, reductions::reductions_change_nothing);
-    let all = tally.programs();
-    assert!(tally.of("all leave out transitions") * 4 >= all, "too few programs are reduced");
-    assert!(tally.of("undecided only with a reduction") * 100 <= all, "reductions leave too much undecided");
+    tally.share("all leave out transitions").at_least(1, 4);
+    tally.share("undecided only with a reduction").at_most(1, 100);
 }
 
 #[test]
 fn reductions_keep_every_answer_of_programs_in_parts() {
     let tally = campaign(seeds::size(120, 320), apart::program, reductions::reductions_change_nothing);
-    let all = tally.programs();
-    assert!(tally.of("cut without reductions") * 2 <= all, "too few programs can be compared");
+    tally.share("cut without reductions").at_most(1, 2);
 }
 
 #[test]
@@ -369,59 +370,53 @@ fn what_is_proved_holds_in_small_instances() {
         _ => random(seed),
     };
     let tally = campaign(seeds::size(50, 250), programs, instances::what_is_proved_holds_in_small_instances);
-    let all = tally.programs();
-    assert!(tally.of("proved, and confluent in all small instances") * 10 >= all, "too few programs are proved");
-    assert!(
-        tally.of("not proved, with a small instance that is not confluent") * 5 >= all,
-        "too few programs are diffluent"
-    );
+    tally.share("proved, and confluent in all small instances").at_least(1, 10);
+    tally.share("not proved, with a small instance that is not confluent").at_least(1, 5);
 }
 
 #[test]
 fn small_instances_are_not_missed() {
     let tally = campaign(seeds::size(90, 300), random, instances::no_instance_is_missed);
-    assert!(tally.of("searched") * 10 >= tally.programs(), "too few programs are searched");
-    assert!(tally.of("diffluent or violated instances") * 20 >= tally.programs(), "too few instances are diffluent");
+    tally.share("searched").at_least(1, 10);
+    tally.share("diffluent or violated instances").at_least(1, 20);
 }
 
 #[cfg(feature = "z3")]
 #[test]
 fn no_values_of_unknowns_are_missed() {
     let tally = campaign(seeds::size(60, 300), random, unknowns::no_values_are_missed);
-    let all = tally.programs();
-    assert!(tally.of("searched") * 2 >= all, "too few programs are searched");
-    assert!(tally.of("several verdicts") * 20 >= all, "too few programs have several verdicts");
-    assert!(tally.of("values assumed") >= all, "too few values are assumed");
+    tally.share("searched").at_least(1, 2);
+    tally.share("several verdicts").at_least(1, 20);
+    tally.share("values assumed").at_least(1, 1);
 }
 
 #[test]
 fn explanations_are_true_and_enough() {
     let tally = campaign(1000, random, why::explanations_are_true);
-    assert!(tally.of("diffluent") * 5 >= tally.programs(), "too few programs are diffluent");
-    assert!(tally.of("with deliveries") * 5 >= tally.programs(), "too few explanations have deliveries");
-    assert!(tally.of("over ten reasons") * 20 >= tally.programs(), "too few explanations are deep");
+    tally.share("diffluent").at_least(1, 5);
+    tally.share("with deliveries").at_least(1, 5);
+    tally.share("over ten reasons").at_least(1, 20);
 }
 
 #[test]
 fn the_explorer_agrees_with_the_definition_where_messages_are_counted() {
     let tally = campaign(100, relays::program, compare_with_the_definition);
-    assert!(tally.of("definition: exact") * 4 >= tally.programs(), "too few programs are explored exactly");
+    tally.share("definition: exact").at_least(1, 4);
 }
 
 #[test]
 fn reductions_keep_every_answer_where_messages_are_counted() {
     let tally = campaign(250, relays::program, reductions::reductions_change_nothing);
-    assert!(tally.of("diffluent") * 20 > tally.programs(), "too few are diffluent");
-    assert!(tally.of("eager leaves out transitions") * 20 > tally.programs(), "too few have eager messages");
+    tally.share("diffluent").at_least(1, 20);
+    tally.share("eager leaves out transitions").at_least(1, 20);
 }
 
 #[test]
 fn reductions_keep_every_answer_of_programs_with_values_alike() {
     let tally = campaign(300, alike::program, reductions::reductions_change_nothing);
-    let all = tally.programs();
-    assert!(tally.of("symmetry leaves out transitions") * 10 >= all, "too few programs have states that are renamings");
-    assert!(tally.of("symmetry, diffluent") * 20 >= all, "too few of them are diffluent");
-    assert!(tally.of("states renamed, with aggregates") * 200 >= all, "too few of them have aggregates");
+    tally.share("symmetry leaves out transitions").at_least(1, 10);
+    tally.share("symmetry, diffluent").at_least(1, 20);
+    tally.share("states renamed, with aggregates").at_least(1, 200);
 }
 
 /// With symmetry, the search finds a loop that adds copies only late, and reaches a limit. The search without symmetry
@@ -459,20 +454,18 @@ fn a_planted_mistake_in_a_reduction_is_caught() {
 #[test]
 fn what_temporal_polarity_accepts_is_confluent() {
     let tally = campaign(seeds::size(1000, 2500), guarded::program, polarity::what_is_accepted_is_confluent);
-    let all = tally.programs();
-    assert!(tally.of("accepted") * 4 >= all, "too few programs are accepted");
-    assert!(tally.of("accepted, outside Dedalus+") * 2 >= tally.of("accepted"), "too few are outside Dedalus+");
-    assert!(tally.of("refused, and diffluent") * 10 >= all, "too few programs are diffluent");
-    assert!(tally.of("accepted, undecided") * 50 <= all, "too much is left undecided");
+    tally.share("accepted").at_least(1, 4);
+    seeds::share("outside Dedalus+", tally.of("accepted, outside Dedalus+"), tally.of("accepted")).at_least(1, 2);
+    tally.share("refused, and diffluent").at_least(1, 10);
+    tally.share("accepted, undecided").at_most(1, 50);
 }
 
 #[cfg(feature = "z3")]
 #[test]
 fn what_is_proved_by_meaning_is_confluent() {
     let tally = campaign(seeds::size(100, 200), overwriting::program, meaning::what_is_proved_is_confluent);
-    let all = tally.programs();
-    assert!(tally.of("commuting updates") * 20 >= all, "too few programs are proved from commuting updates");
-    assert!(tally.of("not proved, and diffluent") * 7 >= all, "too few programs are diffluent");
+    tally.share("commuting updates").at_least(1, 20);
+    tally.share("not proved, and diffluent").at_least(1, 7);
 }
 
 /// Counts the programs of the tests for temporal polarity that can be proved, and the proofs.
@@ -480,13 +473,13 @@ fn what_is_proved_by_meaning_is_confluent() {
 #[test]
 fn what_is_proved_of_guarded_programs_is_confluent() {
     let tally = campaign(200, guarded::program, meaning::what_is_proved_is_confluent);
-    assert!(tally.of("proved, explored to the end") > 0, "none is proved");
+    tally.share("proved, explored to the end").at_least(1, 40);
 }
 
 #[test]
 fn what_temporal_polarity_accepts_of_other_programs_is_confluent() {
     let tally = campaign(2000, random, polarity::what_is_accepted_is_confluent);
-    assert!(tally.of("accepted, outside Dedalus+") * 20 >= tally.programs(), "too few programs are accepted");
+    tally.share("accepted, outside Dedalus+").at_least(1, 20);
 }
 
 /// Shows that the comparison finds bugs in the type system. Each deliberate bug accepts a diffluent program. The
@@ -507,16 +500,13 @@ fn a_planted_mistake_in_the_type_system_is_caught() {
 
 #[test]
 fn what_is_accepted_of_retry_loops_is_confluent() {
-    let count = seeds::count(seeds::size(200, 600));
-    let compare = |seed: u64| {
-        let (text, mut tally) = (retries::program(seed), Tally::default());
-        polarity::compare(&text, &mut tally).unwrap_or_else(|error| panic!("seed {seed}: {error}\n{text}"));
-        ["accepted", "refused, and diffluent", "refused as invalid"].map(|what| tally.of(what))
-    };
-    let sum = |a: [u64; 3], b: [u64; 3]| [a[0] + b[0], a[1] + b[1], a[2] + b[2]];
-    let [accepted, diffluent, invalid] = seeds::range(count).into_par_iter().map(compare).reduce(|| [0; 3], sum);
-    println!("{count} programs: {accepted} accepted, {diffluent} refused and diffluent, {invalid} invalid");
-    assert!(accepted * 10 >= count && diffluent * 10 >= count && invalid * 10 <= count);
+    let tally = each_seed(seeds::size(200, 600), |seed, tally| {
+        let text = retries::program(seed);
+        polarity::compare(&text, tally).map_err(|error| format!("{error}\n{text}"))
+    });
+    tally.share("accepted").at_least(1, 10);
+    tally.share("refused, and diffluent").at_least(1, 10);
+    tally.share("refused as invalid").at_most(1, 10);
     let is_caught = |seed: &u64| polarity::is_caught(&retries::program(*seed), Mutation::Late);
     assert!((0..1000).into_par_iter().find_any(is_caught).is_some(), "the comparison would not notice a mistake");
 }

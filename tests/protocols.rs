@@ -180,12 +180,12 @@ fn reductions_keep_all_answers() {
     reports.iter().flat_map(|report| &report.cases).for_each(|&case| *counts.entry(case).or_insert(0) += 1);
     counts.iter().for_each(|(case, count)| println!("{count:>7}  {case}"));
     assert_eq!(reports.iter().filter(|report| !report.failures.is_empty()).count(), 0, "programs get wrong answers");
-    // The shares mean little for a few programs, such as the one of a seed that failed.
-    if count >= seeds::size(60, 300) {
-        let [large, open] = ["too large", "open"].map(|case| counts.remove(case).unwrap_or(0));
-        assert!(large * 3 <= count && open * 20 <= count, "too many programs are too large, or have an open goal");
-        assert!(counts.len() == 20 && counts.values().all(|&cases| cases * 100 >= count), "a case is too rare");
-    }
+
+    let [large, open] = ["too large", "open"].map(|case| counts.remove(case).unwrap_or(0));
+    seeds::share("too large", large, count).at_most(1, 3);
+    seeds::share("an open goal", open, count).at_most(1, 20);
+    let rarest = if counts.len() == 20 { counts.into_values().min().unwrap_or(0) } else { 0 };
+    seeds::share("the rarest of the 20 cases", rarest, count).at_least(1, 100);
 }
 
 /// Returns the snapshots with all their renamings.
@@ -241,7 +241,7 @@ fn the_search_on_tables_reaches_the_same_snapshots() {
     };
     let compared: u64 = seeds::range(count).into_par_iter().map(compare).sum();
     println!("{compared} programs with more than four snapshots have the same ones");
-    assert!(count < seeds::size(40, 300) || compared * 5 > count, "only {compared} programs were compared");
+    seeds::share("compared", compared, count).at_least(1, 5);
 }
 
 /// Returns whether the comparison passes with the true reductions, and a deliberate bug makes an answer wrong or open.

@@ -227,7 +227,7 @@ fn random_instance(program: &Program, rng: &mut ChaCha8Rng) -> Program {
 
 #[test]
 fn no_random_instance_of_what_is_proved_is_diffluent() {
-    let instances: usize = seeds::size(60, 200);
+    let instances = seeds::capped(seeds::size(60, 200));
     let budget = Budget { max_states: 4_000, max_transitions: 60_000, ..Budget::default() };
     TYPES.par_iter().filter(|(_, _, proved)| *proved).for_each(|(name, file, _)| {
         let (program, _) = load(file);
@@ -239,10 +239,10 @@ fn no_random_instance_of_what_is_proved_is_diffluent() {
             assert!(by_form, "{name}: instance {number} is not proved");
             let found = explore_instance(&instance, &budget, instance::Options::default(), &mut |_| ());
             assert_eq!(found.contested, [], "{name}: instance {number}");
-            ended += usize::from(found.cut.is_none());
+            ended += u64::from(found.cut.is_none());
             assert!(!matches!(found.cut, Some(StopReason::RuntimeError { .. })), "{name}: instance {number}");
         }
         println!("{name}: {ended} of {instances} instances explored to the end");
-        assert!(ended * 10 >= instances * 9, "{name}: {ended} explored to the end");
+        seeds::share(&format!("{name}: cut"), instances - ended, instances).at_most(1, 10);
     });
 }

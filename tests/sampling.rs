@@ -143,5 +143,6 @@ fn runs_never_say_more_than_a_whole_search_and_find_most_of_what_it_finds() {
         }
     }
     println!("{diffluent} diffluent programs, {shown} shown by runs");
-    assert!(diffluent * 10 > count && shown * 5 > diffluent * 4, "{shown} of {diffluent} among {count} are shown");
+    seeds::share("diffluent", diffluent, count).at_least(13, 120);
+    seeds::share("missed by random runs", diffluent - shown, diffluent).at_most(1, 5);
 }

@@ -2,7 +2,11 @@
 //! `make test-all` sets the three variables below to check everything, with other random programs and more of them.
 //!
 //! proptest has its own seed, `PROPTEST_RNG_SEED`, whose default is in `.cargo/config.toml`.
+//!
+//! A wrong answer always fails a test. Whether the random cases were *useful* is another question, which [`share`] answers:
+//! exactly for the fixed seeds, and with a margin for chance for all others.
 
+use proptest::prelude::ProptestConfig;
 use std::ops::Range;
 
 fn from_environment(name: &str, default: u64) -> u64 {
@@ -18,6 +22,26 @@ pub fn first() -> u64 {
 /// Returns the number of programs, which is `WATERSHED_RANDOM` or `default`.
 pub fn count(default: u64) -> u64 {
     from_environment("WATERSHED_RANDOM", default)
+}
+
+/// Returns the size of a campaign that does not grow with `WATERSHED_RANDOM`, but shrinks if that is smaller.
+pub fn capped(size: u64) -> u64 {
+    count(size).min(size)
+}
+
+/// Returns the configuration of a proptest with a [`capped`] number of cases.
+pub fn proptest_cases(cases: u32) -> ProptestConfig {
+    ProptestConfig::with_cases(capped(cases.into()) as u32)
+}
+
+/// Returns whether `WATERSHED_RANDOM` asks for a run of hours, in which exhaustive tests can afford larger bounds too.
+pub fn is_long() -> bool {
+    count(0) >= 10_000
+}
+
+/// Returns whether the seeds and their number are the default ones, so that each count is the same in every run.
+pub fn is_fixed() -> bool {
+    first() == 0 && from_environment("PROPTEST_RNG_SEED", 0) == 0 && std::env::var_os("WATERSHED_RANDOM").is_none()
 }
 
 /// Returns `count` consecutive seeds, from the [`first`] one on.
@@ -39,4 +63,91 @@ pub fn size<T>(sample: T, full: T) -> T {
 /// Returns one item in `stride`, starting with the first, or all items if campaigns run in [full](is_full).
 pub fn sample<T>(items: impl IntoIterator<Item = T>, stride: usize) -> Vec<T> {
     items.into_iter().step_by(size(stride, 1)).collect()
+}
+
+/// The factor by which the true rate of a case may miss its quota, since quotas were chosen by looking at the fixed seeds.
+const TOLERANCE: f64 = 1.5;
+
+/// The highest probability with which a rate within the tolerance fails its quota by chance.
+const FALSE_ALARMS: f64 = 1e-5;
+
+/// How many of a campaign's cases are of some kind.
+#[must_use]
+pub struct Share<'a> {
+    what: &'a str,
+    found: u64,
+    total: u64,
+    /// Whether quotas apply without a margin for chance.
+    is_exact: bool,
+}
+
+/// Starts an assertion that `found` of `total` cases are enough, or few enough, as in `share("diffluent", 7, 20).at_least(1, 4)`.
+///
+/// The cases must be roughly independent. Assert a sum that one program can dominate, such as that of all states, only if the
+/// seeds are [fixed](is_fixed).
+pub fn share(what: &str, found: u64, total: u64) -> Share<'_> {
+    Share { what, found, total, is_exact: is_fixed() }
+}
+
+impl Share<'_> {
+    /// Asserts that at least `some` in `of` cases are of this kind.
+    #[track_caller]
+    pub fn at_least(self, some: u64, of: u64) {
+        let Share { what, found, total, .. } = self;
+        assert!(!self.is_below(some, of), "too rare: {what} ({found} of {total}, but the quota is {some} in {of})");
+    }
+
+    /// Asserts that at most `some` in `of` cases are of this kind.
+    #[track_caller]
+    pub fn at_most(self, some: u64, of: u64) {
+        let Share { what, found, total, .. } = self;
+        assert!(!self.is_above(some, of), "too common: {what} ({found} of {total}, but the quota is {some} in {of})");
+    }
+
+    /// Asserts that few cases were skipped at a limit that none of the fixed seeds reaches.
+    #[track_caller]
+    pub fn at_most_a_few(self) {
+        let percent = if self.is_exact { 0 } else { 3 };
+        self.at_most(percent, 100);
+    }
+
+    /// Returns whether fewer than `some` in `of` cases are of this kind, and chance does not explain it.
+    pub fn is_below(&self, some: u64, of: u64) -> bool {
+        if self.is_exact {
+            return self.found * of < self.total * some;
+        }
+        let expected = (self.total * some) as f64 / of as f64 / TOLERANCE;
+        (self.found as f64) < expected && self.is_unlikely(expected)
+    }
+
+    fn is_above(&self, some: u64, of: u64) -> bool {
+        if self.is_exact {
+            return self.found * of > self.total * some;
+        }
+        let expected = (self.total * some) as f64 / of as f64 * TOLERANCE;
+        self.found as f64 > expected && self.is_unlikely(expected)
+    }
+
+    /// Returns whether a count this far from the expected one is too improbable, by the multiplicative Chernoff bound.
+    fn is_unlikely(&self, expected: f64) -> bool {
+        let found = self.found as f64;
+        let log_bound = if self.found == 0 { -expected } else { found - expected - found * (found / expected).ln() };
+        log_bound < FALSE_ALARMS.ln()
+    }
+}
+
+#[test]
+fn quotas_are_exact_for_fixed_seeds() {
+    let of_200 = |found| Share { what: "", found, total: 200, is_exact: true };
+    assert!(of_200(49).is_below(1, 4) && !of_200(50).is_below(1, 4));
+    assert!(of_200(51).is_above(1, 4) && !of_200(50).is_above(1, 4));
+}
+
+#[test]
+fn quotas_for_other_seeds_forgive_chance_but_not_a_useless_campaign() {
+    let share = |found, total| Share { what: "", found, total, is_exact: false };
+    assert!(!share(0, 6).is_below(1, 4) && !share(30, 200).is_below(1, 4) && !share(200, 200).is_below(1, 4));
+    assert!(share(0, 80).is_below(1, 4) && share(5, 200).is_below(1, 4) && share(3_000, 20_000).is_below(1, 4));
+    assert!(!share(2, 64).is_above(3, 100) && !share(0, 20_000).is_above(3, 100));
+    assert!(share(16, 64).is_above(3, 100) && share(1_200, 20_000).is_above(3, 100));
 }

@@ -100,6 +100,22 @@ fn only_the_own_page_may_ask() {
 }
 
 #[test]
+fn idle_connections_do_not_stall_a_request() {
+    for beginning in ["", "GET / HT"] {
+        let served = Served::new(&[]);
+        let mut idle: Vec<TcpStream> = (0..100).map(|_| served.connect(beginning)).collect();
+        let request = format!("GET / HTTP/1.1\r\nHost: {}\r\n\r\n", served.host);
+        assert_eq!(served.send(&request).0, 200);
+
+        // If the request had waited for the connections before it, this one would have timed out.
+        let mut response = String::new();
+        idle[80].write_all(&request.as_bytes()[beginning.len()..]).expect("sent");
+        idle[80].read_to_string(&mut response).expect("a response");
+        assert!(response.starts_with("HTTP/1.1 200"), "{response}");
+    }
+}
+
+#[test]
 fn requests_neither_read_nor_write_files() {
     let directory = tempfile::tempdir().expect("a directory");
     let path = |name: &str| directory.path().join(name).display().to_string();

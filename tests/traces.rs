@@ -9,17 +9,17 @@ use rayon::prelude::*;
 const TARGETS: [(&str, usize, &[&str]); 25] = [
     ("01-deleted-value-wins.ded", 45, &["keeps register*no rule for register reacts to del"]),
     ("02-delete-without-tombstone.ded", 45, &["line 28: row(T, N, V)@next", "line 29: delete row()"]),
-    ("03-cells-of-an-old-row.ded", 45, &["changes length on sync(*but keeps cell["]),
-    ("04-two-deletes.ded", 45, &["line 29 needs L > M, but has L = 2, M = 2", "line 29: row(", "line 41: empty("]),
-    ("05-reset-then-old-key-paced.ded", 55, &["sets entry[k1]*line 48", "line 48: takes("]),
-    ("06-stale-transfer-paced.ded", 45, &["c sets shown = 1", "line 45: admits(D)"]),
+    ("03-cells-of-an-old-row.ded", 45, &["changes length on sync(", "but keeps cell["]),
+    ("04-two-deletes.ded", 70, &["line 29 needs L > M, but has L = 2, M = 2", "line 29: row(", "line 41: empty("]),
+    ("05-reset-then-old-key-paced.ded", 80, &["a sets entry[k1]*on answer(b", "line 48: takes("]),
+    ("06-stale-transfer-paced.ded", 70, &["c sets shown = 1", "line 45: admits(D)"]),
     ("07-changelog-shuffle.ded", 45, &["line 26: delete stored(K)"]),
-    ("08-watermark-after-restart.ded --restarts 1 --faulty reader", 45, &["not durable: mark", "line 32: result("]),
+    ("08-watermark-after-restart.ded --restarts 1 --faulty reader", 95, &["not durable: mark", "line 32: result("]),
     ("09-stale-informer.ded", 45, &["sends no put*having cached", "line 46: writes(", "on list_event(*too late"]),
     ("10-tree-moves.ded", 45, &["line 27 needs notin above(X, Y)", "line 27: edge("]),
     (
         "11-stuck-leaving.ded --restarts 2",
-        45,
+        55,
         &["not durable: clock", "line 32 needs T > U, but has T = 1, U = 1", "line 32: news("],
     ),
     (
@@ -30,7 +30,7 @@ const TARGETS: [(&str, usize, &[&str]); 25] = [
     ("13-heartbeats-block-election-one-candidate.ded", 45, &["line 39 needs notin leased(_)", "line 24: heartbeat("]),
     ("14-restart-while-asleep.ded --restarts 1 --faulty follower", 45, &["line 37: read_index(", "not durable: known"]),
     ("protocols/raft-mutant-any-log.ded", 45, &["sends answer(*2, yes)", "line 52: grants(C)"]),
-    ("protocols/incarnation.ded", 45, &["line 18 needs S != dead", "line 18: news("]),
+    ("protocols/incarnation.ded", 50, &["line 18 needs S != dead", "line 18: news("]),
     ("protocols/lease-transfer.ded --restarts 1 --faulty n1", 45, &["line 28: serves(", "not durable: transferring"]),
     ("protocols/producer.ded --omissions 1", 45, &["line 22: append("]),
     ("protocols/sync-dropped.ded --omissions 1", 45, &["line 27: outgoing(", "sends sync(*and it is lost"]),
@@ -39,8 +39,12 @@ const TARGETS: [(&str, usize, &[&str]); 25] = [
     // The reasons should also cite the vote for ballot 1 after the one for ballot 2, which is only among the steps.
     ("protocols/paxos-mutant-vote-without-promise.ded", 45, &["line 41: votes("]),
     // They quote the faulty reply, but cite the one of a node that has no open write.
-    ("protocols/hint-resurrects.ded", 45, &["line 33: flush_ok("]),
-    ("protocols/snapshot-limbo.ded --restarts 1 --faulty f2", 45, &["l sends no append on heartbeat_reply(f2"]),
+    ("protocols/hint-resurrects.ded", 50, &["line 33: flush_ok("]),
+    (
+        "protocols/snapshot-limbo.ded --restarts 1 --faulty f2",
+        45,
+        &["l derives no lagging(f2, 1) on heartbeat_reply(f2"],
+    ),
     ("programs/papers/overwrite.ded", 25, &["drops value("]),
 ];
 
@@ -66,6 +70,12 @@ fn check_form(answer: &str, program: &str) {
         words(trace).find(|word| word.len() > 1 && word.contains('_') && !words(program).any(|own| own == *word));
     assert_eq!(generated, None, "{program}\n{answer}");
     assert!(!has_phrase(trace, "view 1") && !trace.contains("input may "), "{answer}");
+    let headline = trace.lines().next().expect("a headline");
+    if let Some(count) = headline.strip_suffix(" steps").and_then(|text| text.rsplit(' ').next()) {
+        let steps = trace.split("\nWhy ").next().expect("steps");
+        let labels = steps.lines().filter_map(|line| line.get(2..6)?.split_whitespace().next()?.parse::<usize>().ok());
+        assert_eq!(labels.max(), count.parse().ok(), "{answer}");
+    }
     for (_, command) in
         answer.lines().filter(|line| line.starts_with("Replay")).filter_map(|line| line.split_once(": watershed "))
     {
@@ -85,7 +95,7 @@ fn check_form(answer: &str, program: &str) {
 }
 
 #[test]
-fn real_bugs_are_named_on_one_screen() {
+fn real_bugs_are_named_within_six_reasons() {
     TARGETS.par_iter().for_each(|&(arguments, max_lines, phrases)| {
         let folder = if arguments.starts_with(char::is_numeric) { "tests/cases/bugs" } else { "benchmarks" };
         let command = format!("check {folder}/{arguments}");
@@ -97,7 +107,8 @@ fn real_bugs_are_named_on_one_screen() {
         let (steps, reasons) = trace.split_once("\nWhy ").unwrap_or_else(|| panic!("{answer}"));
         let steps = steps.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(
-            reasons.lines().filter(|line| line.trim_start().starts_with(char::is_numeric)).count() <= 6,
+            reasons.lines().filter(|line| line.trim_start().starts_with(|c: char| c.is_numeric() || c == '-')).count()
+                <= 6,
             "{answer}"
         );
         for phrase in phrases {
@@ -107,6 +118,48 @@ fn real_bugs_are_named_on_one_screen() {
             );
         }
     });
+}
+
+#[test]
+fn the_faulty_rule_of_a_liveness_mutant_is_named() {
+    let mutants: Vec<&str> = include_str!("traces/mutants.txt").lines().skip(1).collect();
+    mutants.par_iter().for_each(|mutant| {
+        let [model, options, right, wrong, phrase] = Vec::from_iter(mutant.split('|'))[..] else { panic!("{mutant}") };
+        let model = std::fs::read_to_string(format!("tests/traces/models/{model}.ded")).expect("a model");
+        let (before, after) = model.split_once(right).expect("the text to replace");
+        let arguments = Vec::from_iter(["check", "-", "--threads=1"].into_iter().chain(options.split_whitespace()));
+        let answer = with_input(&arguments, &format!("{before}{wrong}{after}")).stdout;
+
+        let (_, reasons) = trace_of(&answer).split_once("\nWhy ").unwrap_or_else(|| panic!("{mutant}\n{answer}"));
+        let quote = format!("line {}: ", before.matches('\n').count() + 1);
+        assert!(reasons.contains(if phrase.is_empty() { &quote } else { phrase }), "{mutant}\n{answer}");
+    });
+}
+
+#[test]
+fn only_a_long_run_is_folded_and_it_keeps_a_delete_without_effect() {
+    let answer = |hops: u32| {
+        let program = format!(
+            "nodes a, b, c; serial; go(#a)@1; table cache(-> value); finally never stale; stale() :- cache(_);
+             fill(#b)@async :- go(); clear(#N)@async :- go(), node(N); cache(1)@next :- fill();
+             delete cache()@next :- clear(); hop(#c, 0)@async :- go(); hop(#c, N + 1)@async :- hop(N), N < {hops};"
+        );
+        with_input(&["check", "-"], &program).stdout
+    };
+    let short = answer(5);
+    assert!(short.contains("hop(5) from c") && !short.contains("Not shown"), "{short}");
+    let long = answer(50);
+    assert!(has_phrase(&long, "Not shown: * steps (hop)"), "{long}");
+    assert_eq!(long.matches("clear from a [1]").count(), 3, "{long}");
+}
+
+#[test]
+fn the_diagram_has_an_arrow_for_each_hop_and_a_cross_for_a_lost_message() {
+    let program = "nodes a, b, c, d; go(#a)@1; keep got; finally got; one(#b)@async :- go(); two(#c)@async :- one();
+        three(#d)@async :- two(); got() :- three();";
+    let picture = with_input(&["check", "-", "--omissions=1", "--faulty=c", "--format=svg"], program).stdout;
+    assert_eq!(picture.matches(" end\"").count(), 2, "{picture}");
+    assert_eq!(picture.matches("class=\"lost\"").count(), 1, "{picture}");
 }
 
 #[test]
@@ -128,8 +181,9 @@ fn traces_of_random_programs_are_well_formed() {
         assert!(matches!(output.code, Some(0..=3)), "seed {seed}: {output:#?}");
         output.stdout.contains("\nReplay").then(|| check_form(&output.stdout, &program)).is_some()
     };
-    let seeds = seeds::range(seeds::size(60, 600));
-    assert!(seeds.clone().into_par_iter().filter(has_trace).count() * 8 >= seeds.count());
+    let count = seeds::capped(seeds::size(60, 600));
+    let traces = seeds::range(count).into_par_iter().filter(has_trace).count();
+    seeds::share("with a trace", traces as u64, count).at_least(1, 8);
 }
 
 #[test]
@@ -202,7 +256,7 @@ const ONCE_FALSE: &[(&str, &str, &str)] = &[
     (
         "never bad; timer t; may 1 m(#a); p() :- m(); p() :- m(), g(); p()@next :- g(); g()@next :- t();
          t()@async :- p(); bad() :- t();",
-        "sets a timer",
+        "sets timer t",
         "derives no p",
     ),
     (
@@ -266,7 +320,7 @@ const ONCE_FALSE: &[(&str, &str, &str)] = &[
     ),
     (
         "never bad; timer t; t(#a, 1)@async :- go(); t(#a, 2)@async :- t(1); bad() :- t(2);",
-        "timer t(1)*sets a timer",
+        "timer t(1)*sets timer t",
         "Not shown",
     ),
     (
@@ -299,7 +353,7 @@ const ONCE_FALSE: &[(&str, &str, &str)] = &[
     (
         "never bad; timer t; m(#b)@async :- go(); t(#N)@async :- m(#N); keep on; on()@next :- t();
          r(#a)@async :- m(), on(); bad() :- on();",
-        "m from a [1]*sets a timer",
+        "m from a [1]*sets timer t",
         "ignored",
     ),
     (

@@ -306,3 +306,79 @@ fn violations_are_found_after_divergence() {
     let cases = answer(&open_text(text), true).searched.cases;
     assert!(cases.iter().any(|case| case.verdict == Verdict::Diffluent));
 }
+
+/// Returns the verdict that follows from trying each valuation of `?x`, `?y` and one `maybe` fact, or `None` if the
+/// assumptions allow none. The values cover all ways to be equal to the nodes, to 1 and 2, and to each other.
+fn verdict_by_enumeration(open: &Open) -> Option<Verdict> {
+    let symbols = ["a", "b"].map(|node| TermKind::from(node.to_string()));
+    let values: Vec<TermKind> = (1..=4_i64).map(TermKind::from).chain(symbols).collect();
+
+    let mut verdict = None;
+    for (x, y) in values.iter().flat_map(|x| values.iter().map(move |y| (x, y))) {
+        for is_given in [false, true] {
+            let constants = [("x".to_string(), x.clone()), ("y".to_string(), y.clone())].into();
+            let valuation = Valuation { constants, given: vec![is_given] };
+            if !is_allowed(open, &valuation) {
+                continue;
+            }
+            verdict = Some(of_values(open, &valuation));
+            if verdict == Some(Verdict::Violated) {
+                return verdict;
+            }
+        }
+    }
+    verdict
+}
+
+fn is_allowed(open: &Open, valuation: &Valuation) -> bool {
+    let (program, _) = open.with(valuation).program.expect("a program");
+    semantics::assumptions::broken(&program).is_none()
+}
+
+#[test]
+fn assumptions_exclude_exactly_the_valuations_that_break_them() {
+    const INPUTS: &str = "nodes a, b; p(#a, ?x); p(#b, ?y); maybe p(#b, 2); e(#a, ?x)@1; e(#a, ?y)@2; go(#a);";
+    const ASSUMPTIONS: [&str; 9] = [
+        "assume shared p;",
+        "assume once e;",
+        "assume ring p;",
+        "assume never p(#_, 1);",
+        "assume never p(#a, X), notin p(#b, X);",
+        "assume never e(#a, X), e(#a, Y), X < Y;",
+        "n(count<X>) :- p(X); assume never n(#b, 1);",
+        "assume shared p; assume once e;",
+        "assume nodes c;",
+    ];
+    const BODIES: [&str; 6] = [
+        "go(#a)",
+        "p(#a, 1)",
+        "p(#a, b)",
+        "p(#a, X), p(#b, X), X != 2",
+        "p(#a, X), notin p(#b, X)",
+        "go(#a), notin p(#b, 2)",
+    ];
+
+    let mut verdicts = BTreeSet::new();
+    for assumption in ASSUMPTIONS {
+        for body in BODIES {
+            let text = format!("{INPUTS} {assumption} never bad; bad() :- {body};");
+            let open = open_text(&text);
+            let goals = Problem::new(&open.program, &open.analysis).goals;
+            let plan = Plan::CHECK.without_theorems();
+            let verdict = match search(&open, |_| true, goals, plan, &Budget::default(), &mut |_| ()) {
+                Ok(found) => {
+                    for case in &found.searched.cases {
+                        let valuation = open.valuation(&case.valuation).expect("a valuation");
+                        assert!(is_allowed(&open, &valuation), "{text} with {}", case.valuation);
+                    }
+                    Some(found.answer.verdict)
+                }
+                Err(NoAnswer::Assumption(_)) => None,
+                Err(other) => panic!("{text}: {other:?}"),
+            };
+            assert_eq!(verdict, verdict_by_enumeration(&open), "{text}");
+            verdicts.insert(verdict);
+        }
+    }
+    assert_eq!(verdicts, [None, Some(Verdict::Holds), Some(Verdict::Violated)].into());
+}

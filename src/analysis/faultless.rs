@@ -78,15 +78,20 @@ impl Content {
 
 /// Returns whether no rule fails with a runtime error in any reachable step of this instance. The analysis
 /// is conservative, so `false` means "unknown".
-#[expect(clippy::disallowed_fields, reason = "the answer is about this instance")]
 pub fn is_faultless(program: &Program) -> bool {
-    let rules = || program.rules.iter().chain(&program.observers);
-    if rules().all(|rule| !rule.can_err) {
+    let misplaces_timer = program.environment.timers.iter().any(|&timer| program.misplacing_rule(timer).is_some());
+    !misplaces_timer && are_faultless(program, program.rules.iter().chain(&program.observers))
+}
+
+/// Like [`is_faultless`], but only for the expressions in some rules of the program.
+#[expect(clippy::disallowed_fields, reason = "the answer is about this instance")]
+pub fn are_faultless<'r>(program: &Program, asked: impl IntoIterator<Item = &'r Rule>) -> bool {
+    let suspects: Vec<&Rule> = asked.into_iter().filter(|rule| rule.can_err).collect();
+    if suspects.is_empty() {
         return true;
     }
-    if program.environment.timers.iter().any(|&timer| program.misplacing_rule(timer).is_some()) {
-        return false;
-    }
+
+    let rules = || program.rules.iter().chain(&program.observers);
     let contents = program.relations.iter();
     let contents = contents.map(|relation| vec![if relation.builtin { Anything } else { Nothing }; relation.arity]);
     let mut columns = Columns { program, contents: contents.collect() };
@@ -115,7 +120,7 @@ pub fn is_faultless(program: &Program) -> bool {
             }
         }
         if !changed {
-            return rules().filter(|rule| rule.can_err).all(|rule| columns.cannot_err(rule));
+            return suspects.iter().all(|rule| columns.cannot_err(rule));
         }
     }
     false

@@ -56,6 +56,15 @@ pub struct Counter {
     pub extent: Extent,
     /// A relation on the cycle, and the index of its column that grows.
     pub column: (RelationId, usize),
+    /// A column on the cycle that carries the values from step to step, so that they show in the states of a search.
+    pub stored: Option<(RelationId, usize)>,
+}
+
+impl Counter {
+    /// Iterates over the columns in which its growth can be observed.
+    pub fn columns(&self) -> impl Iterator<Item = (RelationId, usize)> {
+        std::iter::once(self.column).chain(self.stored)
+    }
 }
 
 /// Whether arithmetic may create infinitely many values.
@@ -91,7 +100,7 @@ struct Flow {
 type Flows = DiGraph<Option<(RelationId, usize)>, Flow>;
 
 /// Returns the graph for the `rules` that are `wanted`, and the node of the first column of each relation.
-fn flows(program: &Program, rules: &[Rule], wanted: impl Fn(&Rule) -> bool) -> (Flows, Vec<usize>) {
+fn flows(program: &Program, rules: &[Rule], wanted: impl Fn(RuleId) -> bool) -> (Flows, Vec<usize>) {
     let mut graph = DiGraph::new();
     let mut first_column = Vec::with_capacity(program.relations.len());
     for (index, relation) in program.relations.iter().enumerate() {
@@ -101,8 +110,8 @@ fn flows(program: &Program, rules: &[Rule], wanted: impl Fn(&Rule) -> bool) -> (
         }
     }
     let guarded = crate::persistence::guarded(program);
-    for (index, rule) in rules.iter().enumerate().filter(|(_, rule)| wanted(rule)) {
-        add_flows(program, rule, RuleId(index as u32), (&first_column, &guarded), &mut graph);
+    for (id, rule) in (0..).map(RuleId).zip(rules).filter(|&(id, _)| wanted(id)) {
+        add_flows(program, rule, id, (&first_column, &guarded), &mut graph);
     }
     (graph, first_column)
 }
@@ -110,10 +119,34 @@ fn flows(program: &Program, rules: &[Rule], wanted: impl Fn(&Rule) -> bool) -> (
 /// Finds the counters of a program, sorted by rule. Each rule has at most one counter for each extent. The time is
 /// linear in the size of the program.
 pub fn counters(program: &Program, dependencies: &Dependencies, recurrence: &Recurrence) -> Vec<Counter> {
+    counters_among(program, dependencies, recurrence, |_| true)
+}
+
+/// Returns the counters that deserve a warning: those that can go on after all events and all `may` rules with a limit are
+/// used up. Theorems and proofs must read all counters instead, because they do not assume these limits.
+pub fn unlimited(program: &Program, dependencies: &Dependencies, counters: &[Counter]) -> Vec<Counter> {
+    let is_limited =
+        |rule: &Rule| program.may_rules().any(|input| input.offer == rule.head.relation && input.limit.is_some());
+    let recurrence = Recurrence::assuming(program, dependencies, is_limited);
+    let mut unlimited = counters_among(program, dependencies, &recurrence, |rule| recurrence.rule(rule));
+    // A single input is enough to start an endless step.
+    unlimited.retain(|counter| counter.extent == Extent::OverTime);
+    unlimited.extend(counters.iter().filter(|counter| counter.extent == Extent::OneStep).cloned());
+    unlimited.sort_unstable();
+    unlimited
+}
+
+/// Finds the counters whose cycles consist of `wanted` rules.
+fn counters_among(
+    program: &Program,
+    dependencies: &Dependencies,
+    recurrence: &Recurrence,
+    wanted: impl Fn(RuleId) -> bool,
+) -> Vec<Counter> {
     // Only the edges of recursive rules can be on a cycle.
     let is_recursive =
         |rule: &Rule| rule.positive.iter().any(|atom| dependencies.on_cycle(atom.relation, rule.head.relation));
-    let (graph, _) = flows(program, &program.rules, is_recursive);
+    let (graph, _) = flows(program, &program.rules, |id| wanted(id) && is_recursive(&program.rules[id.0 as usize]));
     if !graph.edge_weights().any(|flow| flow.over_time != Growth::None || flow.deeper > 0) {
         return Vec::new();
     }
@@ -131,6 +164,7 @@ pub fn counters(program: &Program, dependencies: &Dependencies, recurrence: &Rec
     let merges_in_step = merging(program, &graph, &in_a_step);
     let merges = merging(program, &graph, &everywhere);
     let takes_time = taking_time(&graph, &everywhere);
+    let stored = stored_columns(&graph, &everywhere);
     let mut counters = Vec::new();
     for edge in graph.edge_references() {
         let (from, to) = (edge.source().index(), edge.target().index());
@@ -150,12 +184,26 @@ pub fn counters(program: &Program, dependencies: &Dependencies, recurrence: &Rec
         };
         let head = graph[edge.target()].or(shown[everywhere[to]]);
         if let Some(column) = head {
-            counters.push(Counter { rule, extent, column });
+            counters.push(Counter { rule, extent, column, stored: stored[everywhere[to]] });
         }
     }
     counters.sort_unstable();
     counters.dedup_by_key(|counter| (counter.rule, counter.extent));
     counters
+}
+
+/// Returns for each component a column that one of its inductive rules writes, or else one that an async rule writes.
+fn stored_columns(graph: &Flows, component: &[usize]) -> Vec<Option<(RelationId, usize)>> {
+    let mut stored = vec![None; graph.node_count()];
+    for kind in [RuleKind::Inductive, RuleKind::Async] {
+        for edge in graph.edge_references().filter(|edge| edge.weight().kind == kind) {
+            let cycle = component[edge.target().index()];
+            if component[edge.source().index()] == cycle && stored[cycle].is_none() {
+                stored[cycle] = graph[edge.target()];
+            }
+        }
+    }
+    stored
 }
 
 /// Returns for each component whether it has an edge of an inductive or async rule.
@@ -222,7 +270,9 @@ fn stops(
         };
         let counts =
             |atom: &Atom| (0..).zip(&atom.terms).any(|(at, term)| *term == root && is_counted(atom.relation, at));
-        is_ahead && ranges.is_fixed(limit) && rule.positive.iter().any(counts)
+        // A counter never reaches a placeholder such as `none`.
+        let is_symbol = matches!(limit, Expr::Constant(value) if value.integer().is_none());
+        is_ahead && !is_symbol && ranges.is_fixed(limit) && rule.positive.iter().any(counts)
     })
 }
 
@@ -459,28 +509,25 @@ fn sources_of_function(ranges: &Ranges, function: &Function, parts: &[Expr]) -> 
         .collect()
 }
 
-/// Returns a warning for each counter.
-pub fn warnings(program: &Program, counters: &[Counter]) -> Vec<Diagnostic> {
-    let warning = |counter: &Counter| {
-        let rule = &program.rules[counter.rule.0 as usize];
-        let (relation, column) = counter.column;
-        let place = program.show_column(relation, column);
-        match counter.extent {
-            Extent::OneStep => Diagnostic::at(
-                codes::INFINITE_STEP,
-                rule.head.span,
-                format!("one local step may derive infinitely many facts: {place} may grow without bound"),
-                "computes new values from its own values",
-            )
-            .help("bound the value in the rule, such as `N < 100`; otherwise, the step ends at `--max-facts`"),
-            Extent::OverTime => Diagnostic::at(
-                codes::INFINITE_STATES,
-                rule.head.span,
-                format!("there may be infinitely many states: {place} may grow without bound"),
-                "computes new values from its own values",
-            )
-            .help("bound the value in the rule, such as `N < 100`; otherwise, limit the search with `--max-states`"),
-        }
-    };
-    counters.iter().map(warning).collect()
+/// Returns the warning about a counter.
+pub fn warning(program: &Program, counter: &Counter) -> Diagnostic {
+    let rule = &program.rules[counter.rule.0 as usize];
+    let (relation, column) = counter.column;
+    let place = program.show_column(relation, column);
+    match counter.extent {
+        Extent::OneStep => Diagnostic::at(
+            codes::INFINITE_STEP,
+            rule.head.span,
+            format!("one local step may derive infinitely many facts: {place} may grow without bound"),
+            "computes new values from its own values",
+        )
+        .help("bound the value in the rule, such as `N < 100`; otherwise, the step ends at `--max-facts`"),
+        Extent::OverTime => Diagnostic::at(
+            codes::INFINITE_STATES,
+            rule.head.span,
+            format!("there may be infinitely many states: {place} may grow without bound"),
+            "computes new values from its own values",
+        )
+        .help("bound the value in the rule, such as `N < 100`; otherwise, limit the search with `--max-states`"),
+    }
 }

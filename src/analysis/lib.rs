@@ -6,6 +6,7 @@
 //!   it. [`theorem`] decides whether this makes all instances confluent.
 //! - [`strata`] orders relations by negation.
 //! - [`safety`] and [`infinite`] warn about programs whose facts may never stop changing, or may grow forever.
+//! - [`convergence`] warns about `converge` over a relation that nothing keeps.
 //! - [`order`] finds the literals whose value can depend on the order of deliveries.
 //! - [`polarity`] computes how the facts of each relation change over time.
 //! - [`dot`] draws the dependency graph.
@@ -15,6 +16,7 @@
 
 pub mod channels;
 pub mod classify;
+pub mod convergence;
 pub mod dependency;
 pub mod dot;
 pub mod faultless;
@@ -24,7 +26,7 @@ pub mod persistence;
 pub mod polarity;
 mod ranges;
 pub mod recurrence;
-mod safety;
+pub mod safety;
 pub mod strata;
 pub mod theorem;
 
@@ -89,8 +91,9 @@ impl Analysis {
     ///
     /// A search that ends can refute some of these warnings. So print them only if no search ended.
     pub fn warnings(&self, program: &Program) -> Vec<Diagnostic> {
-        let mut warnings = infinite::warnings(program, &self.counters);
-        warnings.extend(safety::warnings(program, &self.dependencies, &self.instabilities, &self.counters));
+        let counters = infinite::unlimited(program, &self.dependencies, &self.counters);
+        let mut warnings: Vec<_> = counters.iter().map(|counter| infinite::warning(program, counter)).collect();
+        warnings.extend(safety::unintended(program, self).iter().map(|found| safety::warning(program, found)));
         warnings.extend(polarity::distributive::warnings(program));
         warnings
     }

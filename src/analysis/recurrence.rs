@@ -11,7 +11,7 @@
 //! if the rules that send them end. The time is linear, because each positive atom is considered twice.
 
 use crate::dependency::Dependencies;
-use dedalus::program::{Kind, Program, RelationId, RuleId, When};
+use dedalus::program::{Kind, Program, RelationId, Rule, RuleId, When};
 
 /// For each relation and rule, whether it may hold at infinitely many steps.
 #[derive(Debug, Clone)]
@@ -33,6 +33,11 @@ impl Recurrence {
 
     /// Computes the recurrent relations and rules of a program.
     pub fn of(program: &Program, dependencies: &Dependencies) -> Self {
+        Self::assuming(program, dependencies, |_| false)
+    }
+
+    /// Like [`Self::of`], for runs in which the rules that `ends` selects take effect only finitely often.
+    pub(crate) fn assuming(program: &Program, dependencies: &Dependencies, ends: impl Fn(&Rule) -> bool) -> Self {
         let mut relations = vec![false; program.relations.len()];
         for (index, relation) in program.relations.iter().enumerate() {
             relations[index] = relation.kind == Kind::Static;
@@ -45,7 +50,9 @@ impl Recurrence {
             headed_by[rule.head.relation.0 as usize].push(index);
         }
         let temporal = temporal_components(dependencies);
-        let mut search = RecurrenceSearch { program, relations, readers: vec![Vec::new(); program.relations.len()] };
+        let ending = program.rules.iter().map(&ends).collect();
+        let mut search =
+            RecurrenceSearch { program, ending, relations, readers: vec![Vec::new(); program.relations.len()] };
         for (component, members) in dependencies.components().iter().enumerate() {
             let rules: Vec<usize> = members.iter().flat_map(|m| headed_by[m.0 as usize].iter().copied()).collect();
             let inside = |relation: RelationId| dependencies.component(relation) == component;
@@ -56,7 +63,7 @@ impl Recurrence {
             }
         }
         let relations = search.relations;
-        let fires = |rule: &dedalus::program::Rule| rule.positive.iter().all(|a| relations[a.relation.0 as usize]);
+        let fires = |rule: &Rule| !ends(rule) && rule.positive.iter().all(|a| relations[a.relation.0 as usize]);
         let rules = program.rules.iter().map(fires).collect();
         Recurrence { relations, rules }
     }
@@ -76,6 +83,8 @@ pub fn temporal_components(dependencies: &Dependencies) -> Vec<bool> {
 
 struct RecurrenceSearch<'a> {
     program: &'a Program,
+    /// For each rule, whether it is assumed to end.
+    ending: Vec<bool>,
     relations: Vec<bool>,
     /// For each relation of the current component, the rules of the component that read it, once for each atom.
     readers: Vec<Vec<usize>>,
@@ -87,6 +96,9 @@ impl RecurrenceSearch<'_> {
         let mut missing = vec![0usize; rules.len()];
         let mut ready = Vec::new();
         for (local, &rule) in rules.iter().enumerate() {
+            if self.ending[rule] {
+                continue;
+            }
             for atom in &self.program.rules[rule].positive {
                 if !self.relations[atom.relation.0 as usize] {
                     missing[local] += 1;
@@ -132,6 +144,10 @@ impl RecurrenceSearch<'_> {
         let mut dead = vec![false; rules.len()];
         let mut dying = Vec::new();
         for (local, &rule) in rules.iter().enumerate() {
+            if self.ending[rule] {
+                dead[local] = true;
+                dying.push(local);
+            }
             for atom in &self.program.rules[rule].positive {
                 if inside(atom.relation) {
                     self.readers[atom.relation.0 as usize].push(local);

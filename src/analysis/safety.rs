@@ -32,8 +32,9 @@
 //! If all such relations p are kept, the whole input of the deductive rules of C is constant, and so is C. A component
 //! that holds at finitely many steps only stabilizes in any case.
 
+use crate::Analysis;
 use crate::dependency::{CycleFinder, Dependencies, Dependency};
-use crate::infinite::{Counter, Extent};
+use crate::infinite::Extent;
 use crate::persistence::guarded;
 use crate::ranges::Ranges;
 use crate::recurrence::{Recurrence, temporal_components};
@@ -166,70 +167,66 @@ fn bounded_moves(program: &Program, rule: &Rule) -> BTreeSet<(usize, bool)> {
     atom.terms.iter().zip(&rule.head.terms).enumerate().filter_map(step).collect()
 }
 
-/// Returns a warning for each reason, except for cycles that contain one of `counters`, which has a warning of its own.
-pub fn warnings(
-    program: &Program,
-    dependencies: &Dependencies,
-    instabilities: &[Instability],
-    counters: &[Counter],
-) -> Vec<Diagnostic> {
-    let component = |rule: RuleId| dependencies.component(program.rules[rule.0 as usize].head.relation);
-    let counts: BTreeSet<usize> =
-        counters.iter().filter(|c| c.extent == Extent::OverTime).map(|counter| component(counter.rule)).collect();
-    let mut warnings = Vec::new();
-    // A timer that sets itself again, and an input that may always come, are meant to keep a node busy.
-    let is_meant = |found: &&Instability| {
-        let (Instability::Cycle { rules, .. } | Instability::Resent { rules, .. }) = found;
-        rules.iter().any(|rule| !program.is_message(program.rules[rule.0 as usize].head.relation))
-    };
-    for found in instabilities.iter().filter(|found| !is_meant(found)) {
-        match found {
-            Instability::Cycle { rules, cycle } => {
-                let [first, others @ ..] = rules.as_slice() else { continue };
-                if counts.contains(&component(*first)) {
-                    continue;
-                }
-                let span = |rule: &RuleId| program.rules[rule.0 as usize].head.span;
-                let mut warning = Diagnostic::at(
-                    codes::NEVER_QUIET,
-                    span(first),
-                    format!(
-                        "a node may never stabilize: this rule is part of the recursion {cycle} through `@next` or \
-                         `@async`"
-                    ),
-                    "its facts may change forever",
-                );
-                for other in others.iter().take(SHOWN) {
-                    warning = warning.with(span(other), "part of the same recursion");
-                }
-                warnings.push(warning.help(
-                    "this is not an error, but a search may take longer; it is certain to end if the relations are \
-                     only kept (`p(X)@next :- p(X)`), end with an event, or count up to a bound",
-                ));
+/// Returns the instabilities that deserve a warning.
+///
+/// Timers and inputs are meant to keep a node busy, so the retries and replies that they cause are left out. So is a cycle
+/// with a counter, which [`super::infinite`] judges.
+pub fn unintended(program: &Program, analysis: &Analysis) -> Vec<Instability> {
+    let Analysis { dependencies, counters, instabilities, .. } = analysis;
+    let head = |rule: RuleId| program.rules[rule.0 as usize].head.relation;
+    let over_time = counters.iter().filter(|counter| counter.extent == Extent::OverTime);
+    let counting: BTreeSet<usize> = over_time.map(|counter| dependencies.component(head(counter.rule))).collect();
+    let unprompted = Recurrence::assuming(program, dependencies, |rule| !program.is_message(rule.head.relation));
+
+    let mut unintended = instabilities.clone();
+    unintended.retain_mut(|instability| match instability {
+        Instability::Cycle { rules, .. } => {
+            let is_explained = |&rule: &RuleId| {
+                !program.is_message(head(rule)) || counting.contains(&dependencies.component(head(rule)))
+            };
+            !rules.iter().any(is_explained) && rules.iter().any(|&rule| unprompted.rule(rule))
+        }
+        Instability::Resent { rules, .. } => {
+            rules.retain(|&rule| unprompted.rule(rule));
+            !rules.is_empty()
+        }
+    });
+    unintended
+}
+
+/// Returns the warning about an instability.
+pub fn warning(program: &Program, instability: &Instability) -> Diagnostic {
+    let span = |rule: RuleId| program.rules[rule.0 as usize].head.span;
+    match instability {
+        Instability::Cycle { rules, cycle } => {
+            let message = format!(
+                "a node may never stabilize: this rule is part of the recursion {cycle} through `@next` or `@async`"
+            );
+            let mut warning =
+                Diagnostic::at(codes::NEVER_QUIET, span(rules[0]), message, "its facts may change forever");
+            for &other in rules[1..].iter().take(SHOWN) {
+                warning = warning.with(span(other), "part of the same recursion");
             }
-            Instability::Resent { relation, rules } => {
-                let name = &program.relation(*relation).name;
-                let [first, others @ ..] = rules.as_slice() else { continue };
-                let span = |rule: &RuleId| program.rules[rule.0 as usize].head.span;
-                let mut warning = Diagnostic::at(
-                    codes::SENT_FOR_EVER,
-                    span(first),
-                    format!("`{name}` may be sent repeatedly, and holds only in the steps in which a copy arrives"),
-                    "sent in each step in which the body is true",
-                );
-                for other in others.iter().take(SHOWN) {
-                    warning = warning.with(span(other), "and here");
-                }
-                let rule = super::classify::persistence_rule(program, *relation);
-                warnings.push(
-                    warning
-                        .help(format!("if `{name}` should stay true once it has arrived, write `{rule};`"))
-                        .help("if each copy is an event that counts on its own, nothing is missing"),
-                );
+            warning.help(
+                "this is not an error, but a search may take longer; it is certain to end if the relations are \
+                 only kept (`p(X)@next :- p(X)`), end with an event, or count up to a bound",
+            )
+        }
+        Instability::Resent { relation, rules } => {
+            let name = &program.relation(*relation).name;
+            let message =
+                format!("`{name}` may be sent repeatedly, and holds only in the steps in which a copy arrives");
+            let label = "sent in each step in which the body is true";
+            let mut warning = Diagnostic::at(codes::SENT_FOR_EVER, span(rules[0]), message, label);
+            for &other in rules[1..].iter().take(SHOWN) {
+                warning = warning.with(span(other), "and here");
             }
+            let rule = super::classify::persistence_rule(program, *relation);
+            warning
+                .help(format!("if `{name}` should stay true once it has arrived, write `{rule};`"))
+                .help("if each copy is an event that counts on its own, nothing is missing")
         }
     }
-    warnings
 }
 
 /// Maximum number of further rules that a warning shows.

@@ -18,7 +18,6 @@ mod explore;
 mod faults;
 mod flow;
 mod fmt;
-mod instances;
 mod lsp;
 mod man;
 mod prove;

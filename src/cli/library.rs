@@ -239,19 +239,19 @@ impl Checker {
     /// is about the program's own instance.
     ///
     /// # Errors
-    /// Returns an error if the program or a setting is invalid, or if a rule fails in a reachable step. [`Self::property`],
+    /// Returns an error if the program or a setting is invalid, or if a rule fails in a reachable step.
     /// [`Self::keep_going`] and [`Self::theorems`] do not apply to proofs, so changing them is an error too. Without the
     /// feature `z3`, a question that stays open is the error E1204, because a solver might have answered it.
     pub fn prove(&self) -> Result<Answer, Error> {
-        if !self.properties.is_empty() || self.keep_going || !self.theorems {
-            let message = "`prove` does not accept the settings `property`, `keep_going` and `theorems`";
+        if self.keep_going || !self.theorems {
+            let message = "`prove` does not accept the settings `keep_going` and `theorems`";
             return Err(Diagnostic::new(codes::USAGE, message).into());
         }
         let start = Instant::now();
         let budget = self.limits.starting_at(start);
         let mut checker = self.clone();
         let subject = checker.load_for_proof(&budget)?;
-        let found = checker.find_proof(&subject, &budget, &mut |_| ())?;
+        let found = checker.find_proof(&subject, &budget, &mut |_| (), &mut |_| ())?;
         if !cfg!(feature = "z3") && found.answer().verdict == Verdict::Inconclusive {
             let message = "a proof of this program needs a solver, and this build of watershed has none";
             return Err(Diagnostic::new(codes::NO_SOLVER, message).help("enable the feature `z3`").into());
@@ -266,7 +266,8 @@ impl Checker {
             analysis,
             found: &found,
         };
-        let warnings = [subject.warnings, proof.warnings(&budget)].concat();
+        let obstacles = questions::prove::obstacles::warnings(&checker.proof_problem(program, analysis)?);
+        let warnings = [subject.warnings, obstacles, proof.warnings(&budget)].concat();
         Ok(Answer::of_proof(&proof, &warnings, start))
     }
 
@@ -294,14 +295,13 @@ impl Checker {
         let start = Instant::now();
         let budget = self.limits.starting_at(start);
         let subject = self.load()?;
-        let mut host = Silent(subject.warnings.clone());
-        let decided = self.decide(&subject, plan, &budget, &mut host)?;
+        let decided = self.decide(&subject, plan, &budget, &mut Silent)?;
         let names = Default::default();
         let case = decided.case(command, &names);
         // With unknown inputs, the facts of the model are only one case, which can explain only its own violation.
         let examines = subject.open.is_none() || !vacuous::unreached(case.program, case.answer).is_empty();
         let vacuity = examines.then(|| vacuous::examine(&case, self.limits.reductions, false, &budget));
         let case = Case { vacuity: vacuity.as_ref(), ..case };
-        Ok(Answer::of_case(&case, &[host.0, warnings(&case, &[])].concat(), start))
+        Ok(Answer::of_case(&case, &[subject.warnings.clone(), warnings(&case, &[])].concat(), start))
     }
 }

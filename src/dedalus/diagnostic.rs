@@ -17,17 +17,14 @@ pub enum Severity {
     Error,
     /// The input is valid, but it may not mean what the author intended.
     Warning,
-    /// Information that may be useful.
-    Note,
 }
 
 impl Severity {
-    /// Returns `error`, `warning` or `note`.
+    /// Returns `error` or `warning`.
     pub fn name(self) -> &'static str {
         match self {
             Severity::Error => "error",
             Severity::Warning => "warning",
-            Severity::Note => "note",
         }
     }
 }

@@ -152,7 +152,7 @@ impl Program {
         &self.relations[id.0 as usize]
     }
 
-    /// Returns an error if the program has [`Program::computed_facts`]. `what` is the command or the option that asks about
+    /// Returns an error if the program has [`Program::computed_facts`]. `what` is the command that asks about
     /// all instances.
     pub fn refuses_all_instances(&self, what: &str) -> Option<Diagnostic> {
         let message = format!("{what} does not support a fact with a body for a derived relation");
@@ -196,6 +196,14 @@ impl Program {
                 fact.relation == other.relation && cell == at && lattice.is_below(*value, *greater)
             }
             _ => fact == other,
+        }
+    }
+
+    /// Returns whether a step with the output fact `other` counts toward making `fact` permanently true.
+    pub fn is_implied_output(&self, fact: &Fact, other: &Fact) -> bool {
+        match self.relation(fact.relation).outcome_lattice() {
+            Some(_) => self.is_below(fact, other),
+            None => fact == other,
         }
     }
 

@@ -10,6 +10,7 @@ pub mod parser;
 pub mod print;
 pub mod ready_made;
 pub mod schedule_tree;
+pub mod singletons;
 pub mod token;
 pub mod unknowns;
 pub mod visit;

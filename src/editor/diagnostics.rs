@@ -47,7 +47,6 @@ fn shown(program: &Program, encoding: Encoding, diagnostic: &Diagnostic) -> Opti
     let severity = match diagnostic.severity() {
         Severity::Error => DiagnosticSeverity::Error,
         Severity::Warning => DiagnosticSeverity::Warning,
-        Severity::Note => DiagnosticSeverity::Information,
     };
     let shown = lsp_types::Diagnostic {
         range: place.range,

@@ -8,6 +8,7 @@ mod check;
 mod completion;
 mod diagnostics;
 mod document;
+mod framing;
 mod hover;
 mod names;
 mod navigation;

@@ -9,7 +9,7 @@ use crate::navigation::{Name, locations};
 use crate::program::{Analyzed, Documents, Job, analyze};
 use crate::text::{Encoding, file_name};
 use crate::worker::Worker;
-use crate::{completion, diagnostics, hover};
+use crate::{completion, diagnostics, framing, hover};
 use dedalus::escape;
 use dedalus::syntax::load::{Input, load_alone};
 use dedalus::syntax::ready_made::is_ready_made;
@@ -23,7 +23,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{BufRead, ErrorKind, Write};
+use std::io::{BufRead, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -111,17 +111,15 @@ pub fn serve(input: Box<dyn BufRead + Send>, mut output: &mut dyn Write, worker:
 
 /// Reads messages until the client closes the connection. Messages that are not valid are skipped.
 fn read(mut input: impl BufRead, events: &Sender<Event>) {
-    loop {
-        let event = match Message::read(&mut input) {
-            Ok(Some(message)) => Event::Message(message),
-            Err(error) if error.kind() == ErrorKind::InvalidData => continue,
-            Ok(None) | Err(_) => Event::Closed,
-        };
-        let is_last = matches!(event, Event::Closed);
-        if events.send(event).is_err() || is_last {
+    while let Ok(body) = framing::read_body(&mut input) {
+        if let Ok(message) = serde_json::from_slice(&body)
+            && events.send(Event::Message(message)).is_err()
+        {
             return;
         }
     }
+    // The server may have ended already.
+    let _ = events.send(Event::Closed);
 }
 
 /// Waits for the request `initialize`, answers it and returns its parameters. Returns `None` if the session ends first.

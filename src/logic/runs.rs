@@ -7,6 +7,7 @@
 //! | File | Part |
 //! |---|---|
 //! | `translate`, `rules`, `sorts` | the program as predicates and clauses |
+//! | [`obstacle`] | the goals and rules that the prover cannot handle |
 //! | `axioms` | the axioms about one run |
 //! | `snapshots` | the steps in which observers read a relation |
 //! | `claims`, `parts` | what is to be proved, and the queries for it |
@@ -37,6 +38,7 @@ mod generalize;
 mod guess;
 mod induction;
 pub mod instances;
+pub mod obstacle;
 mod parts;
 mod report;
 mod rules;
@@ -55,19 +57,11 @@ pub use story::{Line, Story};
 
 use crate::solver::ground::{IS_AVAILABLE, afresh};
 use crate::terms::Theory;
-use analysis::infinite::Extent;
 use analysis::theorem::Known;
 use analysis::{Analysis, Theorem};
 use claims::Prover;
-use dedalus::program::{Condition, Feature, HeadTerm, Program, RelationId, Rule, RuleKind};
-use dedalus::source::Span;
-use petgraph::algo::has_path_connecting;
-use petgraph::graphmap::DiGraphMap;
-use semantics::assumptions::broken;
+use dedalus::program::{Feature, Program, RelationId};
 use semantics::budget::Budget;
-
-/// No proof is tried for a program with more rules and facts of derived relations.
-pub const MAX_CLAUSES: usize = 600;
 
 /// The theorem that answers name.
 pub const THEOREM: Theorem = Theorem {
@@ -176,6 +170,14 @@ impl Findings {
             && self.of(None).and_then(Finding::proof).is_some_and(|proof| proof.assumptions.is_empty())
     }
 
+    /// Removes the proofs, and keeps what was found out about the other goals.
+    pub fn withdraw_proofs(&mut self) {
+        self.properties.retain(|(_, finding)| finding.proof().is_none());
+        self.outcome.take_if(|finding| finding.proof().is_some());
+        self.hints.clear();
+        self.certificate.clear();
+    }
+
     /// Returns the result for a property, or with `None` for confluence.
     pub fn of(&self, property: Option<usize>) -> Option<&Finding> {
         property.map_or(self.outcome.as_ref(), |index| Some(&self.properties.iter().find(|found| found.0 == index)?.1))
@@ -185,7 +187,7 @@ impl Findings {
 /// The result of an attempt.
 #[derive(Debug, Clone, Default)]
 pub struct Findings {
-    /// The result for each property of the task, with its index.
+    /// The result for each property of the task, with its index. After a timeout or an interrupt, some may be missing.
     pub properties: Vec<(usize, Finding)>,
     /// The result for each of [`dedalus::program::Premises::hints`]. The story of a false one says that it is reached.
     pub hints: Vec<Finding>,
@@ -193,10 +195,6 @@ pub struct Findings {
     pub outcome: Option<Finding>,
     /// Without a proof of confluence: the first relation on which runs may differ.
     pub differing: Option<RelationId>,
-    /// The rules and declarations that goals depend on, and that the axioms do not describe.
-    pub unread: Vec<Span>,
-    /// A recursive rule that may never end within a step or a snapshot. With one, nothing is proved.
-    pub endless: Option<Span>,
     /// The scripts in SMT-LIB that show all proved goals, with [`Limits::certifies`]. In their comments, `@2:17` stands for
     /// the rule at offset 17 of file 2.
     pub certificate: String,
@@ -206,38 +204,16 @@ pub struct Findings {
     pub work: u64,
 }
 
-/// Returns a rule that may derive infinitely many facts within one step or snapshot. The axioms say that each group has a size and
-/// a maximum, so they would rule out such a step, and whatever a query says about it would hold vacuously.
-fn endless_rule(Task { program, analysis, .. }: Task<'_>) -> Option<Span> {
-    let counter = analysis.counters.iter().find(|counter| counter.extent == Extent::OneStep);
-    // The analysis of counters does not read observers, so any new value in their recursions is suspect.
-    let mut observers = program.observers.iter().filter(|rule| rule.kind == RuleKind::Deductive);
-    let edges = observers.clone().flat_map(|rule| rule.reads().map(|read| (rule.head.relation, read)));
-    let graph = DiGraphMap::<RelationId, ()>::from_edges(edges);
-    let is_suspect = |rule: &&Rule| {
-        let in_head = rule.head.terms.iter().any(|term| !matches!(term, HeadTerm::Expr(expr) if !expr.computes()));
-        let binds = |condition: &Condition| matches!(condition, Condition::Bind { value, .. } | Condition::Member { value, .. } if value.computes());
-        let computes = in_head || rule.conditions.iter().any(binds);
-        computes && rule.reads().any(|read| has_path_connecting(&graph, read, rule.head.relation, None))
-    };
-    let rule = counter.map(|counter| &program.rules[counter.rule.0 as usize]);
-    Some(rule.or_else(|| observers.find(is_suspect))?.span)
-}
-
 /// Returns whether the axioms describe the runs of a program, and its assumptions are known to have a model.
-fn is_provable(task @ Task { program, .. }: Task<'_>) -> bool {
-    #[expect(clippy::disallowed_fields, reason = "only the instance shows that the assumptions have a model")]
-    let may_be_vacuous =
-        program.nodes.is_empty() && !program.premises.assumptions.is_empty() || broken(program).is_some();
-    let is_large = program.rules.len() + program.observers.len() + program.premises.facts.len() > MAX_CLAUSES;
-    !is_large && !may_be_vacuous && program.synchronous.is_empty() && endless_rule(task).is_none()
+fn is_provable(task: Task<'_>) -> bool {
+    obstacle::of_program(task).is_none()
 }
 
 /// Tries to prove the goals of a task, for all instances in which no rule fails with a runtime error.
 pub fn prove(task: Task<'_>, limits: Limits, budget: &Budget) -> Findings {
     let program = task.program;
     if !IS_AVAILABLE || !is_provable(task) {
-        return Findings { endless: endless_rule(task), ..Findings::default() };
+        return Findings::default();
     }
     afresh(|| {
         let theory = Theory::read(task.theory);

@@ -49,6 +49,7 @@
     reason = "this module is about the values of one instance"
 )]
 
+pub mod assumptions;
 pub mod condition;
 pub mod oracle;
 pub mod possible;

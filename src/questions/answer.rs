@@ -14,7 +14,6 @@ mod explanation;
 mod faults;
 mod flow;
 mod instances;
-mod points;
 mod polarity;
 mod proof;
 mod recheck;
@@ -23,6 +22,7 @@ mod reproduce;
 mod run_why;
 mod runs;
 pub mod schema;
+mod sizes;
 mod tests_run;
 mod valuations;
 mod why;
@@ -36,7 +36,6 @@ pub use explanation::{CodeObject, ExplanationObject};
 pub use faults::{CounterexampleObject, FaultsObject, shown as shown_tuples};
 pub use flow::FlowObject;
 pub use instances::InstancesObject;
-pub use points::{MessageObject, PointsObject, RaceObject, RankedPointObject};
 pub use polarity::{PolarityObject, SpoilerObject, polarity};
 pub use proof::ProofObject;
 pub use recheck::RecheckObject;
@@ -44,13 +43,14 @@ pub use reclaim::ReclaimObject;
 pub use reproduce::{ArtifactObject, ReproduceObject, RowObject};
 pub use run_why::{CitationObject, RunWhyObject};
 pub use runs::{CostObject, ReplayObject, ReplayedRun, RunObject};
+pub use sizes::SizesObject;
 pub use tests_run::{FailureObject, TestObject, TestedProgram};
 pub use valuations::{CaseObject, ValuationsObject};
 pub use why::{ClaimObject, WhyObject};
 
 use crate::check::Case;
 use crate::keywords::{ClassName, Network, RefusalScope, RefusalVerdict};
-use crate::view::advice;
+use crate::view::{advice, scope};
 use dedalus::program::{Program, Property};
 use report::words::{shown, shown_models};
 use schemars::JsonSchema;
@@ -186,6 +186,11 @@ pub struct CheckObject {
     pub theorem: Option<TheoremObject>,
     /// The kinds of the EDB relations. An answer for all instances assumes them.
     pub edb: Vec<EdbObject>,
+    /// What the goals that hold take for granted, such as the limit of a `may` rule. Each one is a sentence.
+    pub assumptions: Vec<String>,
+    /// The places of the rules whose translation the audit of a proof could not test. Only if there are any.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unexamined: Vec<String>,
     /// The reasons why the program is not in a smaller class.
     pub reasons: Vec<ReasonObject>,
     /// The literals whose truth depends on which messages have arrived.
@@ -195,17 +200,12 @@ pub struct CheckObject {
     /// Why the contested fact holds in one run and not in the other, and why each violation happens. Only with `--why`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub why: Option<Vec<RunWhyObject>>,
-    /// The points of order, with the races that were found at them. `null` without `--points`.
-    pub points: Option<PointsObject>,
-    /// The small instances that were searched. Only with `--up-to`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub instances: Option<InstancesObject>,
-    /// The small instance that the answer is about, as a text for `--instance`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub instance: Option<String>,
     /// The cases of unknown inputs. Only for programs that have any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub valuations: Option<ValuationsObject>,
+    /// The sizes that were checked. Only if `--const` has a range. The other fields describe the last size that was tried.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sizes: Option<SizesObject>,
 }
 
 /// What reductions left out of a search.
@@ -293,6 +293,8 @@ impl CheckObject {
             reduction: ReductionObject::new(search),
             theorem: theorem(case),
             edb: classification::edb(program),
+            assumptions: scope::sentences(program, sources, &answer.restrictions),
+            unexamined: scope::unexamined(sources, &findings.unexamined),
             reasons: classification::reasons(program, sources, analysis),
             points_of_order: classification::points(program, sources, analysis),
             bound_advice: match answer.basis {
@@ -300,10 +302,8 @@ impl CheckObject {
                 _ => Vec::new(),
             },
             why: case.in_depth.then(|| crate::view::runs::of_case(case).iter().flat_map(RunWhyObject::all).collect()),
-            points: PointsObject::new(case),
-            instances: case.instances.map(InstancesObject::new),
-            instance: case.instance.map(str::to_string),
             valuations: case.valuations.map(ValuationsObject::new),
+            sizes: case.sizes.map(if case.is_verified() { SizesObject::complete } else { SizesObject::stopped }),
         }
     }
 }
@@ -396,6 +396,9 @@ pub struct Refusal {
     /// The run that leads to a runtime error, as a schedule. Only if a rule fails with a runtime error.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub schedule: Option<String>,
+    /// The sizes that were checked. Only if `--const` has a range.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sizes: Option<SizesObject>,
 }
 
 impl Refusal {
@@ -434,6 +437,7 @@ impl Refusal {
             diagnostics,
             statistics,
             schedule: None,
+            sizes: None,
         }
     }
 }

@@ -21,8 +21,7 @@
 //! There are two exceptions. If a limit stopped the check of a cheaper plan, the answer lists this plan. After 64
 //! failed plans, only the plan that seals everything is tried, which may not be the cheapest.
 //!
-//! **Other instances.** A plan is checked on the given instance only. On request, it is also checked on all small
-//! instances. If it fails on one of them, it is rejected like any other plan.
+//! **Other instances.** A plan is checked on the given instance only.
 //!
 //! **Nothing is printed without a check.** Each rewritten program passes through the parser, the resolver and the
 //! classification. Then `check` explores it on the instance, with all properties and with the faults of the command line.
@@ -33,7 +32,6 @@ mod limits;
 mod price;
 pub mod rewrite;
 mod search;
-mod small;
 mod trial;
 pub mod view;
 
@@ -41,5 +39,4 @@ pub use aim::{Aim, Shown};
 pub use limits::{Limits, Loss, limits};
 pub use price::{Measured, Price, Prices};
 pub use search::{Answered, Attempt, Coordinated, PlanResult, as_it_is, coordinate, everything, full};
-pub use small::{Small, searchable};
 pub use trial::{Failure, Trial};

@@ -48,7 +48,7 @@ keywords! {
     /// The order in which the network delivers messages.
     Network from dedalus::program::Order { Any = "any", Fifo = "fifo" }
     /// The severity of a diagnostic.
-    Level from dedalus::diagnostic::Severity { Error = "error", Warning = "warning", Note = "note" }
+    Level from dedalus::diagnostic::Severity { Error = "error", Warning = "warning" }
     /// The verdict of a command that a limit ended before it had an answer.
     RefusalVerdict { Inconclusive = "inconclusive" }
     /// The scope of that verdict.

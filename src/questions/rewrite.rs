@@ -6,20 +6,56 @@ pub(crate) mod names;
 
 use dedalus::program::{Delivery, Program, resolve};
 use dedalus::source::{FileId, SourceMap, Span};
-use dedalus::syntax::ast::{Ast, Comment, Declaration, Item, ItemKind, Name, Spacing, Term, TermKind, Time};
+use dedalus::syntax::ast::{
+    Argument, Ast, Comment, Declaration, Expr, ExprKind, Item, ItemKind, Literal, Name, Spacing, Term, TermKind, Time,
+};
 use dedalus::syntax::expand::locate_head;
 use dedalus::syntax::parser;
 use dedalus::syntax::print::print;
+use dedalus::syntax::singletons::singletons;
+use dedalus::syntax::visit::{change, read};
 use names::names_network;
 use std::collections::BTreeSet;
 
-/// Formats the text like `watershed fmt`.
+/// Formats the text like `watershed fmt`, and without singleton variables.
 pub fn laid_out(text: String) -> String {
     let mut sources = SourceMap::new();
     let file = sources.add("<rewritten>", text.clone());
-    let (tree, findings) = parser::parse(&sources, file);
+    let (mut tree, findings) = parser::parse(&sources, file);
+    anonymize_singletons(&mut tree.items);
     // If the text does not parse, the code that reads it reports the errors.
     if findings.is_empty() { print(&tree) } else { text }
+}
+
+/// Renames the variables that would get warning W0214. Generated rules have many, because they copy parts of other rules.
+pub fn anonymize_singletons(items: &mut [Item]) {
+    if !items.iter().any(Item::marks_locations) {
+        return;
+    }
+    for item in items {
+        let names: Vec<String> = singletons(item).into_iter().map(|(name, _)| name.to_string()).collect();
+        let ItemKind::Rule(rule) = &mut item.kind else { continue };
+        for argument in rule.body.iter_mut().flat_map(Literal::atoms_mut).flat_map(|atom| &mut atom.arguments) {
+            if let Argument::Expr(Expr { kind: ExprKind::Term(term), .. }) = argument
+                && matches!(term, TermKind::Variable(name) if names.contains(name))
+            {
+                *term = TermKind::Anonymous;
+            }
+        }
+
+        // An equation needs a named variable, so the others get a prefix.
+        let mut taken = BTreeSet::new();
+        read::parts([&*item], |part| taken.extend(part.variable().map(str::to_string)));
+        change::parts([item], |part| {
+            if let change::Part::Term(TermKind::Variable(name), _) = part
+                && names.contains(name)
+            {
+                while taken.contains(name) {
+                    name.insert(0, '_');
+                }
+            }
+        });
+    }
 }
 
 /// Returns the options with which a text that [`items`] gives has the restrictions of `program`, which the command line may

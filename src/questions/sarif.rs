@@ -9,11 +9,11 @@
 
 use crate::answer::{DiagnosticObject, SpanObject, TestedProgram};
 use crate::check::Case;
+use crate::check::sizes::Sizes;
 use crate::check::vacuous::unreached;
-use crate::check::view::points::{findings, unexplained};
 use crate::check::view::vacuous::why_unreached;
 use crate::view::advice;
-use dedalus::diagnostic::{Code, Diagnostic};
+use dedalus::diagnostic::Code;
 use dedalus::escape::uri;
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
@@ -33,6 +33,17 @@ pub struct Finding {
     level: &'static str,
     message: String,
     places: Vec<SpanObject>,
+}
+
+impl Finding {
+    /// Names the size at which the check stopped, if `--const` has a range.
+    #[must_use]
+    pub fn at_size(mut self, sizes: Option<&Sizes>) -> Self {
+        if let Some(sizes) = sizes {
+            self.message = sizes.qualify(&self.message);
+        }
+        self
+    }
 }
 
 /// Returns the log of a command: its diagnostics, and then the other findings.
@@ -108,8 +119,7 @@ pub fn of_verdict(case: &Case<'_>) -> Vec<Finding> {
     if let (Verdict::Inconclusive, Basis::Bound(bound)) = (answer.verdict, answer.basis) {
         findings.push(of_bound(bound));
     }
-    findings.extend(of_points(case));
-    findings
+    findings.into_iter().map(|finding| finding.at_size(case.sizes)).collect()
 }
 
 /// Returns a result for each violated property.
@@ -122,21 +132,6 @@ fn of_violations(program: &Program, sources: &SourceMap, violations: &[ReplayedV
         places: vec![SpanObject::new(sources, property.span)],
     };
     violations.iter().map(finding).collect()
-}
-
-/// Returns the results of testing the points of order. Empty without `--points`.
-fn of_points(case: &Case<'_>) -> Vec<Finding> {
-    let Some(points) = case.points else { return Vec::new() };
-    let all = findings(case, points).into_iter().chain(unexplained(case, points));
-    let of = |finding: Diagnostic| {
-        let labels = finding.primary.iter().chain(&finding.secondary);
-        let places = labels.map(|label| SpanObject::new(case.sources, label.span)).collect();
-        let label = finding.primary.iter().map(|label| label.text.clone());
-        let words: Vec<String> =
-            std::iter::once(finding.message.clone()).chain(label).chain(finding.help.clone()).collect();
-        Finding { places, message: words.join("; "), ..of_diagnostic(&DiagnosticObject::new(case.sources, &finding)) }
-    };
-    all.map(of).collect()
 }
 
 /// Returns the finding for a limit that ended a command.

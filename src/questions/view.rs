@@ -3,6 +3,7 @@
 pub mod advice;
 pub mod classification;
 pub mod runs;
+pub mod scope;
 
 use crate::answer::Statistics;
 use crate::prove::grounds::goal_name;

@@ -6,7 +6,6 @@
 use crate::reasons::Reasons;
 use crate::rounds::RecordedRounds;
 use crate::style::Tone;
-use dedalus::diagnostic::Diagnostic;
 use dedalus::source::{FileId, SourceMap, Span};
 
 /// An answer to a question.
@@ -111,8 +110,6 @@ pub enum Block<'a> {
     Rounds(&'a dedalus::program::Program, Vec<RecordedRounds<'a>>),
     /// An explanation as a tree.
     Tree(Reasons),
-    /// Diagnostics about a program.
-    Findings(&'a SourceMap, Vec<Diagnostic>),
     /// A table: its header and its rows, each with its tone.
     Table(Vec<String>, Vec<(Tone, Vec<String>)>),
     /// The text of a program, with marks at some places. A terminal does not show it.

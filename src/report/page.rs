@@ -7,11 +7,10 @@ mod listing;
 
 use crate::document::{Block, Document, Part, Piece, Shown, Target, Text};
 use crate::reasons::{Branch, tree};
-use crate::style::{Style, Tone};
+use crate::style::Tone;
 use crate::trace::page as trace;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use dedalus::diagnostic::render::render;
 use dedalus::escape;
 use dedalus::escape::lines as visible;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
@@ -190,11 +189,6 @@ impl Writer {
                     @let (branches, is_cut) = tree(reasons, false);
                     div .tree tabindex="0" { (nested(&branches)) }
                     @if is_cut { p .note { "The rest is left out: the text output shows it with " code { "-v" } "." } }
-                }
-                Block::Findings(sources, findings) => {
-                    @for finding in findings {
-                        pre .findings { (visible(&render(sources, std::slice::from_ref(finding), Style::plain().color))) }
-                    }
                 }
                 Block::Table(header, rows) => {
                     table .facts {

@@ -52,11 +52,13 @@ impl RecordedRounds<'_> {
                     if facts.is_empty() { String::new() } else { format!(" gets {}", listed(&facts, MAX_FACTS)) };
                 received.dedup_by_key(|message| message.from);
                 labels.insert(node, label(round, labels.len()));
+                let lost = self.messages(round).filter(|message| message.from == node && message.lost);
                 rows.push(Row {
                     label: labels[&node].clone(),
                     node: node.0 as usize,
                     trigger: format!("in round {}{gets}", round + 1),
                     senders: received.iter().map(|message| previous[&message.from].clone()).collect(),
+                    lost_to: lost.map(|message| message.to.0 as usize).collect(),
                     effects,
                     is_cited: differs,
                     ..Row::default()

@@ -5,7 +5,6 @@ use crate::picture;
 use crate::reasons::tree;
 use crate::style::{Style, Tone};
 use crate::wrap::{pad, width_of};
-use dedalus::diagnostic::render::render;
 use std::fmt::Write as _;
 
 /// The maximum number of facts of a list that is not shown in full.
@@ -130,12 +129,6 @@ impl Writer {
                 }
                 if is_cut {
                     text.push_str("… `-v` shows the rest\n");
-                }
-            }
-            Block::Findings(sources, findings) => {
-                for (number, finding) in findings.iter().enumerate() {
-                    let gap = if number == 0 { "" } else { "\n" };
-                    let _ = write!(text, "{gap}{}", render(sources, std::slice::from_ref(finding), self.style.color));
                 }
             }
             Block::Table(header, rows) => self.table(header, rows, text),

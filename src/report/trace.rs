@@ -65,7 +65,8 @@ fn quoted(indent: usize, Quote { place, text, .. }: &Quote, width: usize) -> Vec
 
 /// Returns a reason with the places of the rules that it does not quote.
 fn sentence(reason: &Reason) -> String {
-    let places: Vec<&str> = reason.mentioned.iter().map(|rule| rule.place.as_str()).collect();
+    let mut places: Vec<&str> = reason.mentioned.iter().map(|rule| rule.place.as_str()).collect();
+    places.retain(|place| !reason.text.contains(&format!("{place} needs")));
     let also = if reason.quoted.is_empty() { "" } else { "also " };
     if places.is_empty() { reason.text.clone() } else { format!("{} ({also}{})", reason.text, places.join(", ")) }
 }
@@ -83,7 +84,7 @@ impl Columns {
     /// Chooses the width of the triggers that gives the fewest lines, judging by the first hundred rows.
     fn best(trace: &Trace, line: usize) -> Columns {
         let rows = || trace.sections.iter().flat_map(|section| &section.rows);
-        let label = rows().map(|row| row.label.len()).max().unwrap_or(0);
+        let label = rows().map(|row| row.label.len()).max().unwrap_or(1);
         let node = rows().map(|row| width_of(&trace.nodes[row.node])).max().unwrap_or(0);
         let narrowest = Columns { label, node, trigger: 0, line };
         let widths: std::collections::BTreeSet<usize> = rows().map(|row| width_of(&row.trigger)).collect();

@@ -5,6 +5,7 @@ use crate::eval::naive::Naive;
 use crate::eval::{EvalError, LocalStep as _};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Fact, HeadTerm, NodeId, Premise, Program, RelationId, Rule, Term, Value, When};
+use dedalus::source::Span;
 use std::collections::BTreeSet;
 
 /// Returns whether the answers about all instances leave this one out, because it breaks an assumption or the key of an input.
@@ -12,23 +13,68 @@ pub fn is_excluded(program: &Program) -> bool {
     program.breaks_key() || broken(program).is_some()
 }
 
+/// Why an instance does not satisfy an assumption.
+#[derive(Debug, Clone)]
+pub enum Breach {
+    /// The assumption is false. The text names the facts that break it.
+    False(String),
+    /// The assumption cannot be evaluated, because of a runtime error or a limit.
+    Undefined(EvalError),
+}
+
+/// Returns the position of the first assumption that is false, or else of the first one that cannot be evaluated. One
+/// assumption can therefore exclude the values for which another fails.
+pub fn first_breach(program: &Program) -> Option<(Span, Breach)> {
+    if program.nodes.is_empty() {
+        return None;
+    }
+
+    let mut undefined = None;
+    for (premise, span) in &program.premises.assumptions {
+        match why_false(program, premise) {
+            Ok(None) => {}
+            Ok(Some(why)) => return Some((*span, Breach::False(why))),
+            Err(error) => undefined = undefined.or(Some((*span, Breach::Undefined(error)))),
+        }
+    }
+    undefined
+}
+
+fn why_false(program: &Program, premise: &Premise) -> Result<Option<String>, EvalError> {
+    Ok(match premise {
+        Premise::Never(rule) => {
+            apply_to_inputs(program, rule)?.first().map(|fact| show_match(program, rule, &fact.values))
+        }
+        Premise::Shared(relation) => unshared(program, *relation),
+        Premise::Once(relation) => repeated(program, *relation),
+        Premise::Ring(relation) => no_ring(program, *relation),
+        Premise::Node(node) if program.node_of(*node).is_some() => None,
+        Premise::Node(node) => Some(format!("it has no node {}", program.show_value(*node))),
+    })
+}
+
 /// Returns an error that names the first broken assumption, and the facts that break it.
 pub fn broken(program: &Program) -> Option<Diagnostic> {
-    let assumptions = if program.nodes.is_empty() { &[][..] } else { &program.premises.assumptions };
-    assumptions.iter().find_map(|(premise, span)| {
-        let why = match premise {
-            Premise::Never(rule) => matching(program, rule),
-            Premise::Shared(relation) => unshared(program, *relation),
-            Premise::Once(relation) => repeated(program, *relation),
-            Premise::Ring(relation) => no_ring(program, *relation),
-            Premise::Node(node) => {
-                program.node_of(*node).is_none().then(|| format!("it has no node {}", program.show_value(*node)))
-            }
-        }?;
-        let message = format!("the instance violates an assumption: {why}");
-        let finding = Diagnostic::at(codes::ASSUMPTION_BROKEN, *span, message, "not true of this instance");
-        Some(finding.help("change the facts, or the assumption"))
-    })
+    let (span, breach) = first_breach(program)?;
+    let why = match &breach {
+        Breach::False(why) => why,
+        Breach::Undefined(_) => "it cannot be evaluated",
+    };
+    let message = format!("the instance violates an assumption: {why}");
+    let finding = Diagnostic::at(codes::ASSUMPTION_BROKEN, span, message, "not true of this instance");
+    Some(finding.help("change the facts, or the assumption"))
+}
+
+/// Returns the program that has only this observer rule, and the rules of the static relations on which it depends.
+pub fn program_for(program: &Program, rule: &Rule) -> Program {
+    let is_static = program.static_relations();
+    let is_read = program.cone_of_influence(rule.reads());
+    let is_needed = |rule: &&Rule| {
+        let head = rule.head.relation.0 as usize;
+        is_static[head] && is_read[head]
+    };
+    let rules = program.rules.iter().filter(is_needed).cloned().collect();
+    Program { rules, observers: vec![rule.clone()], ..program.clone() }
 }
 
 /// Returns what an observer rule derives from the inputs of all steps, and from the static relations.
@@ -36,11 +82,7 @@ pub fn broken(program: &Program) -> Option<Diagnostic> {
 /// # Errors
 /// Fails if this rule fails, or a rule of a static relation that it reads.
 pub fn apply_to_inputs(program: &Program, rule: &Rule) -> Result<BTreeSet<Fact>, EvalError> {
-    let is_static = program.static_relations();
-    let needs_rules = rule.reads().any(|relation| !program.relation(relation).is_edb());
-    let rules =
-        program.rules.iter().filter(|rule| needs_rules && is_static[rule.head.relation.0 as usize]).cloned().collect();
-    let alone = Program { rules, observers: vec![rule.clone()], ..program.clone() };
+    let alone = program_for(program, rule);
     let (mut evaluator, mut steps) = (Naive::within(&alone, Budget::default()), Vec::new());
     for node in program.node_ids() {
         let given =
@@ -50,9 +92,8 @@ pub fn apply_to_inputs(program: &Program, rule: &Rule) -> Result<BTreeSet<Fact>,
     evaluator.observe(&steps.iter().map(Some).collect::<Vec<_>>())
 }
 
-fn matching(program: &Program, rule: &Rule) -> Option<String> {
-    let Ok(matches) = apply_to_inputs(program, rule) else { return Some("it cannot be evaluated".to_string()) };
-    let values = &matches.first()?.values;
+/// Names the facts that match the body of an assumption, given the values of its head.
+fn show_match(program: &Program, rule: &Rule, values: &[Value]) -> String {
     let show = |term: &Term| match *term {
         Term::Constant(value) => Some(program.show_value(value)),
         Term::Variable(variable) => {
@@ -70,7 +111,7 @@ fn matching(program: &Program, rule: &Rule) -> Option<String> {
         format!("{}({})", relation.name, columns.join(", "))
     });
     let facts: Vec<String> = facts.collect();
-    Some(if facts.is_empty() { "its body is true".to_string() } else { format!("it has {}", facts.join(", ")) })
+    if facts.is_empty() { "its body is true".to_string() } else { format!("it has {}", facts.join(", ")) }
 }
 
 fn facts_at(program: &Program, relation: RelationId, node: NodeId) -> impl Iterator<Item = (&Fact, When)> {

@@ -353,7 +353,7 @@ fn repeats_in_order(
 }
 
 /// Returns the facts that hold in every step of a node. For a cell that merges, this is the greatest value that is
-/// below its value in every step (lattices §3).
+/// below its value in every step, if its type has such values (lattices §3).
 fn always_derived(program: &Program, node: NodeId, records: &[StepRecord]) -> Vec<LocatedFact> {
     let mut steps = records.iter().filter(|record| record.node == node);
     let first = steps.next().map(|record| record.derived.clone()).unwrap_or_default();
@@ -368,7 +368,7 @@ fn still_true(program: &Program, fact: Fact, facts: &BTreeSet<Fact>) -> Option<F
     if facts.contains(&fact) {
         return Some(fact);
     }
-    let lattice = program.relation(fact.relation).lattice.as_ref()?;
+    let lattice = program.relation(fact.relation).outcome_lattice()?;
     let (value, cell) = fact.values.split_last()?;
     let same = |other: &&Fact| other.relation == fact.relation && other.values.starts_with(cell);
     let other = facts.iter().find(same)?.values.last()?;

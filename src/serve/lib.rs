@@ -4,6 +4,7 @@
 //! process answers it. [`walk`] changes and replays the schedule with the reference evaluator, and [`reach`] finds
 //! steps that make a fact true.
 
+mod connections;
 mod http;
 pub mod offers;
 pub mod page;

@@ -5,6 +5,7 @@
 //! - `Host` must name this machine. Otherwise, a site could point its own name at 127.0.0.1 (DNS rebinding).
 //! - `Origin` must be this server. Only the page itself needs no `Origin`, so that links work. It contains no data.
 
+use crate::connections::{Connection, Connections};
 use crate::http::{Request, Response, is_awaited};
 use crate::{page, worker};
 use std::ffi::OsString;
@@ -14,9 +15,6 @@ use std::process::Command;
 use std::sync::Mutex;
 use std::thread;
 use std::time::Duration;
-
-/// The maximum number of connections that are served at one time. Further connections wait.
-const CONNECTIONS: usize = 32;
 
 /// The maximum number of processes that answer requests at one time. Further requests wait.
 const WORKERS: usize = 4;
@@ -37,29 +35,29 @@ pub struct Server {
 impl Server {
     /// Serves requests until the process ends.
     pub fn serve(&self, listener: &TcpListener) {
-        let (policy, workers) = (page::policy(), [const { Mutex::new(()) }; WORKERS]);
-        let accept = || {
+        let policy = &page::policy();
+        let workers = &[const { Mutex::new(()) }; WORKERS];
+        let mut connections = Connections::default();
+        thread::scope(|scope| {
             for stream in listener.incoming() {
                 let Ok(stream) = stream else {
                     // The system may have no file descriptors left for now.
                     thread::sleep(Duration::from_millis(100));
                     continue;
                 };
-                let (Ok(response) | Err(response)) = self.respond(&stream, &workers);
-                // The client may be gone.
-                let _ = response.send(&stream, &policy);
+                let connection = connections.admit(stream);
+                // If the system has no thread left, the connection closes without a response.
+                let _ = thread::Builder::new().spawn_scoped(scope, move || {
+                    let (Ok(response) | Err(response)) = self.respond(&connection, workers);
+                    // The client may be gone.
+                    let _ = response.send(&connection.stream, policy);
+                });
             }
-        };
-        thread::scope(|scope| {
-            for _ in 1..CONNECTIONS {
-                // Fewer threads only make connections wait longer.
-                let _ = thread::Builder::new().spawn_scoped(scope, accept);
-            }
-            accept();
         });
     }
 
-    fn respond(&self, stream: &TcpStream, workers: &[Mutex<()>]) -> Result<Response, Response> {
+    fn respond(&self, connection: &Connection, workers: &[Mutex<()>]) -> Result<Response, Response> {
+        let stream = &connection.stream;
         let request = Request::read(stream)?;
         if !is_allowed(&request) {
             return Err(Response::refusal("403 Forbidden", "watershed answers only its own page, at 127.0.0.1"));
@@ -68,7 +66,10 @@ impl Server {
         match (request.method.as_str(), request.path.as_str()) {
             ("GET", "/") => found("text/html", &page::html()),
             ("POST", "/start") => found("application/json", &self.start),
-            ("POST", "/ask") => self.ask(&request.body(stream)?, stream, workers),
+            ("POST", "/ask") => {
+                let body = request.body(stream)?;
+                connection.while_busy(|| self.ask(&body, stream, workers))
+            }
             _ => Err(Response::refusal("404 Not Found", "there is no such page")),
         }
     }

@@ -57,7 +57,7 @@ impl<'d> Agenda<'d> {
             plan,
             programs,
             budget,
-            required: ErrorFree::required(problem),
+            required: ErrorFree::required(&problem.program),
             task: None,
             purpose: None,
             comparison: None,

@@ -5,6 +5,7 @@
 
 use crate::knowledge::{Divergence, ErrorFree, Evidence, Knowledge, Reason, Status, StopReason};
 use crate::problem::{Goal, Goals, Inputs, Problem};
+use crate::restriction::{self, Restriction};
 use analysis::Theorem;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Feature, LocatedFact, Program, Property, PropertyKind};
@@ -14,6 +15,7 @@ use semantics::budget::{Bound, Budget};
 use semantics::divergence::{check_divergence, check_faults};
 use semantics::replay::{ClaimError, HISTORY, LassoError, LassoRun, check_claim, check_lasso};
 use semantics::violation::{Violation, check_violation};
+use std::collections::BTreeSet;
 use witness::reorder::{are_close, neighbors};
 use witness::shrink::{Claim, shrink_loop};
 
@@ -133,6 +135,8 @@ pub struct Answer {
     pub scope: Scope,
     /// The reason for the verdict.
     pub basis: Basis,
+    /// What the goals that hold take for granted.
+    pub restrictions: BTreeSet<Restriction>,
     /// The questions that were asked.
     pub goals: Goals,
     /// What is known. If a theorem answered, this contains the single ultimate model, if it could be computed.
@@ -220,10 +224,18 @@ impl Answer {
         }
         violations.sort_by_key(|found| program.properties.iter().position(|property| *property == found.property));
         let (verdict, scope, basis) = judge(problem, &known, budget);
+        let restrictions = if scope == Scope::AllInstances || problem.inputs == Inputs::Any {
+            restriction::of_proved_goals(program, &problem.goals, &known)
+        } else if problem.goals.iter().any(|goal| known.status(goal).holds()) {
+            restriction::of_instance(program)
+        } else {
+            BTreeSet::new()
+        };
         Answer {
             verdict,
             scope,
             basis,
+            restrictions,
             goals: problem.goals.clone(),
             known: Knowledge::new(known),
             witness,
@@ -266,24 +278,6 @@ impl Answer {
         let is_proved = matches!(self.basis, Basis::Theorem(_));
         !is_proved && matches!(self.known.bound(), Some(States | Transitions | Time | Memory | Interrupt))
     }
-
-    /// Adds two fair runs of the program that were found later. They count only if the outcome is an open goal, and if
-    /// they refute it.
-    ///
-    /// # Panics
-    /// Panics if the runs contradict the answer. That is an internal error.
-    pub fn add_witness(&mut self, problem: &Problem<'_>, witness: &Witness, budget: &Budget) {
-        let Witness { fact, schedules: [holds, lacks], runs } = witness.clone();
-        let refutes = check_divergence(&problem.program, &fact, runs.each_ref()).is_ok();
-        if refutes && self.goal_status(Goal::Outcome) == GoalStatus::Open {
-            let [one, other] = runs.each_ref().map(|run| run.ultimate_model(&problem.program));
-            let contested = one.symmetric_difference(&other).cloned().collect();
-            let outcome = Status::Fails(Divergence { fact, holds, lacks });
-            self.known.merge(Evidence { outcome, contested, ..Evidence::default() });
-            self.witness = Some(witness.clone());
-            (self.verdict, self.scope, self.basis) = judge(problem, &self.known, budget);
-        }
-    }
 }
 
 /// Returns the verdict on all goals together.
@@ -300,7 +294,7 @@ pub(crate) fn judge(problem: &Problem<'_>, known: &Evidence, budget: &Budget) ->
     let inconclusive = |bound| (Verdict::Inconclusive, Scope::Bounded, Basis::Bound(bound));
     let is_any = problem.inputs == Inputs::Any;
     // Goals hold only once runtime errors are ruled out, except that a theorem for all inputs assumes their absence.
-    let may_fail = known.error_free < ErrorFree::required(problem);
+    let may_fail = known.error_free < ErrorFree::required(&problem.program);
     let is_open = statuses().any(|status| status.is_open()) || may_fail && (!is_any || known.bound().is_some());
     let theorem = theorem(problem, known).filter(|_| is_any || !may_fail);
     let uses_axioms = statuses().any(|status| status == Status::Holds(Reason::Theorem(logic::runs::THEOREM)));

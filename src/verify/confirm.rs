@@ -2,11 +2,10 @@
 
 use crate::answer::{ReplayedViolation, replay_violation};
 use crate::knowledge::{Evidence, Reason, Status};
-use crate::problem::Problem;
+use crate::problem::{Goals, Problem};
 use dedalus::program::{Program, PropertyKind};
-use logic::runs::Task;
+use logic::runs::Findings;
 use logic::runs::audit::cross_examine;
-use logic::theory::RUNS;
 use semantics::budget::Budget;
 
 /// The replayed runs for properties.
@@ -57,12 +56,16 @@ pub(crate) fn cross_examined(found: Evidence, problem: &Problem<'_>, budget: &Bu
     if of_outcome.is_none() && properties.is_empty() {
         return found;
     }
-    let Problem { program, analysis, .. } = problem;
-    let task = Task { program, analysis, properties: &properties, outcome: of_outcome.is_some(), theory: RUNS };
+
     let uses_axioms = !properties.is_empty() || of_outcome == Some(logic::runs::THEOREM);
+    let proved = Goals { outcome: of_outcome.is_some(), properties };
     let budget = budget.with_grace_period();
-    match (cross_examine(task, uses_axioms, &budget), budget.check()) {
-        (Ok(_), Ok(())) => found,
-        (examined, _) => Evidence { withdrawn: examined.err(), statistics: found.statistics, ..Evidence::default() },
+    match (cross_examine(problem.proof_task(&proved), uses_axioms, &budget), budget.check()) {
+        (Ok(audit), Ok(())) => Evidence { unexamined: audit.unexamined, ..found },
+        (audit, _) => {
+            let Evidence { mut findings, statistics, .. } = found;
+            findings.iter_mut().for_each(Findings::withdraw_proofs);
+            Evidence { withdrawn: audit.err(), findings, statistics, ..Evidence::default() }
+        }
     }
 }

@@ -92,7 +92,7 @@ impl OtherInstances {
 
     pub(crate) fn merge(&mut self, later: OtherInstances) {
         self.small = later.small.or(self.small.take());
-        self.random = later.random.max(self.random);
+        self.random += later.random;
         self.counterexample = later.counterexample.or(self.counterexample.take());
     }
 }

@@ -92,9 +92,11 @@ impl<'f> Family<'f> {
             budget,
             storage: Storage::Memory,
             watch: &mut |progress| watcher.borrow_mut().progress(progress),
-            on_violation: Some(&mut |answer| {
-                watcher.borrow_mut().violation(answer, text, read);
-                violated = Some(Box::new(answer.clone()));
+            on_interim: Some(&mut |answer| {
+                if !answer.violations.is_empty() {
+                    watcher.borrow_mut().violation(answer, text, read);
+                    violated = Some(Box::new(answer.clone()));
+                }
             }),
         };
         let decided = decide_in(&self.problem.instance(program, analysis), self.plan, context);
@@ -134,11 +136,6 @@ impl<'f> Family<'f> {
             _ => {}
         }
         verdict
-    }
-
-    /// Returns whether some case has refuted a goal.
-    pub fn has_counterexample(&self) -> bool {
-        self.found.is_some()
     }
 
     /// Returns whether no further case is needed.

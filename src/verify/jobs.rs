@@ -13,7 +13,7 @@ use crate::plan::Share::{Last, Lead, Once, Retried, Steady};
 use crate::plan::{Kind, Method, Plan, Share, Until};
 use crate::task::{Detail, Options};
 pub use other_instances::SMALL;
-use other_instances::{RANDOM_INSTANCES, SMALL_INSTANCES};
+use other_instances::{RANDOM_INSTANCES, SMALL_INSTANCES, TINY_INSTANCES};
 use random_runs::RANDOM_RUNS;
 use run_axioms::{GUESSED_LEMMAS, PROOF, RUN_AXIOMS};
 use searches::{REFERENCE_SEARCH, RELAXED_SEARCH, SEARCH};
@@ -61,6 +61,7 @@ const EXPLORE: &[(Kind, Share)] = with_searches![
 const PROVE: &[(Kind, Share)] = with_searches![
     (THEOREM, Once { at: 0, work: ITS_OWN }),
     (RANDOM_RUNS, Once { at: 8 * K, work: 256 * K }),
+    (TINY_INSTANCES, Once { at: 8 * K, work: 48 * K }),
     (RUN_AXIOMS, Once { at: 8 * K, work: ITS_OWN }),
     (RANDOM_RUNS, Steady { from: 8 * K, to: usize::MAX, percent: 120 }),
     (RANDOM_INSTANCES, Once { at: 128 * K, work: 512 * K }),

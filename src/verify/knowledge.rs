@@ -2,12 +2,13 @@
 //!
 //! A job returns [`Evidence`], which is plain data. Once it is confirmed, it is merged into [`Knowledge`], which others can only read.
 
-use crate::problem::{Goal, Goals, Problem};
+use crate::problem::{Goal, Goals};
 use crate::statistics::SearchStatistics;
 use analysis::Theorem;
-use analysis::faultless::is_faultless;
-use dedalus::program::{LocatedFact, Program, Property, PropertyKind, RelationId};
+use analysis::faultless::{are_faultless, is_faultless};
+use dedalus::program::{LocatedFact, Program, Property, PropertyKind, RelationId, Rule};
 use dedalus::schedule::Schedule;
+use dedalus::source::Span;
 pub use engine::fair::Ending;
 pub use engine::system::asynchronous::profile::StateProfile;
 use engine::tables::End;
@@ -188,21 +189,21 @@ pub enum ErrorFree {
     None,
     /// The rules that nodes evaluate.
     Nodes,
-    /// The observer rules too, on every snapshot.
+    /// The history rules too, and the observer rules on every snapshot.
     Observers,
 }
 
 impl ErrorFree {
     /// Returns what jobs must show before the goals can hold, given what the form of the rules already shows.
-    pub(crate) fn required(problem: &Problem<'_>) -> Self {
-        let Problem { program, goals, .. } = problem;
-        let is_observed = goals.properties.iter().any(|&index| sees_all_snapshots(program, &program.properties[index]));
+    ///
+    /// This does not depend on the goals, because a program that fails has no answer to any question.
+    pub(crate) fn required(program: &Program) -> Self {
         if is_faultless(program) {
             ErrorFree::None
-        } else if is_observed && program.observers.iter().any(|rule| rule.can_err) {
-            ErrorFree::Observers
-        } else {
+        } else if are_faultless(program, evaluated_observers(program)) {
             ErrorFree::Nodes
+        } else {
+            ErrorFree::Observers
         }
     }
 
@@ -211,6 +212,13 @@ impl ErrorFree {
         let is_observed = program.properties.iter().any(|property| sees_all_snapshots(program, property));
         if is_observed { ErrorFree::Observers } else { ErrorFree::Nodes }
     }
+}
+
+/// Iterates over the observer rules that are evaluated after every step: all of them if the program declares a property about
+/// every snapshot, and otherwise the history rules.
+pub(crate) fn evaluated_observers(program: &Program) -> impl Iterator<Item = &Rule> {
+    let is_observed = program.properties.iter().any(|property| sees_all_snapshots(program, property));
+    program.observers.iter().filter(move |rule| is_observed || program.is_history(rule.head.relation))
 }
 
 /// Returns whether a search for a property evaluates the observers on every snapshot. If nodes can crash, `finally` has snapshots of
@@ -295,6 +303,8 @@ pub struct Evidence {
     pub findings: Vec<logic::runs::Findings>,
     /// What contradicts the first proof that was withdrawn. That is a bug in Watershed.
     pub withdrawn: Option<String>,
+    /// The rules whose translation the audit of a proof could not test.
+    pub unexamined: BTreeSet<Span>,
     /// Why the latest search or replay is not complete. `None` if it is.
     pub cut: Option<StopReason>,
     /// What varies most in the states of the latest search that a limit on its size has cut.
@@ -307,7 +317,7 @@ impl Evidence {
     /// Returns whether every fact of every ultimate model is certain, contested or chosen. If a value that merges flickers, it can
     /// settle on any join of its parts, and only a complete list of models has all of these.
     pub fn has_all_facts(&self, program: &Program) -> bool {
-        let merges = |one: &LocatedFact| program.relation(one.fact.relation).lattice.is_some();
+        let merges = |one: &LocatedFact| program.relation(one.fact.relation).outcome_lattice().is_some();
         self.certain.is_some()
             && self.undecided.is_empty()
             && (self.models_complete || !self.contested.iter().any(merges))
@@ -324,6 +334,11 @@ impl Evidence {
             Goal::Outcome => self.outcome.summary(),
             Goal::Property(index) => self.properties[index].summary(),
         }
+    }
+
+    /// Returns what the latest attempt from the axioms about runs has found for a goal.
+    pub fn finding(&self, goal: Goal) -> Option<&logic::runs::Finding> {
+        self.findings.iter().rev().find_map(|findings| findings.of(goal.property()))
     }
 
     /// Returns whether some property is violated.
@@ -442,6 +457,7 @@ impl Evidence {
         self.run = self.run.take().or(other.run);
         self.findings.append(&mut other.findings);
         self.withdrawn = self.withdrawn.take().or(other.withdrawn);
+        self.unexamined.append(&mut other.unexamined);
         self.profile = other.profile.or(self.profile.take());
         self.cut = StopReason::worse(self.cut.take(), other.cut);
     }

@@ -31,6 +31,7 @@ pub mod plan;
 pub mod probe;
 pub mod problem;
 pub mod read;
+pub mod restriction;
 pub mod scheduler;
 pub mod simplify;
 pub mod statistics;

@@ -248,6 +248,8 @@ pub(crate) enum Found {
     Nothing,
     /// Evidence about the problem. The scheduler replays its runs and examines its proofs.
     Evidence(Evidence),
+    /// Like [`Self::Evidence`], but its proofs have passed the audit already.
+    Audited(Evidence),
     /// The exhaustive search has paused.
     Paused(Lead),
     /// Evidence about the task, from a search that is complete or has reached a limit.

@@ -3,6 +3,7 @@
 use crate::read::bare::Bare;
 use analysis::Analysis;
 use dedalus::program::{Feature, Program, Promise, Property};
+use logic::runs::obstacle::{Obstacle, obstacle};
 use semantics::assumptions::is_excluded;
 use std::borrow::Cow;
 
@@ -13,6 +14,16 @@ pub enum Goal {
     Outcome,
     /// The property with this index in [`Program::properties`] holds.
     Property(usize),
+}
+
+impl Goal {
+    /// Returns the index of the property, or `None` for the outcome.
+    pub fn property(self) -> Option<usize> {
+        match self {
+            Goal::Outcome => None,
+            Goal::Property(index) => Some(index),
+        }
+    }
 }
 
 /// A set of goals.
@@ -96,6 +107,22 @@ impl<'p> Problem<'p> {
     /// if it satisfies the assumptions.
     pub fn has_instance(&self) -> bool {
         !(self.program.nodes.is_empty() || self.inputs == Inputs::Any && is_excluded(&self.program))
+    }
+
+    /// Returns the task of proving some goals for all instances.
+    pub fn proof_task<'t>(&'t self, goals: &'t Goals) -> logic::runs::Task<'t> {
+        logic::runs::Task {
+            program: &self.program,
+            analysis: self.analysis,
+            properties: &goals.properties,
+            outcome: goals.outcome,
+            theory: logic::theory::RUNS,
+        }
+    }
+
+    /// Returns what rules out a proof of a goal from the axioms about runs, if anything does.
+    pub fn obstacle(&self, goal: Goal) -> Option<Obstacle> {
+        obstacle(self.proof_task(&self.goals), goal.property())
     }
 
     /// Also asks whether all runs have one outcome, whatever the program asks, and whatever `choice` allows.

@@ -6,7 +6,7 @@ pub mod open;
 
 use crate::read::bare::Bare;
 use crate::read::open::Open;
-use analysis::{Analysis, analyse};
+use analysis::{Analysis, analyse, convergence};
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{Program, resolve};
 use dedalus::source::SourceMap;
@@ -63,16 +63,6 @@ pub fn read_trees(inputs: &[Input], options: &resolve::Options) -> (Read, Vec<As
     let loaded = with_facts(load(inputs), options);
     let trees = loaded.trees.clone();
     (read_loaded(loaded, options), trees)
-}
-
-/// Like [`read_trees`], but also returns the program without its instance.
-pub fn read_trees_bare(inputs: &[Input], options: &resolve::Options) -> (Read, Vec<Ast>, Option<Bare>) {
-    let unwritten = load(inputs);
-    let loaded = with_facts(unwritten.clone(), options);
-    let trees = loaded.trees.clone();
-    let read = read_loaded(loaded, options);
-    let bare = read.program.as_ref().map(|(program, _)| Bare::new(&unwritten, program, options));
-    (read, trees, bare)
 }
 
 /// Like [`read()`], but also returns the program without its instance.
@@ -135,8 +125,13 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
     let mut program = program.filter(|_| !broken).map(|program| {
         laws::prove(&program, &mut diagnostics);
         let analysis = analyse(&program);
+        diagnostics.extend(convergence::warnings(&program, &analysis.dependencies));
         (program, analysis)
     });
+    if program.is_none() {
+        // An error often makes a name look unused, and one mistake should be reported once.
+        diagnostics.retain(|finding| ![codes::SINGLETON_VARIABLE, codes::UNREAD_HEAD].contains(&finding.code));
+    }
     let mut open = None;
     let sources = loaded.sources.clone();
     if !unknowns.is_empty() {

@@ -13,8 +13,11 @@ use crate::problem::{Goal, Problem};
 use crate::task::{Programs, Task};
 pub use engine::driver::Storage;
 use search::explore::Progress;
-use semantics::budget::Budget;
+use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
+
+/// The limits that can end the process in the middle of a job, so that only an [interim answer](Context::on_interim) is left.
+pub const SUDDEN_LIMITS: [Bound; 3] = [Bound::Time, Bound::Memory, Bound::Interrupt];
 
 /// Where the states of a search are kept, and who sees its progress.
 pub struct Context<'c> {
@@ -24,14 +27,14 @@ pub struct Context<'c> {
     pub storage: Storage<'c>,
     /// Sees the progress. Here, [`Progress::violates_invariant`] means that a violation was found and replayed.
     pub watch: &'c mut dyn FnMut(Progress),
-    /// Gets the answer so far whenever a violation is found, so that the violation survives the end of the process.
-    pub on_violation: Option<&'c mut dyn FnMut(&Answer)>,
+    /// Gets the answer so far whenever more is known and the work goes on, so that it survives the end of the process.
+    pub on_interim: Option<&'c mut dyn FnMut(&Answer)>,
 }
 
 impl<'c> Context<'c> {
     /// Creates the context for a search in the memory of this process.
     pub fn new(budget: &'c Budget, watch: &'c mut dyn FnMut(Progress)) -> Self {
-        Context { budget, storage: Storage::Memory, watch, on_violation: None }
+        Context { budget, storage: Storage::Memory, watch, on_interim: None }
     }
 }
 
@@ -109,7 +112,7 @@ struct Scheduler<'d, 'c> {
     programs: &'d Programs,
     budget: &'d Budget,
     resources: Resources<'c>,
-    on_violation: Option<&'c mut dyn FnMut(&Answer)>,
+    on_interim: Option<&'c mut dyn FnMut(&Answer)>,
     rows: Vec<Row>,
     /// The jobs that have been due so far, by name.
     jobs: BTreeMap<&'static str, Box<dyn Job<'d> + 'd>>,
@@ -124,11 +127,13 @@ struct Scheduler<'d, 'c> {
     /// `None` if no verdict follows, so that runs need no replay.
     replays: Option<Replays>,
     elsewhere: OtherInstances,
+    /// Whether more is known than `on_interim` has seen.
+    has_news: bool,
 }
 
 impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     fn new(problem: &'d Problem<'d>, plan: Plan, programs: &'d Programs, context: Context<'c>) -> Self {
-        let Context { budget, storage, watch, on_violation } = context;
+        let Context { budget, storage, watch, on_interim } = context;
         let is_on =
             |(kind, _): &&(Kind, Share)| kind.method <= plan.max_method && problem.program.is_within(kind.supports);
         let rows = plan.shares.iter().filter(is_on).map(|&(kind, share)| Row { kind, share, served: None }).collect();
@@ -138,7 +143,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             programs,
             budget,
             resources: Resources { storage, watch },
-            on_violation,
+            on_interim,
             rows,
             jobs: BTreeMap::new(),
             summaries: Vec::new(),
@@ -150,6 +155,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             known: Knowledge::new(Evidence::open(&problem.program)),
             replays: Some(Replays::default()),
             elsewhere: OtherInstances::default(),
+            has_news: false,
         }
     }
 
@@ -196,6 +202,12 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         if must_stop || !job.is_ready(&request) {
             return None;
         }
+        if let Some(on_interim) = &mut self.on_interim
+            && let Some(replays) = &self.replays
+            && std::mem::take(&mut self.has_news)
+        {
+            on_interim(&interim_answer(problem, &self.known, replays, budget));
+        }
         let report = job.advance(&request, &mut self.resources);
         self.rows[index].served = Some(clock.work);
         if is_lead {
@@ -234,12 +246,13 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             Found::Evidence(found) if self.plan.cross_examines => {
                 self.merge(cross_examined(found, self.problem, self.budget));
             }
-            Found::Evidence(found) => self.merge(found),
+            Found::Evidence(found) | Found::Audited(found) => self.merge(found),
             Found::Searched(found) => self.end_task(found, false),
             Found::Dismissed(found) => self.end_task(found, true),
             Found::Elsewhere(found) => self.elsewhere.merge(found),
         }
         statuses.retain(|(goal, before)| self.status(*goal) != *before);
+        self.has_news |= !statuses.is_empty();
         let index = self.summaries.iter().position(|job| job.name == name).unwrap_or(self.summaries.len());
         if index == self.summaries.len() {
             self.summaries.push(JobSummary { name, ..JobSummary::default() });
@@ -277,15 +290,12 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     fn merge(&mut self, mut found: Evidence) {
         let Some(replays) = &mut self.replays else { return self.known.merge(found) };
         let is_violated = replays.confirm(&mut found, &self.problem.program, self.budget);
+        self.has_news |= !found.findings.is_empty();
         self.known.merge(found);
-        if let Some(on_violation) = self.on_violation.as_mut().filter(|_| is_violated) {
-            let so_far = Evidence {
-                properties: self.known.properties.clone(),
-                cut: Some(StopReason::Dismissed),
-                statistics: self.known.statistics,
-                ..Evidence::default()
-            };
-            on_violation(&Answer::new(self.problem, so_far, replays.violations.clone(), self.budget));
+
+        // Other news can wait for the next job, but even dismissing a search may take too long to risk a violation.
+        if is_violated && let Some(on_interim) = &mut self.on_interim {
+            on_interim(&interim_answer(self.problem, &self.known, replays, self.budget));
         }
     }
 
@@ -300,6 +310,13 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         without_error(&answer.known)?;
         Ok((Answer { examples, jobs: self.summaries, ..answer }, self.elsewhere))
     }
+}
+
+/// Returns the answer as it would be if all work ended now.
+fn interim_answer(problem: &Problem<'_>, known: &Evidence, replays: &Replays, budget: &Budget) -> Answer {
+    let mut known = known.clone();
+    known.stop(StopReason::Dismissed);
+    Answer { examples: replays.examples.clone(), ..Answer::new(problem, known, replays.violations.clone(), budget) }
 }
 
 /// Fails if some run has ended with a runtime error.

@@ -9,9 +9,13 @@ use crate::plan::{Clock, Plan, Until};
 use crate::problem::{Goals, Inputs, Problem};
 use crate::read::Read;
 use crate::read::open::Open;
+use crate::restriction::Restriction;
 use crate::scheduler::decide_by_rules;
 use cases::{Case, Cases, Next};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
+use logic::runs::Assumption;
+use logic::symbolic::condition::Line;
 use logic::symbolic::oracle::Counts;
 use semantics::budget::{Bound, Budget};
 
@@ -35,6 +39,8 @@ pub struct Decided {
 pub struct Searched {
     /// The text of the unknown inputs.
     pub unknowns: String,
+    /// Whether the program has assumptions, so that the cases need not cover all values.
+    pub has_assumptions: bool,
     /// The decided cases, in the order of the search.
     pub cases: Vec<Decided>,
     /// The index of the case to which the answer belongs. `None` if the answer is about all cases.
@@ -47,8 +53,16 @@ pub struct Searched {
 
 impl Searched {
     /// Creates a result without cases.
-    fn new(unknowns: String) -> Self {
-        Searched { unknowns, cases: Vec::new(), answered: None, bound: None, counts: Counts::default() }
+    fn new(open: &Open) -> Self {
+        let has_assumptions = !open.unknowns.assumptions.is_empty() || !open.program.premises.assumptions.is_empty();
+        Searched {
+            unknowns: open.unknowns.distinct().to_string(),
+            has_assumptions,
+            cases: Vec::new(),
+            answered: None,
+            bound: None,
+            counts: Counts::default(),
+        }
     }
 
     /// The case to which the answer belongs. `None` if the answer is about all cases.
@@ -76,14 +90,18 @@ pub struct FamilyAnswer {
 /// Why there is no answer.
 #[derive(Debug)]
 pub enum NoAnswer {
-    /// No values satisfy the assumptions.
+    /// No values satisfy the comparisons after `assume`.
     Contradictory,
+    /// The assumptions about facts allow no valuation, or one of them fails with a runtime error.
+    Assumption(Box<Diagnostic>),
     /// A rule fails with a runtime error in a reachable step. Contains the program and the valuation for which it does.
     RuntimeError(Box<RuntimeFailure>, Box<Read>, String),
 }
 
-/// Decides `goals` in the cases of `open`, until the plan needs no other case. A case is skipped unless `admits` accepts the
-/// program with its sample values, and then a positive answer says nothing about that case.
+/// Decides `goals` in the cases of `open` that its assumptions allow, until the plan needs no other case.
+///
+/// A case is also skipped unless `admits` accepts the program with its sample values, and then a positive answer
+/// says nothing about that case.
 ///
 /// # Errors
 /// Returns an error if no values satisfy the assumptions, or if a rule fails.
@@ -101,9 +119,9 @@ pub fn search(
 ) -> Result<FamilyAnswer, NoAnswer> {
     let problem = Problem { goals, inputs: Inputs::Unknown, ..Problem::new(&open.program, &open.analysis) };
     let mut cases = Cases::of(open, budget);
-    let mut searched = Searched::new(cases.unknowns.to_string());
-    if cases.are_none() {
-        return Err(NoAnswer::Contradictory);
+    let mut searched = Searched::new(open);
+    if cases.are_none() || cases.failure.is_some() {
+        return Err(without_cases(cases));
     }
     if let Some(answer) = decide_by_rules(&problem, plan, Clock::default(), budget) {
         return Ok(FamilyAnswer { answer, found: None, searched });
@@ -133,21 +151,50 @@ pub fn search(
         }
         Ok(if family.is_over() { Next::Stop } else { Next::Go })
     })?;
+    if cases.failure.is_some() || !any && cases.bound.is_none() {
+        return Err(without_cases(cases));
+    }
     for case in &large {
         if !family.is_over() {
             decide(&mut family, &cases, case, budget)?;
         }
     }
-    if !any && cases.bound.is_none() {
-        return Err(NoAnswer::Contradictory);
-    }
     searched.counts = cases.counts;
     searched.bound = family.bound().or(cases.bound);
     let (mut answer, found) = family.finish(cases.bound);
     answer.known.count_solver_calls(searched.counts.solved);
+    // A goal holds only if it does in all cases, even if the answer shows the runs of one.
+    answer.restrictions.retain(|restriction| !matches!(restriction, Restriction::Valuation(_)));
+    if answer.goals.iter().any(|goal| answer.known.status(goal).holds()) {
+        answer.restrictions.extend(restrictions(open));
+    }
     searched.answered =
         found.as_ref().and_then(|found| searched.cases.iter().position(|case| case.valuation == found.text));
     Ok(FamilyAnswer { answer, found: found.map(|found| found.read), searched })
+}
+
+/// Explains why the assumptions leave no cases to answer for.
+fn without_cases(cases: Cases<'_>) -> NoAnswer {
+    match cases.failure.or(cases.contradiction) {
+        Some(finding) => NoAnswer::Assumption(Box::new(finding)),
+        None => NoAnswer::Contradictory,
+    }
+}
+
+/// Returns what limits the values of the unknown inputs.
+fn restrictions(open: &Open) -> Vec<Restriction> {
+    let Open { program, unknowns, stand_ins, .. } = open;
+    let declared = (0..program.premises.assumptions.len()).map(Assumption::Declared);
+    let mut restrictions: Vec<Restriction> = declared.map(Restriction::Assumed).collect();
+    restrictions.extend(unknowns.assumptions.iter().map(|comparison| Restriction::Comparison(comparison.to_string())));
+
+    let are_integers = Line::new(program, unknowns, stand_ins).integers(program);
+    for ((name, _), is_integer) in unknowns.constants.iter().zip(are_integers) {
+        if is_integer {
+            restrictions.push(Restriction::IntegerUnknown(name.clone()));
+        }
+    }
+    restrictions
 }
 
 /// Decides one case within the first budget. Returns `None` if it has to wait, because only the second one may be enough.

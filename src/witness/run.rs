@@ -19,7 +19,7 @@ use rand::{RngExt, SeedableRng};
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use semantics::replay::{LassoError, LassoRun, lasso};
-use semantics::simulate::{Impossible, REFERENCE, SettledState, Simulation, Simulator, StepRecord};
+use semantics::simulate::{Impossible, REFERENCE, Simulation, Simulator, StepRecord};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How the steps before the rounds are chosen.
@@ -174,6 +174,9 @@ struct Progress<'p> {
     simulation: Simulation<'p>,
     budget: Budget,
     records: Vec<StepRecord>,
+    /// The steps of each node that `drift` has cut from its last round. This is `None`, and each round starts afresh,
+    /// until that turns out to starve a message.
+    postponed: Option<BTreeMap<NodeId, Vec<ScheduledStep>>>,
 }
 
 /// The reason why a step was not taken.
@@ -185,7 +188,7 @@ enum Stop {
 impl<'p> Progress<'p> {
     fn new(simulator: Simulator, program: &'p Program, budget: &Budget) -> Self {
         let simulation = simulator(program, budget);
-        Progress { simulator, simulation, budget: budget.clone(), records: Vec::new() }
+        Progress { simulator, simulation, budget: budget.clone(), records: Vec::new(), postponed: None }
     }
 
     fn choices(&mut self) -> Vec<NodeChoices> {
@@ -241,10 +244,11 @@ impl<'p> Progress<'p> {
     /// a round; together they deliver everything in flight to it.
     fn finish(mut self, round: fn(&NodeChoices) -> Vec<ScheduledStep>) -> Run {
         let program = self.simulation.program();
-        let mut boundaries: BTreeMap<(SettledState, Vec<LocatedFact>, Vec<u64>), Vec<usize>> = BTreeMap::new();
+        let mut boundaries: BTreeMap<_, Vec<usize>> = BTreeMap::new();
         let mut timers = Vec::new();
         loop {
-            if let Some(state) = self.simulation.settled().map(|state| (state, timers.clone(), self.leads())) {
+            if let Some(settled) = self.simulation.settled() {
+                let state = (settled, timers.clone(), self.leads(), self.postponed_deliveries());
                 let now = self.records.len();
                 if let Some(visits) = boundaries.get(&state) {
                     let schedule = self.schedule(visits[0]);
@@ -254,12 +258,18 @@ impl<'p> Progress<'p> {
                         Err(LassoError::Impossible(step)) => {
                             return self.end(step.why.bound().map_or(End::Left, End::Stopped));
                         }
-                        Err(LassoError::MessageStarved(_)) => {
+                        Err(LassoError::MessageStarved(message)) if timers.contains(&message) => {
                             if let Err(end) = self.fire_overdue(&mut timers, visits[visits.len() - 1]) {
                                 return self.end(end);
                             }
                         }
-                        // The network has no nodes, so the loop has no steps.
+                        Err(LassoError::MessageStarved(_) | LassoError::ChannelStarved { .. })
+                            if self.postponed.is_none() =>
+                        {
+                            self.postponed = Some(BTreeMap::new());
+                            boundaries.clear();
+                        }
+                        // Rounds give no fair loop, for example because the network has no nodes.
                         Err(_) => return self.end(End::Left),
                     }
                 }
@@ -285,17 +295,29 @@ impl<'p> Progress<'p> {
         steps.iter().map(|steps| steps - slowest).collect()
     }
 
+    fn postponed_deliveries(&self) -> Vec<(NodeId, Vec<Delivered>)> {
+        let steps = self.postponed.iter().flat_map(BTreeMap::values).flatten();
+        steps.map(|step| (step.node, step.deliver.clone())).collect()
+    }
+
     fn take_round(&mut self, round: fn(&NodeChoices) -> Vec<ScheduledStep>) -> Result<(), End> {
         let program = self.simulation.program();
         for node in program.node_ids() {
             let mut of = self.choices_of(node);
             of.in_flight.retain(|copies| !(program.environment.timely && program.is_timer(copies.fact.relation)));
-            for step in round(&of) {
-                match self.step(&step) {
+            let resumed = self.postponed.as_mut().and_then(|postponed| postponed.remove(&node));
+            let steps = resumed.unwrap_or_else(|| round(&of));
+            for (at, step) in steps.iter().enumerate() {
+                match self.step(step) {
                     Ok(()) => {}
                     Err(Stop::End(end)) => return Err(end),
                     // The node waits for the others, and takes the remaining steps in the next round.
-                    Err(Stop::Refused(Impossible::TooFarAhead { .. })) => break,
+                    Err(Stop::Refused(Impossible::TooFarAhead { .. })) => {
+                        if let Some(postponed) = &mut self.postponed {
+                            postponed.insert(node, steps[at..].to_vec());
+                        }
+                        break;
+                    }
                     // An earlier step of the round has cancelled the timer.
                     Err(Stop::Refused(Impossible::NotInFlight { fact, .. })) if program.is_timer(fact.relation) => {}
                     Err(Stop::Refused(_)) => unreachable!("internal error: what is in flight cannot be delivered"),

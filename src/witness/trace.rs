@@ -1,5 +1,5 @@
-//! Turns replayed runs into a trace that people can read: the claim, one row for each step that matters, the final state, and a
-//! few reasons that each cite a step and a rule.
+//! Turns replayed runs into a trace that people can read: the claim, one row for each step, the final state, and a
+//! few reasons that cite steps and rules.
 //!
 //! | File | Part |
 //! |---|---|
@@ -7,6 +7,7 @@
 //! | `steps` | what each step receives, writes and sends |
 //! | `support` | on which stored facts a derivation rests, and which condition turned a message away |
 //! | `claim`, `reasons` | the conditions of the property, and the steps that brought them about |
+//! | `liveness` | the reasons for `finally` and `converge`, which are mostly about what did not happen |
 //! | `selection` | which steps get a row, and which of them two runs share |
 //! | `rows`, `words` | the text |
 //!
@@ -15,6 +16,7 @@
 
 mod claim;
 mod clauses;
+mod liveness;
 mod reasons;
 mod rows;
 mod selection;
@@ -41,6 +43,8 @@ pub struct Recorded<'a> {
     pub fact: Option<&'a LocatedFact>,
     /// The property that the run violates or reaches, with the index of the step after which it does.
     pub property: Option<(Property, usize)>,
+    /// Whether even idle steps get a row, because a headline counts them.
+    pub shows_idle_steps: bool,
     /// What took the steps. The trace asks it for the state between them.
     pub simulator: Simulator,
     /// The limit on the facts of one step, which also applies to these questions.
@@ -51,7 +55,16 @@ impl<'a> Recorded<'a> {
     /// Creates a run without a title or a claim.
     pub fn new(records: &'a [StepRecord], stem: usize) -> Self {
         let max_facts = Budget::default().max_facts;
-        Recorded { title: String::new(), records, stem, fact: None, property: None, simulator: REFERENCE, max_facts }
+        Recorded {
+            title: String::new(),
+            records,
+            stem,
+            fact: None,
+            property: None,
+            shows_idle_steps: false,
+            simulator: REFERENCE,
+            max_facts,
+        }
     }
 
     fn simulation<'p>(&self, program: &'p Program) -> Simulation<'p> {
@@ -84,7 +97,11 @@ impl<'a> Subject<'a> {
         let runs: Vec<steps::Run<'_>> = self.runs.iter().map(|run| steps::Run::new(&clauses, run)).collect();
         let mut explanation = reasons::Explanation::new(&clauses, &runs, self.in_depth);
         let claim = claim::Claim::state(&mut explanation);
-        explanation.answer_questions();
+        if claim.is_liveness {
+            liveness::explain(&mut explanation, &claim);
+        } else {
+            explanation.answer_questions();
+        }
         let selection = selection::Selection::new(&mut explanation, &claim, all_steps);
         rows::Writer::new(&explanation, &claim, &selection).trace()
     }
@@ -149,10 +166,12 @@ pub struct Row {
     pub label: String,
     /// The index of its node.
     pub node: usize,
-    /// The input, the timer or the messages that it handles.
+    /// The input, the `must` action, the timer or the messages that it handles.
     pub trigger: String,
     /// The labels of the rows from which these messages come.
     pub senders: Vec<String>,
+    /// The indices of the nodes to which it sends a message that is lost.
+    pub lost_to: Vec<usize>,
     /// What it does.
     pub effects: Vec<(Effect, String)>,
     /// Whether a reason cites it.
@@ -199,11 +218,11 @@ pub struct Topic {
 /// What one step contributes to a condition.
 #[derive(Debug, Clone)]
 pub struct Reason {
-    /// The index of the step among all steps of its run.
-    pub step: usize,
-    /// The label of its row.
+    /// The index of the step among all steps of its run, or `None` if the reason is about how the run ends.
+    pub step: Option<usize>,
+    /// The label of its row, or a dash.
     pub label: String,
-    /// A sentence that starts with the node.
+    /// A sentence, which starts with the node if there is a step.
     pub text: String,
     /// The rules to quote. No rule is quoted twice in a trace.
     pub quoted: Vec<Quote>,

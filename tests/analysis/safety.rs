@@ -133,3 +133,12 @@ fn a_threshold_needs_values_that_are_kept() {
     assert_eq!(warned("", "a in S"), [""; 0]);
     assert_eq!(warned("votes(S)@next :- votes(S);", "size(S) >= 2"), [""; 0]);
 }
+
+/// A proof covers any number of inputs, so it must still know of a counter about which nothing warns.
+#[test]
+fn the_limit_of_an_input_silences_the_warning_but_keeps_the_counter() {
+    let checked = checked("nodes n1; table c(-> n); c(#n1, 0)@1; may 2 add(); c(N + 1)@next :- add(), c(N);");
+    let analysis = analyse(&checked.program);
+    assert_eq!(analysis.warnings(&checked.program), []);
+    assert_eq!(analysis.counters.len(), 1);
+}

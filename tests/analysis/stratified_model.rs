@@ -21,7 +21,7 @@ fn a_stratum_waits_for_the_messages_of_those_below() {
     assert_eq!(model(&one), ["i_do(#n, bride)", "runaway(#n)"]);
 }
 
-/// Semantics §6, erratum 5: the recursion through `@next` is complete before a higher stratum negates its facts.
+/// Semantics §6, item 5: the recursion through `@next` is complete before a higher stratum negates its facts.
 #[test]
 fn inductive_recursion_is_closed_before_it_is_negated() {
     let text = "nodes n; p(#n, 1); p(X + 1)@next :- p(X), X < 7; p(X)@next :- p(X);

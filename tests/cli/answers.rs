@@ -219,7 +219,8 @@ fn options_replace_network_and_outputs() {
 #[test]
 fn quiet_is_one_line_and_no_warning() {
     let warned = "nodes a, a; s(#a, 0)@1; s(#X, N + 1)@next :- s(#X, N), N < 2; t(#X) :- s(#X, 1); t(#X)@next :- t(#X);
-        u(#X, N + 1)@next :- u(#X, N), go(#X); go(#a); pre(#X) :- t(#X); post(#X) :- t(#X); output t;";
+        u(#X, N + 1)@next :- u(#X, N), go(#X); // allow: W0213
+        go(#a); pre(#X) :- t(#X); post(#X) :- t(#X); output t;";
     let directory = directory();
     let with = file(directory.path(), "a.ded", &format!("// expect: confluent\n{warned}"));
     let program = with.to_str().expect("UTF-8");
@@ -231,7 +232,6 @@ fn quiet_is_one_line_and_no_warning() {
         &["run", program],
         &["coordinate", program],
         &["test", program],
-        &["check", program, "--up-to", "nodes<=1, facts<=1"],
         &["replay", program, "--schedule", "a"],
         &["faults", program, "--eot", "3"],
         &["equiv", program, "--", program],

@@ -96,45 +96,12 @@ fn unsupported_options_are_refused() {
     }
 }
 
-/// If there is one client, it is enough that senders number their messages. With two clients, it is not.
-#[test]
-fn plans_can_be_checked_on_small_instances() {
-    let plan = |program: &str, bounds: &str| {
-        let output = watershed(&["coordinate", &corpus(program), "--up-to", bounds, "--format", "json"]);
-        assert_eq!(output.code, Some(0), "{}", output.stderr);
-        output.json()
-    };
-    let marriage = plan("papers/marriage.ded", "nodes<=2, values<=2, facts<=2");
-    assert!(marriage["plan"]["small_instances"].as_u64() > Some(10), "{marriage}");
-    // The cart takes more than ten seconds.
-    if seeds::is_full() {
-        let cart = plan("cart/destructive.ded", "nodes<=2, values<=1, facts<=2");
-        assert!(cart["plan"]["name"].as_str().is_some_and(|name| name.ends_with("by a sequencer")), "{cart}");
-        let why = |other: &serde_json::Value| {
-            other["why"].as_str().is_some_and(|why| why.starts_with("works here, but still diffluent with"))
-        };
-        assert!(cart["rejected"].as_array().is_some_and(|rejected| rejected.iter().any(why)), "{cart}");
-    }
-    let refused = watershed(&["coordinate", &corpus("papers/marriage.ded"), "--up-to", "nodes<=0"]);
-    assert_eq!(refused.code, Some(2), "{}", refused.stderr);
-}
-
 fn coordinated(text: &str, options: &[&str]) -> (Option<i32>, serde_json::Value) {
     let directory = directory();
     let path = file(directory.path(), "program.ded", text);
     let arguments = [&["coordinate", path.to_str().expect("UTF-8"), "--format", "json"][..], options].concat();
     let output = watershed(&arguments);
     (output.code, output.json())
-}
-
-/// The program is confluent with the given facts, but not if there is a groom.
-#[test]
-fn other_instances_may_need_a_plan() {
-    let text = "nodes a; output r; v(#a, bride); m(#a, X)@async :- v(#N, X); m(X)@next :- m(X); \
-                r(X) :- m(X), notin m(groom); r(X)@next :- r(X);";
-    assert_eq!(coordinated(text, &[]).1["verdict"], "unneeded");
-    let (code, json) = coordinated(text, &["--up-to", "nodes<=1, values<=2, facts<=2"]);
-    assert_eq!((code, &json["verdict"]), (Some(0), &"found".into()), "{json}");
 }
 
 /// The two events are given in different steps, so they never hold together. If events were permanent, they would.

@@ -30,8 +30,7 @@ const COMMANDS: [&str; 11] = [
 
 /// Further commands. Each program gets one of them in turn.
 const FURTHER: &[&str] = &[
-    "check F --why --points --max-states 50 --timeout 0.1",
-    "check F --up-to nodes<=1,values<=1,facts<=1 --max-states 50 --timeout 0.1",
+    "check F --why --max-states 50 --timeout 0.1",
     "check F --network fifo --max-states 50 --timeout 0.1",
     "run F --semantics stratified",
     "coordinate F --full --max-states 50 --timeout 0.1",

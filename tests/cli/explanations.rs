@@ -56,24 +56,3 @@ fn a_confluent_program_has_no_explanations() {
     let output = with_input(&["check", "-", "--format", "json"], "output p; nodes n1; p(#n1);");
     assert!(output.json().get("why").is_none());
 }
-
-#[test]
-fn the_instance_that_is_found_is_explained_too() {
-    let output = watershed(&["check", &corpus("papers/marriage.ded"), "--up-to", "nodes<=1, facts<=2", "--why"]);
-    assert!(output.code == Some(1) && output.stdout.contains(" has runaway in run A"), "{output:#?}");
-    for option in ["--checkpoint=c", "--workers=2"] {
-        let output = watershed(&["check", &corpus("papers/marriage.ded"), "--up-to", "nodes<=1", option]);
-        assert_eq!(output.code, Some(2), "{option} would have no effect: {output:#?}");
-    }
-}
-
-#[test]
-fn instances_in_which_a_rule_errs_are_not_called_confluent() {
-    let text = "nodes n1; event w; output k; m(#N, X)@async :- w(#N, X); k(#N, 6 / (X - 1))@next :- m(#N, X); k(#N, X)@next :- k(#N, X); w(#n1, 2)@1;";
-    for (facts, erring) in [("facts<=1", 1), ("facts<=0", 0)] {
-        let bounds = format!("nodes<=1, values<=2, {facts}");
-        let ask = |format| with_input(&["check", "-", "--up-to", &bounds, "--no-theorems", "--format", format], text);
-        assert_eq!(ask("json").json()["instances"]["erring"], erring);
-        assert_eq!(ask("text").stdout.contains("in which no rule fails"), erring > 0);
-    }
-}

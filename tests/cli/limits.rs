@@ -213,3 +213,22 @@ fn coordination_is_limited() {
     let output = with_timeout("coordinate", &many_facts(100_000), &["-q"]);
     assert!(matches!(output.code, Some(0 | 3)), "{output:#?}");
 }
+
+/// A theorem decides each size without looking at the time, so it is the watchdog that ends this range.
+#[test]
+fn a_timeout_says_which_sizes_are_verified() {
+    let program = "const n = 1; nodes a; output p; q(#a, n); p(X) :- q(X);";
+    let arguments = ["check", "-", "--const", "n=1..1000000000", "--timeout", "0.1", "--format", "json"];
+    let output = with_input(&arguments, program);
+    let json = output.json();
+    assert_eq!((output.code, &json["basis"]), (Some(3), &"bound:time".into()), "{json:#}");
+    assert_eq!(errors(&strict("check"), &json), Vec::<String>::new());
+
+    let stopped_at = json["sizes"]["stopped_at"][0].as_str().and_then(|size| size.strip_prefix("n=")?.parse().ok());
+    let verified = match stopped_at.expect("a size") {
+        1_u64 => serde_json::json!([]),
+        2 => serde_json::json!([["n=1"]]),
+        size => serde_json::json!([[format!("n=1..{}", size - 1)]]),
+    };
+    assert_eq!(json["sizes"]["verified"], verified);
+}

@@ -99,14 +99,6 @@ fn const_works_wherever_a_constant_can_stand() {
 }
 
 #[test]
-fn generated_instances_avoid_the_names_of_constants() {
-    let text = "const n1 = 7, v1 = 7, v2 = 7; output first; event want; taken() :- first(_); keep first;
-                m(#N, X)@async :- want(#N, X); first(X)@next :- m(X), notin taken();";
-    let answer = run("check", &["--up-to", "nodes<=1, facts<=2"], text).stdout;
-    assert!(answer.starts_with("diffluent") && !answer.contains("n1") && !answer.contains("v1"), "{answer}");
-}
-
-#[test]
 fn an_instance_keeps_the_kinds_of_inputs() {
     let text = "nodes a; p(#a, 1); e(#a, 1)@1; keep k; q(X) :- p(X), e(X), k(X); never q;";
     let with = |facts: &str| verdict("check", &["--instance", &format!("nodes a; {facts}")], text);
@@ -122,11 +114,4 @@ fn faulty_names_nodes_of_the_instance() {
     let given = ["--instance", "nodes x, y; to(#x, y)@1;", "--omissions", "1", "--faulty", "x"];
     assert_eq!(verdict("check", &given, text), "violated");
     assert_eq!(verdict("check", &["--omissions", "1", "--faulty", ""], text), "E0901");
-}
-
-#[test]
-fn small_instances_have_the_nodes_that_declarations_name() {
-    let text = "nodes a, s; serial s; fifo request; output owner; durable want; want(#a, s)@1; keep owner;
-                request(#S, N)@async :- want(#N, S); taken() :- owner(_); owner(N)@next :- request(N), notin taken();";
-    assert_eq!(verdict("check", &["--up-to", "nodes<=2, facts<=2"], text), "diffluent");
 }

@@ -84,19 +84,6 @@ fn streams_that_merge_have_labels() {
     assert_eq!(*labels, serde_json::json!({"mine": "Async", "own": "Async", "state": "Async", "total": "Diverge"}));
 }
 
-#[test]
-fn small_instances_have_plain_values() {
-    let votes = "nodes a; output won; lattice votes(Who: set); vote(#a, x)@1; votes({W}) :- vote(W);
-        won() :- votes(S), size(S) >= 2; won()@next :- won();";
-    let (code, found) = answer(&["check", "--up-to", "nodes<=1, values<=2, facts<=2, steps<=2"], votes);
-    assert_eq!((code, &found["verdict"]), (Some(0), &"confluent".into()), "{found:#}");
-    let (code, found) = answer(
-        &["check", "--no-theorems", "--up-to", "nodes<=1"],
-        "nodes a; output r; r(X) :- s(S), X in S; s(#a, {x});",
-    );
-    assert_eq!((code, &found["diagnostics"][0]["code"]), (Some(2), &"E0607".into()), "{found:#}");
-}
-
 /// Returns a program whose join is wrong if the greatest times are equal, and above 100.
 fn late_mistake(time: u64) -> Output {
     let text = format!(
@@ -141,7 +128,7 @@ fn gossip_has_few_states() {
 }
 
 /// Programs whose answers were once wrong, with the command, the exit code, and a part of what it prints.
-const ONCE_WRONG: [(&str, i32, &str, &str); 9] = [
+const ONCE_WRONG: [(&str, i32, &str, &str); 8] = [
     (
         "explore",
         1,
@@ -171,12 +158,6 @@ const ONCE_WRONG: [(&str, i32, &str, &str); 9] = [
         "holds: ",
         "nodes a, b; lattice s(N: max); m(#a, 1)@1; s(N) :- m(N); keep s; s(#b, N)@async :- s(#a, N);
         pre(#b) :- s(#b, _); post(#b) :- s(#b, _); lost(#b) :- pre(#b), notin post(#b); finally never lost;",
-    ),
-    (
-        "check --no-theorems --up-to nodes<=1",
-        2,
-        "`t` needs values of a certain type",
-        "nodes a; output p; lattice level = low < high; lattice t(V: level); t(#a, low); p() :- t(V), V >= high;",
     ),
     (
         "explore --max-states 1000",

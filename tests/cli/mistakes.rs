@@ -180,8 +180,8 @@ fn one_mistake_is_one_diagnostic_that_says_what_to_write() {
         ("go(#c, s, 1)@1;", "go(#c, s, 1)@1; go(c, s, 2)@1;", "E0201", "write `#` before it"),
         ("output total", "output totl", "E0203", "did you mean `total`?"),
         ("got(#S, X)@next", "got(#S, Value)@next :- got(#S, Valeu); got(#S, X)@next", "E0401", "did you mean `Valeu`?"),
-        ("(#S, X)@async", "(#srv, X)@async", "W0505", "add it to the `nodes` declaration"),
-        ("got(#S, X);\n", "got(#S, X);\ntold(#q) :- got(#q, X);\n", "W0505", "add it to the network"),
+        ("(#S, X)@async :- go(#C, S,", "(#srv, X)@async :- go(#C, _,", "W0505", "add it to the `nodes` declaration"),
+        ("got(#S, X);\n", "got(#S, X);\ntotal(#q, X) :- got(#q, X);\n", "W0505", "add it to the network"),
     ] {
         let program = COUNTED.replacen(right, wrong, 1);
         assert_ne!(program, COUNTED, "{right}");

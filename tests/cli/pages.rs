@@ -47,7 +47,6 @@ fn every_command_that_has_something_to_look_at_writes_a_page() {
         assert!(checked.contains(part), "{part}");
     }
     assert!(page(&["explore", &marriage]).contains("2 ultimate models"));
-    assert!(page(&["check", &marriage, "--points"]).contains("Points of order: 2, 2 with a race"));
     assert!(page(&["coordinate", &marriage]).contains("The program with the plan"));
     assert!(page(&["run", &marriage]).contains("permanently true at the end of this run"));
     let replayed = page(&["replay", &marriage, "--schedule", "n1 loop: n1{i_do(#n1, bride), i_do(#n1, groom)}"]);

@@ -56,9 +56,6 @@ fn clocks_can_run_alike() {
 #[test]
 fn a_key_excludes_inputs() {
     let program = corpus("questions/ledger.ded");
-    let bounds = "nodes<=2, values<=2, facts<=2";
-    let json = watershed(&["check", &program, "--up-to", bounds, "--format", "json"]).json();
-    assert!(json["instances"]["excluded"].as_u64().is_some_and(|excluded| excluded > 0), "{json:#}");
     let json = watershed(&["prove", &program, "--format", "json"]).json();
     assert!(json["invariants"][0]["holds"].is_null() && json["verdict"] != "violated", "{json:#}");
 }
@@ -70,10 +67,8 @@ fn crashed_nodes_do_not_count_beside_a_choice() {
         own(#b); ack()@async :- own(); ack()@next :- ack();";
     let output = with_input(&["check", "-", "--crashes", "1"], text);
     assert_eq!(output.code, Some(0), "{output:#?}");
-    for option in ["--why", "--points"] {
-        let output = with_input(&["check", "-", "--crashes", "1", option], text);
-        assert_eq!(output.code, Some(0), "{option}: {output:#?}");
-    }
+    let output = with_input(&["check", "-", "--crashes", "1", "--why"], text);
+    assert_eq!(output.code, Some(0), "{output:#?}");
     assert_eq!(with_input(&["check", "-"], text).code, Some(0));
     let text = "nodes a, b; output got; choice got; f(#a)@1; m(#b)@async :- f(#a); got()@next :- m(); keep got;";
     assert_eq!(with_input(&["check", "-"], text).code, Some(0));

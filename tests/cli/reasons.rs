@@ -12,7 +12,7 @@ fn why(program: &str, options: &[&str]) -> String {
 fn the_absence_in_a_loop_is_explained_in_the_loop() {
     let text = "nodes a, b; finally kept; log(#a)@1; msg(#b)@async :- log(#a); kept(#b) :- msg(#b);";
     let reasons = why(text, &[]);
-    assert!(reasons.starts_with("no node has kept\n  2 b receives msg for the last time"), "{reasons}");
+    assert!(reasons.starts_with("no node has kept\n  2 b has kept on msg, but no rule keeps it"), "{reasons}");
 }
 
 #[test]
@@ -58,12 +58,12 @@ fn a_seal_holds_after_a_restart() {
 fn the_fault_is_among_the_reasons() {
     let text = "nodes a, b; output t; e(#a)@1; m(#b)@async :- e(#a); t()@next :- m(); keep t;";
     let reasons = why(text, &["--omissions", "1"]);
-    assert!(reasons.contains("1 a sends m to b, and it is lost"), "{reasons}");
+    assert!(reasons.contains("1b a sends m to b, and it is lost"), "{reasons}");
     let reasons = why(text, &["--crashes", "1", "--faulty", "a"]);
-    assert!(reasons.contains("1 a sends m to b, but crashes, so it is lost"), "{reasons}");
+    assert!(reasons.contains("1b a sends m to b, but crashes, so it is lost"), "{reasons}");
     let silent = "nodes a, b; output t; e(#a)@2; m(#b)@async :- e(#a); t(#b) :- m(#b); keep t;";
     let reasons = why(silent, &["--crashes", "1", "--faulty", "a"]);
-    assert!(reasons.contains("1 a crashes"), "{reasons}");
+    assert!(reasons.contains("1b a crashes"), "{reasons}");
     let again = "nodes a; input unused(); output t; s(#a)@1; s() :- unused(); m()@async :- s(); t() :- m(); keep t; never twice;
         durable had; keep had; had()@next :- s(); twice() :- s(), had();";
     let reasons = why(again, &["--restarts", "1"]);

@@ -46,7 +46,6 @@ fn commands_about_one_instance_need_values() {
         &["prove", &file],
         &["replay", &file, "--schedule", "a"],
         &["faults", &file, "--eot", "3"],
-        &["check", &file, "--up-to", "nodes<=2"],
         &["check", &file, "--instance", "nodes a;"],
     ] {
         let output = watershed(arguments);

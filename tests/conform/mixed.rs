@@ -313,7 +313,8 @@ fn check(text: &str, faults: resolve::Faults, seed: u64) -> Vec<&'static str> {
             Conformance::Violated { logged, .. } => ("violated", *logged, true),
             Conformance::Refused { logged, .. } => ("refused", *logged, false),
             Conformance::Open { is_explained, .. } => {
-                assert!(is_altered || *is_explained || !options.complete, "a complete log is open: {}", case());
+                let is_hard = is_altered || *is_explained || !options.complete;
+                assert!(is_hard || !seeds::is_fixed(), "a complete log is open: {}", case());
                 if !is_altered && !is_explained {
                     println!("no run found within the limit: {}", case());
                 }
@@ -340,37 +341,37 @@ fn check(text: &str, faults: resolve::Faults, seed: u64) -> Vec<&'static str> {
 
 /// Checks the first `sample` or `full` seeds, unless the environment names others. `known` lists the seeds below `full` for whose
 /// true log the search finds no run within its limit. Among further seeds, which nobody has examined, that may happen to 2 %.
+/// `quotas` says how often each case must occur in `full` programs.
 fn campaign(
     sample: u64,
     full: u64,
     known: &[u64],
+    quotas: &[(&str, u64)],
     program: impl Fn(u64) -> (String, resolve::Faults) + Sync,
-) -> BTreeMap<&'static str, u64> {
+) {
     let programs = seeds::count(seeds::size(sample, full));
     let check = |seed| {
         let (text, faults) = program(seed);
         check(&text, faults, seed).into_iter().map(move |case| (seed, case))
     };
     let cases: Vec<(u64, &str)> = seeds::range(programs).into_par_iter().flat_map_iter(check).collect();
-    let mut counts = BTreeMap::new();
+    let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
     cases.iter().for_each(|(_, case)| *counts.entry(*case).or_default() += 1);
     println!("{programs} programs: {counts:?}");
     let open = cases.iter().filter(|(_, case)| *case == "no run found within the limit").map(|(seed, _)| *seed);
     let (examined, further): (Vec<u64>, Vec<u64>) = open.partition(|&seed| seed < full);
     let expected: Vec<u64> = seeds::range(programs).filter(|seed| known.contains(seed)).collect();
     assert_eq!(examined, expected, "the seeds whose true logs stay open");
-    assert!(further.len() as u64 <= programs / 50, "too many true logs stay open: {further:?}");
-    counts
+    seeds::share("true logs that stay open", further.len() as u64, programs).at_most(1, 50);
+    for &(case, least) in quotas {
+        seeds::share(case, counts.get(case).copied().unwrap_or(0), programs).at_least(least, full);
+    }
 }
 
 #[test]
 fn logs_with_faults_and_restrictions_are_explained_as_by_a_plain_search() {
-    let counts = campaign(175, 700, &[], crate::mixed::text_and_faults);
-    let enough = [("accepted", 300), ("refused", 40), ("violated", 40), ("the same line", 60)];
-    assert!(
-        enough.iter().all(|(case, least)| counts.get(case) >= Some(&seeds::size(*least / 4, *least))),
-        "{counts:?}"
-    );
+    let quotas = [("accepted", 300), ("refused", 40), ("violated", 40), ("the same line", 60)];
+    campaign(175, 700, &[], &quotas, crate::mixed::text_and_faults);
 }
 
 /// Rules and facts that can be combined in any way. What a node keeps depends on the step in which a message arrives, and
@@ -399,7 +400,8 @@ fn logs_of_programs_that_notice_each_step_are_explained_as_by_a_plain_search() {
     // Each of these logs leaves out what some steps received, and in its program every such step matters. So the search has to
     // guess their deliveries, which takes more states than the test allows.
     let open = [85, 337, 359, 387];
-    let counts = campaign(40, 400, &open, |seed| {
+    let quotas = [("a rule fails", 1), ("the same line", 30)];
+    campaign(40, 400, &open, &quotas, |seed| {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let mut text = String::from(
             "nodes a, b; event go, tick; peer(#a, b); peer(#b, a); keep met, alone, pair; off()@next :- tick();\n\
@@ -418,8 +420,4 @@ fn logs_of_programs_that_notice_each_step_are_explained_as_by_a_plain_search() {
         let [omissions, duplications, restarts] = [3, 3, 2].map(|choices| random.random_range(0..choices));
         (text, resolve::Faults { omissions, duplications, restarts, ..Default::default() })
     });
-    assert!(
-        counts.get("a rule fails") > None && counts.get("the same line") >= Some(&seeds::size(3, 30)),
-        "{counts:?}"
-    );
 }

@@ -14,7 +14,7 @@ const MAX_FACTS: usize = 200;
 /// Parses and resolves a text that must have no errors.
 pub fn program(text: &str) -> Program {
     let loaded = load(&[Input::Text { name: "test.ded".to_string(), text: text.to_string() }]);
-    assert!(loaded.diagnostics.is_empty(), "{text}\n{:#?}", loaded.diagnostics);
+    assert!(!dedalus::diagnostic::any_error(&loaded.diagnostics), "{text}\n{:#?}", loaded.diagnostics);
     let (program, diagnostics) = resolve(&loaded.sources, &loaded.trees, &Options::default());
     program.unwrap_or_else(|| panic!("{text}\n{diagnostics:#?}"))
 }

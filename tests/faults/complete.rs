@@ -78,7 +78,7 @@ fn judged(choices: &[u16], wide: bool, fragment: Fragment) -> Program {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: seeds::size(120, 400), ..ProptestConfig::default() })]
+    #![proptest_config(seeds::proptest_cases(seeds::size(120, 400)))]
     #[test]
     fn random_programs(choices in prop::collection::vec(any::<u16>(), 60..500), wide: bool, full: bool, eff in 2u64..4, crashes in 0usize..3, stops: bool, baseline: bool) {
         let fragment = if full { Fragment::Full } else { Fragment::Aggregates };
@@ -232,9 +232,11 @@ fn small_program(seed: u64) -> String {
 fn small_random_programs() {
     let mut met: BTreeMap<&'static str, usize> = BTreeMap::new();
     let outcomes = ["certified", "one fault", "several faults"];
+    let wanted = seeds::capped(seeds::size(40, 300)) as usize;
     let is_enough = |met: &BTreeMap<&'static str, usize>| {
         let judged: usize = outcomes.iter().filter_map(|name| met.get(name)).sum();
-        judged >= seeds::size(40, 300) && outcomes.iter().all(|name| met.contains_key(name))
+        let is_common = |name| met.get(name).is_some_and(|&times| times >= wanted.div_ceil(seeds::size(40, 30)));
+        judged >= wanted && outcomes.iter().all(is_common)
     };
     let mut seed = seeds::first();
     while !is_enough(&met) {
@@ -252,7 +254,4 @@ fn small_random_programs() {
         *met.entry(outcome).or_default() += 1;
     }
     println!("{met:?}");
-    for outcome in outcomes {
-        assert!(met.get(outcome).is_some_and(|&times| times >= seeds::size(1, 10)), "{outcome} is rare: {met:?}");
-    }
 }

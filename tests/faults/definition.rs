@@ -4,6 +4,7 @@
 use crate::faults::brute::{fault_sets, minimal_counterexamples};
 use crate::faults::random::{self, Choices, Fragment};
 use crate::faults::text::{node, outcome, program, round, run_of, specification};
+use crate::seeds;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, When};
 use proptest::prelude::*;
 use questions::faults::global::Global;
@@ -170,7 +171,7 @@ fn random_program(choices: &[u16]) -> Program {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 600, ..ProptestConfig::default() })]
+    #![proptest_config(seeds::proptest_cases(600))]
     #[test]
     fn a_round_is_a_local_step_of_each_node(choices in prop::collection::vec(any::<u16>(), 0..400), chosen: u64, stops: bool) {
         let program = random_program(&choices);

@@ -80,7 +80,7 @@ fn pick(spec: &Specification, program: &Program, mut chosen: u64) -> FaultSet {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 1500, ..ProptestConfig::default() })]
+    #![proptest_config(seeds::proptest_cases(1500))]
     #[test]
     fn random_programs(choices in prop::collection::vec(any::<u16>(), 0..400), chosen: u64, known: u64, eff in 0u64..5, crashes in 0usize..3, stops: bool) {
         let program = random::program(&mut Choices::new(&choices), Fragment::Full);
@@ -109,7 +109,7 @@ fn rules_across_nodes_named_rounds_and_crashes() {
     for stops in [false, true] {
         let crash_mode = if stops { CrashMode::Stops } else { CrashMode::LosesSends };
         let spec = Specification { eot: 5, eff: 4, crashes: 2, crash_mode };
-        for seed in seeds::range(200) {
+        for seed in seeds::range(seeds::capped(200)) {
             let faults = pick(&spec, &program, seed.wrapping_mul(0x2545_F491_4F6C_DD1D) | 1);
             assert_eq!(compare(&program, &spec, &faults, seed.wrapping_mul(0xABCD_EF01)).expect("equal"), "runs");
         }

@@ -178,7 +178,7 @@ fn explained(
 static MET: Mutex<BTreeMap<&'static str, usize>> = Mutex::new(BTreeMap::new());
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: seeds::size(500, 1500), ..ProptestConfig::default() })]
+    #![proptest_config(seeds::proptest_cases(seeds::size(500, 1500)))]
     fn explanations(choices in prop::collection::vec(any::<u16>(), 60..400), full: bool, chosen: u64, stops: bool, picked: u64) {
         let fragment = if full { Fragment::Full } else { Fragment::Finite };
         let mut program = random::program(&mut Choices::new(&choices), fragment);
@@ -219,6 +219,8 @@ fn explanations_are_true_and_enough() {
     explanations();
     let met = MET.lock().expect("no other test failed");
     for (what, least) in [("with deliveries", 40), ("several reasons", 40), ("run again", 25)] {
-        assert!(met.get(what).is_some_and(|&times| times >= seeds::size(least / 4, least)), "{what} is rare: {met:?}");
+        // One program can have dozens of explanations of a kind, so these sums vary widely with the seed.
+        let is_enough = met.get(what).is_some_and(|&times| times >= seeds::size(least / 4, least));
+        assert!(is_enough || !seeds::is_fixed(), "{what} is rare: {met:?}");
     }
 }

@@ -2,6 +2,7 @@
 //! each rule of the derivation, and runs that confirm or refute labels.
 
 use super::{graph_of, label};
+use crate::seeds;
 use dedalus::syntax::load::Input;
 use questions::flow::analyse;
 use questions::flow::contents::{Claim, Difference, Found};
@@ -424,7 +425,7 @@ fn mistakes_have_codes() {
 }
 
 proptest::proptest! {
-    #![proptest_config(proptest::prelude::ProptestConfig { cases: 300, ..Default::default() })]
+    #![proptest_config(seeds::proptest_cases(300))]
 
     /// A description with up to three changed characters is read, or rejected with a diagnostic.
     #[test]

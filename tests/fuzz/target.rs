@@ -200,7 +200,7 @@ fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer
         analysis,
         answer,
         in_depth: true,
-        points: None,
+        sizes: None,
         race: None,
         vacuity: None,
         needs_timely: false,

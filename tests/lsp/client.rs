@@ -87,7 +87,12 @@ impl Client {
     }
 
     pub fn send(&mut self, text: &str) {
-        write!(self.input, "Content-Length: {}\r\n\r\n{text}", text.len()).expect("the server reads");
+        self.send_raw(&format!("Content-Length: {}\r\n\r\n{text}", text.len()));
+    }
+
+    /// Sends a text without adding a header.
+    pub fn send_raw(&mut self, text: &str) {
+        self.input.write_all(text.as_bytes()).expect("the server reads");
         self.input.flush().expect("the server reads");
     }
 

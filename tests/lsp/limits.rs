@@ -35,3 +35,16 @@ fn a_deeply_nested_type_is_a_syntax_error() {
     assert!(client.codes(URI).contains(&dedalus::diagnostic::codes::NESTING_TOO_DEEP.0.to_string()));
     assert_eq!(client.end(), Some(0));
 }
+
+#[test]
+fn a_damaged_header_loses_only_its_own_message() {
+    let mut client = super::session(REGISTER);
+    let lengths = ["99999999999999", "18446744073709551615", "99999999999999999999999", "-1", "many"];
+    let messages = lengths.map(|length| format!("Content-Length: {length}\r\n\r\n{{}}"));
+    let endless_line = "x".repeat(16 << 20);
+    for damaged in messages.iter().chain([&endless_line]) {
+        client.send_raw(damaged);
+        assert!(client.request("textDocument/hover", on(URI, REGISTER, "overwritten")).is_object());
+    }
+    assert_eq!(client.end(), Some(0));
+}

@@ -81,5 +81,7 @@ fn random_runs_are_real_and_find_most_counterexamples() {
     let goals: Vec<bool> = seeds::range(count).into_par_iter().filter_map(check).flatten().collect();
     let found = goals.iter().filter(|&&is_found| is_found).count();
     println!("random runs find {found} of {} counterexamples", goals.len());
-    assert!(goals.len() as u64 * 4 >= count && found * 10 >= goals.len() * 9, "{found} of {}", goals.len());
+    let existing = goals.len() as u64;
+    seeds::share("counterexamples", existing, count).at_least(1, 4);
+    seeds::share("missed by random runs", existing - found as u64, existing).at_most(1, 10);
 }

@@ -76,6 +76,10 @@ fn counters_with_a_bound_pass_on_twenty_instances() {
     for rules in counters {
         let sample = read(&format!("nodes a; up(#a); output all; keep all; {rules}"));
         assert!(sample.analysis.counters.is_empty() && sample.analysis.theorem.is_some());
-        assert_eq!(cross_examine(task(&sample, RUNS), true, &Budget::default()), Ok(20), "{rules}");
+        assert_eq!(
+            cross_examine(task(&sample, RUNS), true, &Budget::default()).map(|audit| audit.instances),
+            Ok(20),
+            "{rules}"
+        );
     }
 }

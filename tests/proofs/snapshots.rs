@@ -113,5 +113,5 @@ fn no_run_contradicts_a_proof_about_snapshots() {
     let results: Vec<bool> = parallel_seeds(seeds::size(24, 300)).map(check).collect();
     let proofs = results.iter().filter(|&&is_proved| is_proved).count();
     println!("{proofs} of {} programs have a proof", results.len());
-    assert!(proofs >= results.len() / 10);
+    seeds::share("proved", proofs as u64, results.len() as u64).at_least(1, seeds::size(12, 10));
 }

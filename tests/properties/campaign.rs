@@ -4,10 +4,14 @@
 use super::model::Model;
 use super::shrink::shrink;
 use crate::seeds;
+use rayon::prelude::*;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
+
+/// The case that [`Tally::skip_at_limit`] counts.
+const AT_LIMIT: &str = "skipped at a limit";
 
 /// Counts how often each case occurred.
 #[derive(Debug, Clone, Default)]
@@ -31,6 +35,21 @@ impl Tally {
 
     pub fn of(&self, what: &str) -> u64 {
         self.counts.get(what).copied().unwrap_or(0)
+    }
+
+    /// Starts an assertion about the share of the programs with a case.
+    pub fn share<'a>(&self, what: &'a str) -> seeds::Share<'a> {
+        seeds::share(what, self.of(what), self.programs)
+    }
+
+    /// Counts a program that is skipped at a limit. None of the fixed seeds reaches one, so there it is an error.
+    pub fn skip_at_limit(&mut self, why: String) -> Result<(), String> {
+        if seeds::is_fixed() {
+            return Err(why);
+        }
+        println!("{AT_LIMIT}: {why}");
+        self.count(AT_LIMIT);
+        Ok(())
     }
 
     /// The number of checked programs.
@@ -104,5 +123,23 @@ pub fn campaign(count: u64, random: fn(u64) -> Model, check: Check) -> Tally {
         let (smallest, complaint) = shrink(&random(seed), &|model| attempt(check, model, &mut Tally::default()));
         panic!("seeds {failures:?} fail; seed {seed}: {complaint}\n{}", smallest.text());
     }
+    tally.share(AT_LIMIT).at_most_a_few();
+    tally
+}
+
+/// Like [`campaign`], for programs that cannot be shrunk. Checks `count` seeds, or `WATERSHED_RANDOM` of them.
+pub fn each_seed(count: u64, check: impl Fn(u64, &mut Tally) -> Result<(), String> + Sync) -> Tally {
+    let one = |seed: u64| {
+        let mut tally = Tally { programs: 1, ..Tally::default() };
+        check(seed, &mut tally).unwrap_or_else(|error| panic!("seed {seed}: {error}"));
+        tally
+    };
+    let sum = |mut total: Tally, other: Tally| {
+        total.add(&other);
+        total
+    };
+    let tally = seeds::range(seeds::count(count)).into_par_iter().map(one).reduce(Tally::default, sum);
+    println!("{tally}");
+    tally.share(AT_LIMIT).at_most_a_few();
     tally
 }

@@ -6,6 +6,7 @@ use super::campaign::{Tally, campaign};
 use super::generator::{self, Fragment};
 use super::model::Model;
 use super::{datalog, library};
+use crate::seeds;
 use analysis::{Class, analyse};
 use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
@@ -81,8 +82,8 @@ fn in_full(model: &Model, tally: &mut Tally) -> Result<(), String> {
 #[test]
 fn the_rewrite_ends_with_the_stratified_model() {
     let tally = campaign(500, dedalus_s, in_full);
-    assert!(tally.of("and some rule waits") > tally.programs() / 8, "{tally}");
-    assert!(5 * tally.of("inconclusive") < tally.programs(), "{tally}");
+    tally.share("and some rule waits").at_least(1, 8);
+    tally.share("inconclusive").at_most(19, 100);
 }
 
 fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
@@ -91,8 +92,7 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Some((program, analysis)) = read.program else { return Err("the program is refused".to_string()) };
     let prices = Prices::default();
     let budget = budget(2_000);
-    let Ok(answered) =
-        coordinate(&program, &analysis, &trees, (prices, None, &[]), &budget, Options::default(), &mut |_| ())
+    let Ok(answered) = coordinate(&program, &analysis, &trees, (prices, &[]), &budget, Options::default(), &mut |_| ())
     else {
         tally.count("a rule errs");
         return Ok(());
@@ -150,6 +150,6 @@ fn any(seed: u64) -> Model {
 #[test]
 fn the_least_plan_passes_without_reductions_and_is_no_dearer_than_the_whole() {
     let tally = campaign(300, any, least);
-    assert!(tally.of("sealed") > 2, "{tally}");
-    assert!(tally.of("ordered") + tally.of("sent once") > 2, "{tally}");
+    tally.share("sealed").at_least(1, 20);
+    seeds::share("ordered or sent once", tally.of("ordered") + tally.of("sent once"), tally.programs()).at_least(1, 20);
 }

@@ -35,7 +35,8 @@ fn one_model_in_dedalus_plus(model: &Model, tally: &mut Tally) -> Result<(), Str
 fn dedalus_plus_programs_have_their_datalog_model() {
     let random = |seed| generator::program(seed, Fragment::DedalusPlus);
     let tally = campaign(1000, random, one_model_in_dedalus_plus);
-    assert!(tally.of("explored and evaluated") * 10 >= tally.programs() * 9, "too few programs are explored");
+    let unexplored = tally.programs() - tally.of("explored and evaluated");
+    seeds::share("not explored", unexplored, tally.programs()).at_most(1, 10);
 }
 
 fn the_stratified_model_is_that_of_the_strata(model: &Model, tally: &mut Tally) -> Result<(), String> {
@@ -62,6 +63,6 @@ fn the_stratified_model_is_that_of_the_strata(model: &Model, tally: &mut Tally) 
 fn dedalus_s_programs_have_their_stratified_model() {
     let random = |seed| generator::program(seed, Fragment::DedalusS);
     let tally = campaign(2000, random, the_stratified_model_is_that_of_the_strata);
-    assert!(tally.of("dedalus-s") * 4 >= tally.programs(), "too few programs need strata");
-    assert!(tally.of("over three facts") * 4 >= tally.programs(), "too few programs derive much");
+    tally.share("dedalus-s").at_least(1, 4);
+    tally.share("over three facts").at_least(1, 4);
 }

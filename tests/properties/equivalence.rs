@@ -6,6 +6,7 @@ use super::campaign::{Tally, campaign};
 use super::library::{self, Named};
 use super::model::Model;
 use super::{Facts, random};
+use crate::seeds;
 use dedalus::program::Program;
 use questions::equiv::question::{Comparison, align, compare};
 use rand::rngs::ChaCha8Rng;
@@ -79,6 +80,7 @@ fn check(model: &Model, tally: &mut Tally) -> Result<(), String> {
 fn equiv_agrees_with_the_definition() {
     let tally = campaign(500, random, check);
     let [same, different, open] = ["same", "different", "inconclusive"].map(|verdict| tally.of(verdict));
-    assert!(same.min(different) * 40 >= tally.programs(), "too few programs of either kind");
-    assert!(open * 10 <= same + different, "too many comparisons are inconclusive");
+    tally.share("same").at_least(1, 40);
+    tally.share("different").at_least(1, 40);
+    seeds::share("inconclusive", open, same + different + open).at_most(1, 11);
 }

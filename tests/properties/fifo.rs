@@ -116,10 +116,10 @@ fn compare_exactly(program: &Program, found: &Evidence, under: &Explored, tally:
 #[test]
 fn on_ordered_channels_the_explorer_agrees_with_the_definition() {
     let tally = campaign(seeds::size(80, 400), random, compare_with_the_definition);
-    assert!(tally.of("definition: exact") * 4 >= tally.programs(), "too few programs are compared exactly");
-    assert!(tally.of("diffluent") * 5 >= tally.programs(), "too few programs are diffluent");
+    tally.share("definition: exact").at_least(1, 4);
+    tally.share("diffluent").at_least(1, 5);
     let lost = tally.of("definition: exact, library not");
-    assert!(lost * 100 <= tally.of("definition: exact"), "too much is not exact");
+    seeds::share("not exact", lost, tally.of("definition: exact")).at_most(1, 100);
 }
 
 /// Every run on ordered channels must be a run of the unordered network.
@@ -157,7 +157,7 @@ fn order_only_takes_runs_away(model: &Model, tally: &mut Tally) -> Result<(), St
 #[test]
 fn order_only_takes_runs_of_the_unordered_network_away() {
     let tally = campaign(1000, random, order_only_takes_runs_away);
-    assert!(tally.of("order decides some fact") * 50 >= tally.programs(), "order hardly matters");
+    tally.share("order decides some fact").at_least(1, 50);
 }
 
 #[test]
@@ -167,7 +167,7 @@ fn reductions_keep_every_answer_on_ordered_channels() {
             Some(program) => reductions::reductions_change_nothing_in(&program, tally),
             None => Ok(()),
         });
-        assert!(tally.of("all leave out transitions") * 8 >= tally.programs(), "too few programs are reduced");
+        tally.share("all leave out transitions").at_least(1, 8);
     }
 }
 

@@ -4,6 +4,7 @@
 use super::campaign::{Tally, campaign};
 use super::library;
 use super::model::Model;
+use crate::seeds;
 use analysis::analyse;
 use dedalus::program::{Program, RelationId};
 use dedalus::source::{FileId, Span};
@@ -92,9 +93,10 @@ fn momentary_races_matter(model: &Model) -> bool {
 fn async_streams_are_the_same_in_every_run() {
     for random in [super::random, super::guarded::program] {
         let tally = campaign(125, random, async_is_the_same_in_every_run);
-        assert!(tally.of("Async, and the same") > tally.programs(), "too few streams are Async");
-        assert!(tally.of("above Async, and differs") * 4 > tally.programs(), "too few streams differ");
-        assert!(tally.of("not explored to the end") < tally.of("Async, and the same"), "too much is left open");
+        tally.share("Async, and the same").at_least(1, 1);
+        tally.share("above Async, and differs").at_least(1, 4);
+        let open = tally.of("not explored to the end");
+        seeds::share("open", open, open + tally.of("Async, and the same")).at_most(49, 100);
     }
 }
 

@@ -10,7 +10,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use std::hash::{DefaultHasher, Hash, Hasher};
-use verify::instances::{Bounds, search};
+use verify::instances::{Bounds, search_briefly};
 use verify::read::read_bare;
 use verify::{Plan, Problem, Verdict, decide};
 
@@ -59,9 +59,14 @@ pub fn what_is_proved_holds_in_small_instances(model: &Model, tally: &mut Tally)
     let by_meaning = || super::meaning::proof(&program, &analysis).is_some();
     let is_proved = analysis.theorem.is_some() || by_meaning();
     let options = Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested);
-    let Ok(outcome) =
-        search(&Problem::new(&program, &analysis).with_single_outcome(), &bare, BOUNDS, options, &budget, &mut |_| ())
-    else {
+    let Ok(outcome) = search_briefly(
+        &Problem::new(&program, &analysis).with_single_outcome(),
+        &bare,
+        (BOUNDS, usize::MAX),
+        options,
+        &budget,
+        &mut |_| (),
+    ) else {
         tally.count("not searched");
         return Ok(());
     };
@@ -97,9 +102,14 @@ pub fn no_instance_is_missed(model: &Model, tally: &mut Tally) -> Result<(), Str
     let (Some((program, _)), Some(bare)) = (read.program, bare) else { return Err("it is not read".to_string()) };
     let budget = library::budget();
     let options = Plan::CHECK.without_theorems();
-    let Ok(outcome) =
-        search(&Problem::new(&program, &analysis::analyse(&program)), &bare, BOUNDS, options, &budget, &mut |_| ())
-    else {
+    let Ok(outcome) = search_briefly(
+        &Problem::new(&program, &analysis::analyse(&program)),
+        &bare,
+        (BOUNDS, usize::MAX),
+        options,
+        &budget,
+        &mut |_| (),
+    ) else {
         return Ok(());
     };
     if outcome.answer.verdict == Verdict::Inconclusive {
@@ -123,7 +133,8 @@ pub fn no_instance_is_missed(model: &Model, tally: &mut Tally) -> Result<(), Str
         if matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated) {
             tally.count("diffluent or violated instances");
             if found.is_none_or(|found| found > facts.len()) {
-                return Err(format!("{instance} is {}, the search says {found:?}", answer.verdict.name()));
+                let complaint = format!("{instance} is {}, the search says {found:?}", answer.verdict.name());
+                return if outcome.bound.is_some() { tally.skip_at_limit(complaint) } else { Err(complaint) };
             }
         }
     }

@@ -234,5 +234,5 @@ fn reclaimed_programs_have_the_same_outputs() {
         wrong.len(),
         wrong.iter().min_by_key(|text| text.len()).map_or("", |text| text)
     );
-    assert!(tally.of("derived") * 3 >= tally.programs(), "too few programs have logs that lose entries");
+    tally.share("derived").at_least(1, 3);
 }

@@ -5,7 +5,7 @@
 //! rules that read a value twice.
 
 use super::brute::{Excess, Limits, Refused, explore};
-use super::campaign::Tally;
+use super::campaign::{Tally, each_seed};
 use super::{library, polarity, reductions};
 use crate::seeds;
 use analysis::polarity::Mutation as Weakened;
@@ -81,13 +81,7 @@ pub fn program(seed: u64) -> String {
         passed.push(one_of(&of.passed));
     }
     let kept = |name: &str| format!("{name}(V)@next :- {name}(V);");
-    // Relations with a declared join cannot be outputs.
-    let outputs = match of.name {
-        "newest" => {
-            ["output done;", "output done;", "output done;", "output done;", "output seen;", "output done, seen;"]
-        }
-        _ => ["output done;", "output done;", "output t;", "output s, done;", "output seen;", "output t, seen;"],
-    };
+    let outputs = ["output done;", "output done;", "output t;", "output s, done;", "output seen;", "output t, seen;"];
     let lines = [
         if ["newest", "pair"].contains(&of.name) { DECLARED.to_string() } else { String::new() },
         "nodes a, b, d;".to_string(),
@@ -131,7 +125,7 @@ pub fn program(seed: u64) -> String {
 /// own.
 fn ideals(program: &Program, facts: &BTreeSet<LocatedFact>, values: &BTreeSet<LocatedFact>) -> BTreeSet<LocatedFact> {
     let is_below = |value: &&LocatedFact| {
-        facts.iter().any(|fact| fact.node == value.node && program.is_below(&value.fact, &fact.fact))
+        facts.iter().any(|fact| fact.node == value.node && program.is_implied_output(&value.fact, &fact.fact))
     };
     values.iter().filter(is_below).cloned().collect()
 }
@@ -178,7 +172,7 @@ pub fn closed(program: &Program, facts: BTreeSet<LocatedFact>) -> BTreeSet<Locat
     for (_, mut values) in cells {
         loop {
             let meet = |a: &LocatedFact, b: &LocatedFact| {
-                let lattice = program.relation(a.fact.relation).lattice.as_ref()?;
+                let lattice = program.relation(a.fact.relation).outcome_lattice()?;
                 let (value, cell) = a.fact.values.split_last()?;
                 let value = lattice.meet(*value, *b.fact.values.last()?)?;
                 let values = cell.iter().copied().chain([value]).collect();
@@ -199,29 +193,17 @@ pub fn closed(program: &Program, facts: BTreeSet<LocatedFact>) -> BTreeSet<Locat
 
 /// Checks `count` programs whose columns merge, or `WATERSHED_RANDOM` of them, from `WATERSHED_SEED` on.
 fn checked(count: u64, check: fn(&str, &mut Tally) -> Result<(), String>) -> Tally {
-    let one = |seed: u64| {
-        let (text, mut tally) = (program(seed), Tally::default());
-        check(&text, &mut tally).unwrap_or_else(|error| panic!("seed {seed}: {error}\n{text}"));
-        tally.programs += 1;
-        tally
-    };
-    let sum = |mut a: Tally, b: Tally| {
-        a.add(&b);
-        a
-    };
-    let tally = seeds::range(seeds::count(count)).into_par_iter().map(one).reduce(Tally::default, sum);
-    println!("{tally}");
-    tally
+    each_seed(count, |seed, tally| {
+        let text = program(seed);
+        check(&text, tally).map_err(|error| format!("{error}\n{text}"))
+    })
 }
 
 #[test]
 fn merged_values_end_as_the_definition_says() {
     let tally = checked(seeds::size(80, 300), compare_with_the_definition);
-    assert!(tally.of("not compared") * 2 <= tally.programs(), "too few programs are compared");
-    assert!(
-        tally.of("compared, diffluent") * seeds::size(15, 10) >= tally.programs(),
-        "too few programs are diffluent"
-    );
+    tally.share("not compared").at_most(1, 2);
+    tally.share("compared, diffluent").at_least(1, seeds::size(15, 10));
 }
 
 /// Gives a program a fault or a restriction that depends on its text.
@@ -243,7 +225,7 @@ fn restricted(text: &str) -> Program {
 fn reductions_keep_every_answer_of_merging_programs() {
     let tally =
         checked(seeds::size(30, 150), |text, tally| reductions::reductions_change_nothing_in(&restricted(text), tally));
-    assert!(tally.of("eager leaves out transitions") * 10 >= tally.programs(), "too few programs are reduced");
+    tally.share("eager leaves out transitions").at_least(1, 10);
     let is_caught = |seed: &u64| reductions::is_caught_in(&restricted(&program(*seed)), Mutation::StagedVolatile);
     assert!((0..1000).into_par_iter().find_any(is_caught).is_some(), "forgotten facts are not noticed");
 }
@@ -252,8 +234,8 @@ fn reductions_keep_every_answer_of_merging_programs() {
 fn what_is_accepted_of_merging_programs_is_confluent() {
     let tally = checked(seeds::size(120, 600), polarity::compare);
     assert_eq!(tally.of("refused as invalid"), 0);
-    assert!(tally.of("accepted") * 5 >= tally.programs(), "too few programs are accepted");
-    assert!(tally.of("refused, and diffluent") * 10 >= tally.programs(), "too few programs are diffluent");
+    tally.share("accepted").at_least(1, 5);
+    tally.share("refused, and diffluent").at_least(1, 10);
     for mutation in [Weakened::Exactness, Weakened::Distribution] {
         let is_caught = |seed: &u64| polarity::is_caught(&program(*seed), mutation);
         assert!((0..1000).into_par_iter().find_any(is_caught).is_some(), "{mutation:?} is not caught");

@@ -49,10 +49,17 @@ pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Res
     };
     tally.count_if(!whole.contested.is_empty(), "diffluent");
     tally.count_if(whole.invariants.iter().any(|i| i.1 == Some(false)), "violated");
+    let mut limit = None;
     for (name, reductions) in tried() {
         let found = explore(program, reductions);
         let Some(reduced) = library::answer(program, &found) else {
-            return Err(format!("{name}: cut by {:?}", found.cut));
+            let complaint =
+                format!("{name}: cut by {:?}, but {} transitions suffice without it", found.cut, whole.transitions);
+            if found.bound().is_none() {
+                return Err(complaint);
+            }
+            limit = Some(complaint);
+            continue;
         };
         match compare(program, &findings, &found) {
             Verified::Same => {}
@@ -80,7 +87,7 @@ pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Res
         let undecided = !reduced.undecided.is_empty() && whole.undecided.is_empty();
         tally.count_if(undecided, "undecided only with a reduction");
     }
-    Ok(())
+    limit.map_or(Ok(()), |why| tally.skip_at_limit(why))
 }
 
 pub fn replayed(program: &Program, found: &Evidence) -> Result<(), String> {

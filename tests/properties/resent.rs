@@ -1,10 +1,9 @@
 //! Reductions on protocols that resend messages.
 
-use super::campaign::Tally;
+use super::campaign::{Tally, each_seed};
 use super::{library, reductions, retries};
 use crate::seeds;
 use dedalus::program::{Order, Program};
-use rayon::prelude::*;
 
 /// Programs for conditions that no program of [`retries`] needs. Node `b` reacts to messages in its first three steps
 /// only.
@@ -34,21 +33,18 @@ fn restrict(program: &mut Program, seed: u64) {
 
 #[test]
 fn reductions_keep_every_answer_of_retry_loops() {
-    let count = seeds::count(seeds::size(30, 200));
-    let compare = |seed: u64| -> [u64; 4] {
-        let (text, mut tally) = (retries::program(seed), Tally::default());
-        let Ok(mut program) = library::program(&text) else { return [0; 4] };
+    let tally = each_seed(seeds::size(30, 200), |seed, tally| {
+        let text = retries::program(seed);
+        let Ok(mut program) = library::program(&text) else { return Ok(()) };
         if seed % 4 == 3 {
             restrict(&mut program, seed / 4);
         }
-        reductions::reductions_change_nothing_in(&program, &mut tally)
-            .unwrap_or_else(|error| panic!("seed {seed}: {error}\n{text}"));
-        ["diffluent", "violated", "eager leaves out transitions", "cut without reductions"].map(|what| tally.of(what))
-    };
-    let sum = |a: [u64; 4], b: [u64; 4]| std::array::from_fn(|at| a[at] + b[at]);
-    let [diffluent, violated, reduced, cut] = seeds::range(count).into_par_iter().map(compare).reduce(|| [0; 4], sum);
-    println!("{count} programs: {diffluent} diffluent, {violated} violated, {reduced} reduced by `eager`, {cut} cut");
-    assert!(diffluent * 10 >= count && violated * 20 >= count && reduced * 2 >= count && cut * 5 <= count);
+        reductions::reductions_change_nothing_in(&program, tally).map_err(|error| format!("{error}\n{text}"))
+    });
+    tally.share("diffluent").at_least(1, 10);
+    tally.share("violated").at_least(1, 20);
+    tally.share("eager leaves out transitions").at_least(1, 2);
+    tally.share("cut without reductions").at_most(1, 5);
 }
 
 #[test]

@@ -83,8 +83,8 @@ macro_rules! campaigns {
         $(#[test]
         fn $name() {
             let tally = campaign($count, random, |model, tally| check(Extra::$extra, model, tally));
-            assert!(tally.of("definition: exact") * 4 >= tally.programs(), "too few programs are compared exactly");
-            assert!(tally.of("diffluent") * 10 >= tally.programs(), "too few programs are diffluent");
+            tally.share("definition: exact").at_least(1, 4);
+            tally.share("diffluent").at_least(1, 10);
         })*
     };
 }

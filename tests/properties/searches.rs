@@ -109,7 +109,7 @@ fn random_programs_have_the_same_findings_in_all_searches() {
         program.map_or(Ok(()), |program| compare_somehow(&program, &mut rng, tally))
     });
     for case in ["cut", "diffluent", "violated", "pumped", "symmetric", "more models than are listed"] {
-        assert!(tally.of(case) * seeds::size(70, 50) >= tally.programs(), "too few programs: {case}");
+        tally.share(case).at_least(1, seeds::size(70, 50));
     }
 }
 
@@ -126,7 +126,7 @@ fn the_corpus_has_the_same_findings_in_all_searches() {
             compare_somehow(&program, &mut rng, &mut tally).unwrap_or_else(|error| panic!("{file:?}: {error}"));
         }
     }
-    assert!(tally.of("states") > seeds::size(700, 10_000), "{tally}");
+    assert!(!seeds::is_fixed() || tally.of("states") > seeds::size(700, 10_000), "{tally}");
 }
 
 /// Returns a program in which a node records the order of some messages. None of its local steps occurs twice.

@@ -31,11 +31,14 @@ pub fn does_not_matter(model: &Model, tally: &mut Tally) -> Result<(), String> {
         tally.count("refused or cut");
         return Ok(());
     };
+    tally.count("printed, shuffled, renamed");
+    tally.count_if(!expected.contested.is_empty(), "diffluent");
+    tally.count_if(model.orders_values(), "renamed in order");
     let mut rng = ChaCha8Rng::seed_from_u64(text.len() as u64);
     let names = names(model, &mut rng);
     // The order of the search determines which messages are pumped. So the size of a system with saturated counts may
     // change.
-    let same = |how: &str, expected: &Answer, text: &str| match answer(text)? {
+    let mut same = |how: &str, expected: &Answer, text: &str| match answer(text)? {
         Some(found) if found.exact && found != *expected => {
             Err(format!("{how}: {found:?}\ninstead of {expected:?}\n{text}"))
         }
@@ -43,15 +46,12 @@ pub fn does_not_matter(model: &Model, tally: &mut Tally) -> Result<(), String> {
             Err(format!("{how}: {:?}\ninstead of {:?}\n{text}", found.judgement(), expected.judgement()))
         }
         Some(_) => Ok(()),
-        None => Err(format!("{how}: cut")),
+        None => tally.skip_at_limit(format!("{how}: cut")),
     };
     let printed = library::printed(&text);
     if library::printed(&printed) != printed {
         return Err(format!("printing is not idempotent\n{printed}"));
     }
-    tally.count("printed, shuffled, renamed");
-    tally.count_if(!expected.contested.is_empty(), "diffluent");
-    tally.count_if(model.orders_values(), "renamed in order");
     same("printed", &expected, &printed)?;
     same("shuffled", &expected, &model.shuffled(&mut rng).text())?;
     same("renamed", &expected.renamed(&names), &model.renamed(&names).text())

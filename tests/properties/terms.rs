@@ -90,21 +90,33 @@ fn without_outputs(text: &str) -> Option<Program> {
 
 #[test]
 fn violations_do_not_depend_on_dead_messages() {
-    let (mut violated, mut holds) = (0, 0);
-    for seed in seeds::range(seeds::size(50, 150)) {
+    let size = seeds::size(50, 150);
+    let count = seeds::capped(size);
+    let (mut violated, mut holds, mut cut) = (0, 0, 0);
+    for seed in seeds::range(count) {
         let Some(program) = without_outputs(&program(seed)) else { continue };
         let Some(whole) = is_violated(&program, Reductions::NONE) else { continue };
         *if whole { &mut violated } else { &mut holds } += 1;
-        let reduced = is_violated(&program, Reductions::ALL);
-        assert_eq!(reduced, Some(whole), "seed {seed}:\n{}", self::program(seed));
+        let Some(reduced) = is_violated(&program, Reductions::ALL) else {
+            cut += 1;
+            continue;
+        };
+        assert_eq!(reduced, whole, "seed {seed}:\n{}", self::program(seed));
         // `check` searches only the part of the program on which the property depends.
         let analysis = analysis::analyse(&program);
         let options = Plan::CHECK.without_theorems();
-        let answer = decide(&Problem::new(&program, &analysis), options, &library::budget(), &mut |_| ())
-            .expect("no rule fails");
+        let answer =
+            decide(&Problem::new(&program, &analysis).without_outcome(), options, &library::budget(), &mut |_| ())
+                .expect("no rule fails");
+        if answer.verdict == verify::Verdict::Inconclusive {
+            cut += 1;
+            continue;
+        }
         let is_found = answer.verdict == verify::Verdict::Violated;
         assert_eq!(is_found, whole, "seed {seed}: {:?}\n{}", answer.verdict, self::program(seed));
     }
-    let least = seeds::size(5, 20);
-    assert!(violated > least && holds > least, "{violated} violated, {holds} hold");
+    let least = seeds::size(6, 21);
+    seeds::share("violated", violated, count).at_least(least, size);
+    seeds::share("holds", holds, count).at_least(least, size);
+    seeds::share("cut with reductions", cut, count).at_most_a_few();
 }

@@ -131,7 +131,7 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
             tally.count("a rule errs");
             return Ok(());
         }
-        Err(NoAnswer::Contradictory) => return Err(format!("{text}: no values")),
+        Err(NoAnswer::Contradictory | NoAnswer::Assumption(_)) => return Err(format!("{text}: no values")),
     };
     let cases = &outcome.searched.cases;
     let verdicts: BTreeSet<Verdict> = cases.iter().map(|case| case.verdict).collect();

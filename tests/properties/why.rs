@@ -48,7 +48,7 @@ fn explanation_is_true(
     for (number, reason) in why.iter().enumerate() {
         let complaint = |what: &str| format!("reason {number}: {what}: {reason:?}");
         if reason.how == How::Cut {
-            return Err(complaint("is cut"));
+            return tally.skip_at_limit(complaint("is cut"));
         }
         is_true(program, records, why, reason, tally).map_err(|what| complaint(&what))?;
     }

@@ -103,7 +103,7 @@ fn random_stores_keep_their_outcomes_and_lose_their_old_entries() {
     let results: Vec<[bool; 2]> = seeds::range(stores).into_par_iter().map(check).collect();
     let [freed, compared] = [0, 1].map(|at| results.iter().filter(|result| result[at]).count());
     println!("{stores} stores, {freed} lose entries, {compared} compared to the end with both faults");
-    assert!(2 * compared > stores as usize);
+    seeds::share("compared to the end", compared as u64, stores).at_least(51, 100);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Checks the examples in the table of codes. Each wrong example causes the diagnostic, and each right one does not.
 
-use super::reading::findings_with;
+use super::reading::{findings_with, read_whole};
 use crate::seeds::is_full;
 use dedalus::diagnostic::codes::TABLE;
 use dedalus::program::resolve::Options;
@@ -31,7 +31,7 @@ fn examples_show_what_they_say() {
         let wrong = example(text, ["wrong:", "unsure:"]).unwrap_or_else(|| panic!("{code} has no wrong example"));
         let right = example(text, ["right:", "sure:"]).unwrap_or_else(|| panic!("{code} has no right example"));
         let options = Options { synchronous: ["W0303", "W0504"].contains(&code), ..Options::default() };
-        let has = |program: &str| findings_with(program, &options).iter().any(|(found, _)| *found == code);
+        let has = |program: &str| read_whole(program, &options).2.iter().any(|found| found.code.0 == code);
         if is_full() || code != SLOW {
             assert!(has(&wrong), "{code}, wrong:{wrong}\n{:?}", findings_with(&wrong, &options));
         }

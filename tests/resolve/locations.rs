@@ -130,7 +130,7 @@ fn a_relation_is_observed_or_kept() {
     let text = "nodes a, b; up(#a); never both; both(#X) :- up(#X), up(#Y), X != Y; both(#X) :- up(#X); output up;";
     let program = program(text);
     assert_eq!((program.rules.len(), program.observers.len()), (0, 2));
-    assert_eq!(with("output both;"), [("W0302", 3)]);
+    assert_eq!(with("output both;"), [("E0307", 3)]);
 }
 
 #[test]

@@ -1,13 +1,20 @@
 //! Functions that read program texts, for the other tests of the resolver.
 
-use dedalus::diagnostic::Diagnostic;
+use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::resolve::{Options, resolve};
 use dedalus::program::{Program, RelationId};
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::{Input, Loaded, load};
 
-/// Resolves a text, which must have no syntax errors.
+/// Resolves a fragment of a program. Fragments have unused names, so the warnings about those are left out.
 pub fn read_with(text: &str, options: &Options) -> (SourceMap, Option<Program>, Vec<Diagnostic>) {
+    let (sources, program, mut diagnostics) = read_whole(text, options);
+    diagnostics.retain(|finding| ![codes::SINGLETON_VARIABLE, codes::UNREAD_HEAD].contains(&finding.code));
+    (sources, program, diagnostics)
+}
+
+/// Resolves a text, which must have no syntax errors.
+pub fn read_whole(text: &str, options: &Options) -> (SourceMap, Option<Program>, Vec<Diagnostic>) {
     let Loaded { sources, mut trees, diagnostics: mut mistakes } =
         load(&[Input::Text { name: "test.ded".to_string(), text: text.to_string() }]);
     let of_syntax = |mistake: &Diagnostic| mistake.code.0.starts_with("E01");

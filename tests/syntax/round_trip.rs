@@ -2,6 +2,7 @@
 //! text causes a panic.
 
 use super::{parse, parse_clean, trees};
+use crate::seeds;
 use cpu_time::ThreadTime;
 use dedalus::source::{FileId, SourceMap};
 use dedalus::syntax::ast::{Ast, Comment, ItemKind, Spacing};
@@ -139,7 +140,7 @@ fn text_of(words: &'static [&'static str], most: usize) -> impl Strategy<Value =
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(500))]
+    #![proptest_config(seeds::proptest_cases(500))]
 
     #[test]
     fn parsing_undoes_printing(tree in trees::ast()) {

@@ -108,7 +108,7 @@ fn each_channel_is_served() {
 fn runs_keep_the_order_and_are_written_with_senders() {
     for text in [TWO, TURNS] {
         let p = ordered(text);
-        for seed in seeds::range(60) {
+        for seed in seeds::range(seeds::capped(60)) {
             let found = run(&p, Policy::Seeded(seed), &budget());
             let End::Closed(lasso) = &found.end else { panic!("{:?}", found.end) };
             let shown = found.schedule.show(&p);

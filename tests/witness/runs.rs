@@ -1,4 +1,5 @@
 use super::{MARRIAGE, ORDER, budget, program, schedule};
+use crate::seeds;
 use dedalus::program::Program;
 use semantics::budget::{Bound, Budget};
 use semantics::check_lasso;
@@ -113,9 +114,9 @@ fn a_chooser_can_leave_or_finish_in_rounds() {
 #[test]
 fn the_fast_simulator_takes_the_same_runs() {
     let budget = Budget { max_transitions: 80, ..budget() };
-    let seeds = crate::seeds::range(crate::seeds::size(100, 2_000));
+    let count = seeds::capped(seeds::size(100, 2_000));
     let mut compared = 0;
-    for seed in seeds.clone() {
+    for seed in seeds::range(count) {
         let (text, _) = crate::mixed::text_and_faults(seed);
         let input = dedalus::syntax::load::Input::Text { name: "random.ded".to_string(), text: text.clone() };
         let read = verify::read::read(&[input], &Default::default());
@@ -124,5 +125,5 @@ fn the_fast_simulator_takes_the_same_runs() {
         let fast = witness::run::run_with(engine::eval::FAST, &program, Policy::Seeded(seed), &budget);
         assert_eq!(fast, run(&program, Policy::Seeded(seed), &budget), "seed {seed}: {text}");
     }
-    assert!(compared * 2 >= seeds.count(), "only {compared} programs were valid");
+    seeds::share("valid", compared, count).at_least(1, 2);
 }

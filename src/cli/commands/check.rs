@@ -1,6 +1,7 @@
 //! `watershed check`: whether the outcome of a program depends on when messages arrive.
 
 pub(super) mod show;
+mod sizes;
 
 use crate::commands::Exit;
 use crate::library::decide::Host;
@@ -13,9 +14,9 @@ use crate::session::format::{Format, PageOptions};
 use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
 use crate::{Checker, Error};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::gap;
 use dedalus::source::SourceMap;
 use questions::check::Case;
+use questions::check::sizes::Sizes;
 use search::explore::Progress;
 use semantics::budget::Budget;
 use show::{secure, show};
@@ -29,6 +30,7 @@ use verify::{Answer, Plan, Problem};
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example: watershed check --restarts 1 -o page.html program.ded")]
 #[command(mut_arg("format", with_sarif))]
+#[command(mut_arg("constants", with_ranges))]
 pub struct Arguments {
     #[command(flatten)]
     pub(super) program: ProgramOptions,
@@ -45,23 +47,17 @@ pub struct Arguments {
     /// Search the state space even if a theorem or proof applies
     #[arg(long, help_heading = "Search")]
     no_theorems: bool,
-    /// Check small networks and inputs within these bounds, such as `nodes<=2, values<=2, facts<=4`
-    #[arg(
-        long = "up-to",
-        help_heading = None,
-        value_name = "BOUNDS",
-        conflicts_with_all = [
-            "instance", "valuation", "nodes", "checkpoint", "workers", "processes", "rank",
-            "hostfile", "secret_file", "faulty",
-        ],
-    )]
-    instances: Option<String>,
 }
 
 /// Adds SARIF to the option `--format`, which `check` otherwise shares with `explore`.
 fn with_sarif(format: clap::Arg) -> clap::Arg {
     let formats = [Format::Sarif].into_iter().chain(Format::with_runs());
     format.value_parser(Format::among(formats))
+}
+
+/// Mentions ranges in the help for `--const`, because only `check` takes them.
+fn with_ranges(constants: clap::Arg) -> clap::Arg {
+    constants.help("Override a `const`, such as `n=5`, or try each value in `n=2..5`. Can be repeated")
 }
 
 /// The options that `check` and `explore` share.
@@ -80,9 +76,6 @@ pub struct QuestionOptions {
     /// Explain a counterexample in full, quoting every rule
     #[arg(long, help_heading = None)]
     why: bool,
-    /// Find the rules where message order matters, with the messages that race there and two runs that prove it
-    #[arg(long, help_heading = None)]
-    points: bool,
     /// Save the traces to this file, for `replay`
     #[arg(long, help_heading = None, value_name = "FILE")]
     witness: Option<PathBuf>,
@@ -96,10 +89,9 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let mut asking = Asking::new("check", &arguments.program, &arguments.question, Plan::CHECK, session)?;
     asking.checker = arguments.property.iter().fold(asking.checker, Checker::property);
     asking.checker = asking.checker.theorems(!arguments.no_theorems).keep_going(arguments.all);
-    match &arguments.instances {
-        Some(bounds) => super::instances::answer(&asking, bounds, session),
-        None => asking.answer(session),
-    }
+
+    let ranges = sizes::take_ranges(&mut asking.program.reading.constants)?;
+    if ranges.is_empty() { asking.answer(session) } else { sizes::answer(asking, ranges, session) }
 }
 
 /// A command line of `check` or `explore` with valid options.
@@ -113,6 +105,8 @@ pub(super) struct Asking<'a> {
     pub budget: Budget,
     pub checker: Checker,
     shape: Option<Shape>,
+    /// The size that `program` and `checker` have, if `--const` has a range.
+    sizes: Option<Sizes>,
 }
 
 impl<'a> Asking<'a> {
@@ -132,10 +126,9 @@ impl<'a> Asking<'a> {
             session.request.format = Format::Text;
             session.request.denied.clear();
         }
-        session.gap = question.points.then_some(&gap::POINTS);
         let budget = limits.budget(session);
         let checker = Checker { limits, ..session.checker(&program) };
-        Ok(Asking { command, program, question, plan, budget, checker, shape })
+        Ok(Asking { command, program, question, plan, budget, checker, shape, sizes: None })
     }
 
     /// Answers for the program's own instance, or for all values of its unknown inputs.
@@ -151,14 +144,21 @@ impl<'a> Asking<'a> {
             Role::Answers(cluster) => cluster,
             Role::Ended(exit) => return Ok(exit),
         };
-        let mut host = CommandHost::new(self, session, |options| &mut options.reading.valuation);
-        host.cluster = cluster;
+        let mut host = CommandHost { asking: self, watch: session.progress(), session, cluster };
         let decided = self.checker.decide(&subject, self.plan, &self.budget, &mut host);
         let CommandHost { cluster, watch, .. } = host;
         drop(watch);
         let exit = decided.and_then(|decided| show(self, decided, session));
         cluster.finish(*exit.as_ref().unwrap_or(&Exit::Wrong));
         exit
+    }
+
+    /// Reports warnings, except those that a smaller size had too.
+    fn warn(&self, sources: &SourceMap, mut warnings: Vec<Diagnostic>, session: &mut Session) {
+        if let Some(sizes) = &self.sizes {
+            sizes::retain_new_warnings(&mut warnings, sources, sizes, session);
+        }
+        session.report(sources, &warnings);
     }
 
     /// Returns who makes the searches: this process with its checkpoints, or several workers.
@@ -177,22 +177,12 @@ impl<'a> Asking<'a> {
     }
 }
 
-/// Finds the option that takes the text of a case in a family of instances.
-type CaseOption = fn(&mut ProgramOptions) -> &mut Option<String>;
-
 /// What a command adds to a check: a progress line, checkpoints, other machines, and early answers for the watchdog.
-pub(super) struct CommandHost<'a> {
+struct CommandHost<'a> {
     asking: &'a Asking<'a>,
     session: &'a mut Session,
     watch: Box<dyn FnMut(Progress)>,
     cluster: Cluster,
-    option: CaseOption,
-}
-
-impl<'a> CommandHost<'a> {
-    pub fn new(asking: &'a Asking<'a>, session: &'a mut Session, option: CaseOption) -> Self {
-        CommandHost { asking, watch: session.progress(), session, cluster: Cluster::Alone(None), option }
-    }
 }
 
 impl Watcher for CommandHost<'_> {
@@ -203,7 +193,7 @@ impl Watcher for CommandHost<'_> {
     fn violation(&mut self, answer: &Answer, text: &str, read: &Read) {
         let (program, analysis) = readable(read, text);
         let mut options = self.asking.program.clone();
-        *(self.option)(&mut options) = Some(text.to_string());
+        options.reading.valuation = Some(text.to_string());
         let names = [options.names(), options.shell_words()];
         let case = Case::new(self.asking.command, [&names[0], &names[1]], &read.sources, (program, analysis), answer);
         secure(self.asking, &case, self.session);
@@ -211,20 +201,19 @@ impl Watcher for CommandHost<'_> {
 }
 
 impl Host for CommandHost<'_> {
-    fn warn(&mut self, sources: &SourceMap, warning: Diagnostic) {
-        self.session.report(sources, &[warning]);
-    }
-
     fn search(&mut self, model: &Model, problem: &Problem<'_>, plan: Plan, budget: &Budget) -> Result<Answer, Error> {
         let CommandHost { asking, session, watch, cluster, .. } = self;
         let checkpoints = session.output().checkpoints.clone();
         let names = [asking.program.names(), asking.program.shell_words()];
-        let on_violation = &mut |answer: &Answer| {
+        let on_interim = &mut |answer: &Answer| {
             let program = (&model.program, &model.analysis);
             let case = Case::new(asking.command, [&names[0], &names[1]], &model.sources, program, answer);
-            secure(asking, &case, session);
+            // One size that holds says nothing about the rest of a range.
+            if asking.sizes.is_none() || !case.is_verified() {
+                secure(asking, &case, session);
+            }
         };
-        let context = Context { budget, storage: cluster.storage(), watch, on_violation: Some(on_violation) };
+        let context = Context { budget, storage: cluster.storage(), watch, on_interim: Some(on_interim) };
         let decide = || decide_in(problem, plan, context).map(|(answer, _)| answer);
         let rests_on_file = checkpoints.as_ref().is_some_and(|checkpoints| !checkpoints.is_empty());
         let file = &asking.question.checkpoint;

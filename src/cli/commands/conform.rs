@@ -3,6 +3,7 @@
 use crate::Error;
 use crate::commands::Exit;
 use crate::library::error::both;
+use crate::library::load::Subject;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::FormatOptions;
@@ -65,7 +66,10 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let ((limits, mut options), (log_name, log)) = both(settings, read_log(&arguments.log, session))?;
     let budget = limits.budget(session);
     options.reading.symbols = log.symbols();
-    let model = session.load_instance(&options)?;
+    let mut subject = Subject::closed(session.checker(&options).read()?)?;
+    // The log can refer to a relation that no rule reads, such as a reply to a client.
+    subject.warnings.retain(|warning| warning.code != codes::UNREAD_HEAD);
+    let model = session.accept(subject)?.runnable()?;
     let program = &model.program;
     let steps = log.steps(program).map_err(|wrong| Error::new(&log.sources, wrong))?;
     session.report_without_span(log.emptiness().as_slice());

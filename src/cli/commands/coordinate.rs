@@ -2,7 +2,6 @@
 
 use crate::Error;
 use crate::commands::Exit;
-use crate::commands::instances::read_bounds;
 use crate::library::limits::Limits;
 use crate::library::load::Subject;
 use crate::session::Session;
@@ -19,15 +18,14 @@ use questions::answer::{CoordinateObject, DiagnosticObject, Statistics};
 use questions::coordinate;
 use questions::coordinate::answer::CoordinateCase;
 use questions::coordinate::rewrite::{Plan, rewrite};
-use questions::coordinate::{PlanResult, Prices, Small, view};
+use questions::coordinate::{PlanResult, Prices, view};
 use questions::keywords::CoordinateVerdict;
 use report::document::{Document, Headline};
 use semantics::budget::Bound;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 use verify::Basis;
-use verify::instances::Bounds;
-use verify::read::{Model, read_trees_bare};
+use verify::read::{Model, read_trees};
 use verify::statistics::SearchStatistics;
 
 /// The arguments of `watershed coordinate`.
@@ -54,10 +52,6 @@ pub struct Arguments {
     /// `waits` [default: 1, 5 and 1]
     #[arg(long, help_heading = None, value_name = "FILE")]
     prices: Option<PathBuf>,
-    /// Accept only coordination that also works for the small networks and inputs within these bounds, such as
-    /// `nodes<=2, values<=2, facts<=2`
-    #[arg(long = "up-to", help_heading = None, value_name = "BOUNDS", conflicts_with = "full")]
-    instances: Option<String>,
     /// Choose an outcome with this fact, such as `total(#r, 10)`, if the program has several outcomes. Can be repeated
     #[arg(long, help_heading = None, value_name = "FACT", conflicts_with = "full")]
     aim: Vec<String>,
@@ -69,23 +63,19 @@ pub struct Arguments {
 /// Runs `watershed coordinate`.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
-    let (limits, prices, bounds, faults) = parsed(arguments)?;
+    let (limits, prices, faults) = parsed(arguments)?;
     let budget = limits.budget(session);
     session.gap = Some(&gap::COORDINATE);
     let resolving = resolve::Options { faults, ..session.resolving(&arguments.program) };
-    let (read, trees, bare) = read_trees_bare(&arguments.program.inputs(), &resolving);
+    let (read, trees) = read_trees(&arguments.program.inputs(), &resolving);
     let Model { sources, program, analysis } = session.accept(Subject::closed(read)?)?.runnable()?;
-    let small = bare.as_ref().zip(bounds).map(|(bare, bounds)| Small { bare, bounds });
-    if let Some(Err(why)) = small.map(|small| coordinate::searchable(&program, small, &budget)) {
-        return Err(Diagnostic::new(codes::MALFORMED_LIMIT, format!("`--up-to`: {why}")).into());
-    }
     let wanted = aims(arguments, &program)?;
     let options = limits.instance();
     let mut watch = session.progress();
     let answered = if arguments.full {
         coordinate::as_it_is(&program, &analysis, &budget, options, &mut watch)
     } else {
-        coordinate::coordinate(&program, &analysis, &trees, (prices, small, &wanted), &budget, options, &mut watch)
+        coordinate::coordinate(&program, &analysis, &trees, (prices, &wanted), &budget, options, &mut watch)
     };
     let full = match &answered {
         Ok(answered)
@@ -135,12 +125,10 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
 }
 
 /// Parses the options. The error names all that are invalid.
-fn parsed(arguments: &Arguments) -> Result<(Limits, Prices, Option<Bounds>, resolve::Faults), Error> {
+fn parsed(arguments: &Arguments) -> Result<(Limits, Prices, resolve::Faults), Error> {
     let mut wrong = Vec::new();
     let limits = arguments.limits.parse(&mut wrong);
     let prices = arguments.prices.as_ref().and_then(|path| read_prices(path).map_err(|error| wrong.push(*error)).ok());
-    let bounds =
-        arguments.instances.as_ref().and_then(|text| read_bounds(text).map_err(|error| wrong.push(*error)).ok());
     let faults = arguments.faults.limits().map_err(|more| wrong.extend(more)).unwrap_or_default();
     let reading = &arguments.program.reading;
     if reading.instance.is_some() || reading.valuation.is_some() {
@@ -148,7 +136,7 @@ fn parsed(arguments: &Arguments) -> Result<(Limits, Prices, Option<Bounds>, reso
         wrong.push(Diagnostic::new(codes::USAGE, message).help("write the facts into a file of the program"));
     }
     Error::if_any(wrong)?;
-    Ok((limits, prices.unwrap_or_default(), bounds, faults))
+    Ok((limits, prices.unwrap_or_default(), faults))
 }
 
 /// Returns the facts after `--aim`, as answers write them.

@@ -52,6 +52,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     if program.keys.iter().any(|key| is_deduced(key.relation)) {
         questions::rewrite::locate_heads(&program, &mut items);
     }
+    questions::rewrite::anonymize_singletons(&mut items);
     let closing_comments = trees.into_iter().flat_map(|tree| tree.closing_comments).collect();
     Ok(session.print_exactly(&print(&Ast { items, closing_comments, ..Ast::default() }), Exit::Yes))
 }

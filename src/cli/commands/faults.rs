@@ -171,7 +171,7 @@ fn specification(arguments: &Arguments, wrong: &mut Vec<Diagnostic>) -> Option<S
     Some(Specification { eot, eff, crashes, crash_mode })
 }
 
-/// Returns what prevents a check of the program.
+/// Returns the errors that prevent a check of the program, and warnings about what the check leaves out.
 fn unfit(program: &Program, nodes_given: bool) -> Vec<Diagnostic> {
     let mut found = Vec::new();
     if program.nodes.is_empty() {
@@ -186,6 +186,13 @@ fn unfit(program: &Program, nodes_given: bool) -> Vec<Diagnostic> {
                 .help("define both: in the last round, each tuple of `pre` must also be a tuple of `post`")
                 .help("to check `never`, `finally` or the outcome, run `watershed check --omissions 1 --crashes 1`"),
         );
+    }
+    if missing.is_empty()
+        && let Some(property) = program.properties.iter().find(|one| !program.is_implicit_key(one))
+    {
+        let message = "`faults` checks only `pre` and `post`, and not the properties of the program";
+        let finding = Diagnostic::at(codes::PROPERTIES_UNCHECKED, property.span, message, "not checked");
+        found.push(finding.help("`watershed check --omissions 1` checks them"));
     }
     if nodes_given && program.spelling == Spelling::FirstColumn {
         let known = mentioned(program);

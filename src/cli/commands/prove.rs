@@ -11,17 +11,18 @@ use crate::{Checker, Error};
 use dedalus::source::SourceMap;
 use questions::answer::{DiagnosticObject, ProofObject, RecheckObject, Statistics};
 use questions::prove::proof::Proof;
+use questions::prove::question::Found;
 use questions::prove::recheck::{Objection, recheck};
-use questions::prove::view;
+use questions::prove::{obstacles, view};
 use questions::view::runs;
 use report::document::Document;
 use report::formats::Drawable;
 use semantics::budget::Bound;
 use serde::Serialize;
 use std::path::PathBuf;
+use verify::Verdict;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
-use verify::{Problem, Verdict};
 use witness::file::WitnessFile;
 
 /// The arguments of `watershed prove`.
@@ -42,6 +43,11 @@ pub struct Arguments {
     page: PageOptions,
     #[command(flatten)]
     limits: LimitOptions,
+    /// Prove only this property, such as `two` for `never two`
+    ///
+    /// This skips confluence. Can be repeated
+    #[arg(long, help_heading = None, value_name = "NAME")]
+    property: Vec<String>,
     /// Save the counterexample to this file, if one is found
     #[arg(long, help_heading = None, value_name = "FILE")]
     witness: Option<PathBuf>,
@@ -59,13 +65,15 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let limits = arguments.limits.limits()?;
     let mut described = arguments.faults.apply(&arguments.program)?;
     let budget = limits.budget(session);
-    let mut checker = Checker { limits, ..session.checker(&described) };
+    let checker = Checker { limits, ..session.checker(&described) };
+    let mut checker = arguments.property.iter().fold(checker, Checker::property);
     let subject = session.accept(checker.load_for_proof(&budget)?)?;
     described.reading.valuation.clone_from(&checker.valuation);
     let model = &subject.model;
+    let problem = checker.proof_problem(&model.program, &model.analysis)?;
+
     if let Some(path) = &arguments.recheck {
         let (_, text) = read_option(path)?;
-        let problem = Problem::new(&model.program, &model.analysis).for_any_inputs();
         let result = recheck(&problem, &model.sources, &text, &budget);
         if let Some(broken) = model.program.broken_law() {
             return Err(Error::new(&model.sources, [broken]));
@@ -78,13 +86,22 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         let object = RecheckObject::new(names, &model.program, &model.sources, result);
         return Ok(session.answer(&Rechecked { object, exit }));
     }
-    let found = checker.find_proof(&subject, &budget, &mut session.progress())?;
-    if let Some((refuting, _)) = found.refuting() {
-        described.reading.instance = Some(refuting.text.clone());
-    }
-    let shell_words = described.shell_words();
+
     let Model { sources, program, analysis } = model;
+    session.report(sources, &obstacles::warnings(&problem));
+
     let valuation = checker.valuation.as_deref();
+    let secure = &mut |found: &Found| {
+        let shell_words = &replay_arguments(&described, found);
+        let proof = Proof { files: &names, shell_words, valuation, sources, program, analysis, found };
+        match found.cut {
+            Some(bound) => session.secure_partial(&proof, bound),
+            None => session.secure(&proof),
+        }
+    };
+    let found = checker.find_proof(&subject, &budget, &mut session.progress(), secure)?;
+
+    let shell_words = replay_arguments(&described, &found);
     let proof =
         Proof { files: &names, shell_words: &shell_words, valuation, sources, program, analysis, found: &found };
     session.report(&model.sources, &proof.warnings(&budget));
@@ -96,6 +113,15 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         session.write_file(path, &proof.certificate());
     }
     Ok(session.answer(&proof))
+}
+
+/// Returns the arguments that pass the program to another command, with the instance that refutes it if there is one.
+fn replay_arguments(program: &ProgramOptions, found: &Found) -> Vec<String> {
+    let mut program = program.clone();
+    if let Some((refuting, _)) = found.refuting() {
+        program.reading.instance = Some(refuting.text.clone());
+    }
+    program.shell_words()
 }
 
 /// The answer of `--recheck`.

@@ -123,7 +123,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         }
     }
     if matches!(run.end, End::Stopped(_)) && violations.is_empty() {
-        session.report(&model.sources, &model.analysis.warnings(&model.program));
+        let cause = model.analysis.warnings(&model.program).into_iter().find(|one| !model.sources.silences(one));
+        session.report(&model.sources, cause.as_slice());
     }
     Ok(session.answer(&Ran { arguments, model, run, violations, cut, max_facts: budget.max_facts }))
 }
@@ -212,7 +213,8 @@ impl Ran<'_> {
     /// Returns the part of the run that violates each property, preceded by the whole run unless one of them is all of it.
     fn subjects(&self) -> Vec<Subject<'_>> {
         let Model { program, sources, .. } = &self.model;
-        let violating: Vec<_> = self.violations.iter().map(|found| view::runs::violation(program, found)).collect();
+        let violating_part = |found| Recorded { shows_idle_steps: false, ..view::runs::violation(program, found) };
+        let violating: Vec<_> = self.violations.iter().map(violating_part).collect();
         let is_longer = violating.iter().all(|part| part.records.len() < self.run.records.len());
         let whole = is_longer.then(|| self.whole());
         whole.into_iter().chain(violating).map(|run| Subject::new(program, sources, [run])).collect()

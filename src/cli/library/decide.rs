@@ -3,8 +3,9 @@
 use crate::library::error::{no_nodes, no_solver, runtime_error_diagnostic};
 use crate::library::load::Subject;
 use crate::{Checker, Error};
+use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::gap;
+use dedalus::program::{Program, gap};
 use dedalus::source::SourceMap;
 use questions::check::Case;
 use questions::prove::question::{Found, prove};
@@ -17,13 +18,10 @@ use verify::read::open::Open;
 use verify::read::{Model, Read};
 use verify::scheduler::decide_by_rules;
 use verify::valuations::NoAnswer;
-use verify::{Answer, Basis, Plan, Problem, instances, valuations};
+use verify::{Answer, Basis, Plan, Problem, valuations};
 
 /// The caller of a check, which watches it and may provide storage for its searches.
 pub trait Host: Watcher {
-    /// Gets a warning that is known before the search starts.
-    fn warn(&mut self, sources: &SourceMap, warning: Diagnostic);
-
     /// Decides a problem about a single instance, by default in the memory of this process.
     fn search(&mut self, model: &Model, problem: &Problem<'_>, plan: Plan, budget: &Budget) -> Result<Answer, Error> {
         let answer = verify::decide(problem, plan, budget, &mut |progress| self.progress(progress));
@@ -31,27 +29,20 @@ pub trait Host: Watcher {
     }
 }
 
-/// A host that only collects the warnings.
-#[derive(Default)]
-pub struct Silent(pub Vec<Diagnostic>);
+/// A host that shows nothing.
+pub struct Silent;
 
 impl Watcher for Silent {
     fn progress(&mut self, _: Progress) {}
 }
 
-impl Host for Silent {
-    fn warn(&mut self, _: &SourceMap, warning: Diagnostic) {
-        self.0.push(warning);
-    }
-}
+impl Host for Silent {}
 
 /// An answer, and the instance that it is about.
 pub struct Decided<'m> {
-    /// The model. If the runs of the answer belong to a small instance or a valuation, it has these.
+    /// The model. If the runs of the answer belong to a valuation, it has these values.
     pub model: Cow<'m, Model>,
     pub answer: Answer,
-    /// The small instances that were searched, and the text of the one that was found.
-    pub instances: Option<(instances::Searched, Option<String>)>,
     /// The cases of the unknown inputs.
     pub valuations: Option<valuations::Searched>,
 }
@@ -64,15 +55,13 @@ impl<'m> Decided<'m> {
         if answer.basis == Basis::Bound(Bound::Law) {
             return Err(Error::new(&model.sources, model.program.broken_law().as_slice()));
         }
-        Ok(Decided { model, answer, instances: None, valuations: None })
+        Ok(Decided { model, answer, valuations: None })
     }
 
     /// Returns the answer in the form that views take. `names` is as for [`Case::new`].
     pub fn case<'a>(&'a self, command: &'a str, names: &'a [Vec<String>; 2]) -> Case<'a> {
         let Model { sources, program, analysis } = &*self.model;
         Case {
-            instances: self.instances.as_ref().map(|(searched, _)| *searched),
-            instance: self.instances.as_ref().and_then(|(_, instance)| instance.as_deref()),
             valuations: self.valuations.as_ref(),
             ..Case::new(command, [&names[0], &names[1]], sources, (program, analysis), &self.answer)
         }
@@ -89,7 +78,20 @@ impl Checker {
 
     /// Returns what is asked about a model, or an error if it lacks a selected property.
     pub(crate) fn problem<'m>(&self, model: &'m Model) -> Result<Problem<'m>, Error> {
-        let Model { program, analysis, .. } = model;
+        self.selected(&model.program, &model.analysis)
+    }
+
+    /// Returns what `prove` is asked about a program, or an error if a selected property is missing or is an assumption.
+    pub(crate) fn proof_problem<'m>(&self, program: &'m Program, analysis: &'m Analysis) -> Result<Problem<'m>, Error> {
+        let problem = self.selected(program, analysis)?.for_any_inputs();
+        if problem.goals.count() == 0 {
+            let message = "`--property` selects only the key of an input, which `prove` assumes";
+            return Err(Diagnostic::new(codes::NO_SUCH_PROPERTY, message).help("`watershed check` tests it").into());
+        }
+        Ok(problem)
+    }
+
+    fn selected<'m>(&self, program: &'m Program, analysis: &'m Analysis) -> Result<Problem<'m>, Error> {
         let is_declared = |name: &str| program.properties.iter().any(|property| program.is_named(property, name));
         if let Some(name) = self.properties.iter().find(|name| !is_declared(name)) {
             let all: Vec<String> =
@@ -119,9 +121,9 @@ impl Checker {
         let problem = self.problem(model)?;
         let plan = self.plan(plan);
         if let Some(open) = &subject.open {
-            check_unknowns(open, &model.sources, host)?;
-            let outcome =
-                valuations::search(open, |_| true, problem.goals, plan, budget, host).map_err(without_answer)?;
+            check_unknowns(open, &model.sources)?;
+            let outcome = valuations::search(open, |_| true, problem.goals, plan, budget, host)
+                .map_err(|why| without_answer(why, &model.sources))?;
             let decided = Decided::new(model, outcome.found, outcome.answer)?;
             return Ok(Decided { valuations: Some(outcome.searched), ..decided });
         }
@@ -140,16 +142,18 @@ impl Checker {
         subject: &Subject,
         budget: &Budget,
         watch: &mut dyn FnMut(Progress),
+        on_interim: &mut dyn FnMut(&Found),
     ) -> Result<Found, Error> {
         let Subject { model, bare, .. } = subject;
-        let found = prove(&model.program, &model.analysis, bare.as_ref(), budget, self.limits.instance(), watch);
+        let problem = Problem { bare: bare.as_ref(), ..self.proof_problem(&model.program, &model.analysis)? };
+        let found = prove(&problem, budget, self.limits.instance(), watch, on_interim);
         let found = found.map_err(|failure| Error::with_failing_run(model, &failure))?;
         model.program.broken_law().map_or(Ok(found), |broken| Err(Error::new(&model.sources, [broken])))
     }
 }
 
-/// Refuses a program whose unknown inputs cannot be searched, and warns about assumptions that the search ignores.
-fn check_unknowns(open: &Open, sources: &SourceMap, host: &mut impl Host) -> Result<(), Error> {
+/// Refuses a program whose unknown inputs cannot be searched.
+fn check_unknowns(open: &Open, sources: &SourceMap) -> Result<(), Error> {
     if !cfg!(feature = "z3") {
         return Err(no_solver().into());
     }
@@ -160,17 +164,13 @@ fn check_unknowns(open: &Open, sources: &SourceMap, host: &mut impl Host) -> Res
     if let Some(refusal) = gap::UNKNOWN_INPUTS.refusal(&open.program).or_else(of_constants) {
         return Err(Error::new(sources, [refusal]));
     }
-    if let Some(&(_, span)) = open.program.premises.assumptions.first() {
-        let message = "a search of unknown inputs does not use this assumption";
-        let warning = Diagnostic::at(codes::ASSUMPTION_NOT_USED, span, message, "not used");
-        host.warn(sources, warning.help("restrict the unknown constants too, as in `assume ?v != ?w;`"));
-    }
     Ok(())
 }
 
 /// Explains why a search of unknown inputs has no answer.
-fn without_answer(why: NoAnswer) -> Error {
+fn without_answer(why: NoAnswer, sources: &SourceMap) -> Error {
     match why {
+        NoAnswer::Assumption(finding) => Error::new(sources, [*finding]),
         NoAnswer::Contradictory => {
             let message =
                 "the assumptions contradict each other: no values of the unknown constants satisfy all of them";

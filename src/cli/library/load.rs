@@ -69,7 +69,9 @@ impl Checker {
         self.check_settings()?;
         let (mut read, bare) = read_bare(&self.inputs, &self.options);
         let Some(open) = take_unknowns(&mut read) else { return Ok(Subject { bare, ..Subject::closed(read)? }) };
-        let chosen = if cfg!(feature = "z3") { choose_values(&open, budget) } else { Err(Box::new(no_solver())) };
+        let goals = self.proof_problem(&open.program, &open.analysis)?.goals;
+        let chosen =
+            if cfg!(feature = "z3") { choose_values(&open, goals, budget) } else { Err(Box::new(no_solver())) };
         match chosen {
             Ok((text, valued)) => {
                 self.valuation = Some(text);
@@ -84,6 +86,14 @@ impl Checker {
     fn check_settings(&self) -> Result<(), Error> {
         if self.instance.is_some() && self.valuation.is_some() {
             return Err(Diagnostic::new(codes::USAGE, "an instance cannot be combined with a valuation").into());
+        }
+        if self.instance.is_some() && self.options.nodes.is_some() {
+            let finding = Diagnostic::new(codes::USAGE, "`--nodes` and `--instance` both replace the network");
+            return Err(finding.help("remove `--nodes`, and start the instance with its nodes: `nodes a, b;`").into());
+        }
+        if !self.properties.is_empty() && self.options.outputs.is_some() {
+            let finding = Diagnostic::new(codes::USAGE, "`--compare` asks for confluence, which `--property` skips");
+            return Err(finding.help("remove one of the two").into());
         }
         Error::if_any(faulty_without_faults(&self.options.faults).into_iter().collect())
     }

@@ -5,15 +5,17 @@
 use crate::commands::Exit;
 use crate::session::console::Verbosity;
 use crate::session::format::Format;
+use crate::session::watchdog::PartialAnswer;
 use crate::session::{Session, json_text, quantity};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::source::SourceMap;
-use questions::answer::{DiagnosticObject, Refusal, Statistics};
+use questions::answer::{DiagnosticObject, Refusal, SizesObject, Statistics};
 use questions::sarif::{self, Finding};
 use report::document::{Block, Document, Headline, Part, Piece, Shown, Target, Text};
 use report::formats::{Drawable, FORMATS, Write};
 use report::{page, terminal};
+use semantics::budget::Bound;
 use serde::Serialize;
 use verify::statistics::SearchStatistics;
 
@@ -86,6 +88,38 @@ impl Session {
         }
     }
 
+    /// Hands an answer with a verdict to the watchdog, which prints it if it has to end the command.
+    pub fn secure(&self, answer: &impl Answer) {
+        let fallback = match self.request.format {
+            _ if self.request.output_file.is_some() => None,
+            Format::Text => self.render(answer).ok().map(|text| escape::terminal(&text).to_string()),
+            Format::Json | Format::Sarif => self.render(answer).ok(),
+            Format::Html | Format::Graph | Format::Runs(_) => None,
+        };
+        let headline = terminal::headline(&answer.headline(), self.style());
+
+        let mut output = self.output();
+        output.headline = Some((headline, answer.exit()));
+        output.fallback = fallback;
+        output.partial.clear();
+    }
+
+    /// Hands the goals that are decided so far to the watchdog, which prints them if it has to end the command at `bound`.
+    pub fn secure_partial(&self, answer: &impl Answer, bound: Bound) {
+        let statistics = self.statistics(&answer.search_statistics());
+        let text = if self.verbosity == Verbosity::Quiet {
+            terminal::headline(&answer.headline(), self.style())
+        } else {
+            let document = Document { statistics: String::new(), ..answer.document(&statistics) };
+            terminal::print(&document, self.style(), self.verbosity == Verbosity::Verbose)
+        };
+        let object = match self.request.format {
+            Format::Json => serde_json::to_value(answer.object(self.diagnostics(), statistics)).ok(),
+            _ => None,
+        };
+        self.output().partial.insert(bound, PartialAnswer { text: escape::terminal(&text).to_string(), object });
+    }
+
     /// Returns an answer in the format of the command line.
     ///
     /// # Errors
@@ -124,7 +158,8 @@ impl Session {
             Format::Json => {
                 let statistics = self.statistics(&SearchStatistics::default());
                 let refusal = Refusal::new(self.request.files.clone(), self.diagnostics(), statistics);
-                self.print_exactly(&self.request.json(Refusal { schedule, ..refusal }), Exit::Wrong)
+                let sizes = self.output().sizes.as_ref().map(SizesObject::stopped);
+                self.print_exactly(&self.request.json(Refusal { schedule, sizes, ..refusal }), Exit::Wrong)
             }
             Format::Sarif => self.print_json(&sarif::log(&self.diagnostics(), Vec::new()), Exit::Wrong),
             _ => Exit::Wrong,

@@ -2,7 +2,7 @@
 //!
 //! Long computations check their budget, stop in time, and report what they found. Some steps cannot check: reading a
 //! pipe, a question inside Z3, drawing a large answer. The watchdog is the safety net for these steps. It is a thread
-//! that prints an `inconclusive` answer and ends the process.
+//! that prints the answer so far and ends the process.
 //!
 //! The command holds the lock of [`Output`] while it writes an answer or a file, and so does the watchdog. So no output
 //! is cut or printed twice.
@@ -14,7 +14,8 @@ use crate::session::console::Verbosity;
 use crate::session::format::{Format, Request};
 use crate::session::{console, json_text, progress};
 use dedalus::diagnostic::codes;
-use questions::answer::{DiagnosticObject, Refusal};
+use questions::answer::{DiagnosticObject, Refusal, SizesObject};
+use questions::check::sizes::Sizes;
 use questions::view::advice;
 use questions::{sarif, view};
 use report::document::Headline;
@@ -22,6 +23,7 @@ use report::style::{Style, Tone};
 use report::terminal;
 use search::checkpoint::Checkpoints;
 use semantics::budget::Bound;
+use std::collections::BTreeMap;
 use std::io::IsTerminal as _;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError};
@@ -59,10 +61,23 @@ pub struct Output {
     /// The line with the verdict, and its exit code, as soon as the verdict is known. Writing the details may still
     /// take a long time.
     pub headline: Option<(String, Exit)>,
-    /// The whole answer in the requested format, once a counterexample is known and other work goes on.
+    /// The whole answer in the requested format, once its verdict is known and other work goes on.
     pub fallback: Option<String>,
+    /// Before there is a verdict: the goals that are decided so far, in one version for each limit.
+    pub partial: BTreeMap<Bound, PartialAnswer>,
+    /// The size that is being checked, if `--const` has a range.
+    pub sizes: Option<Sizes>,
     /// The exit code of the answer, once the answer is printed.
     pub answered: Option<Exit>,
+}
+
+/// An inconclusive answer, to which the watchdog adds the statistics at the time when it ends the command.
+#[derive(Debug)]
+pub struct PartialAnswer {
+    /// The text for a terminal, without its last line.
+    pub text: String,
+    /// The JSON object, if the command line asks for one.
+    pub object: Option<serde_json::Value>,
 }
 
 impl Output {
@@ -166,7 +181,11 @@ impl Watchdog {
 
     /// Prints an `inconclusive` answer, or the verdict if it is already known. Returns the exit code of a known
     /// verdict.
-    fn answer(&self, bound: Bound, Output { diagnostics, headline, fallback, .. }: &Output) -> Option<Exit> {
+    fn answer(
+        &self,
+        bound: Bound,
+        Output { diagnostics, headline, fallback, partial, sizes, .. }: &Output,
+    ) -> Option<Exit> {
         let Request { command, files, format, output_file, is_silent, .. } = &self.request;
         // Standard output is for a picture or a program then, and not for the verdict.
         let draws = command == "fmt" || !matches!(format, Format::Text | Format::Json | Format::Sarif);
@@ -184,16 +203,28 @@ impl Watchdog {
         let statistics = machine::statistics(&search, self.started, self.meter.peak);
         let why = advice::meaning(bound);
         let known = headline.as_ref().filter(|_| format == Format::Text);
+        let partial = partial.get(&bound);
         let text = match format {
-            Format::Json => {
-                self.request.json(Refusal::inconclusive(bound, files.clone(), diagnostics.clone(), statistics))
-            }
-            Format::Sarif => json_text(&sarif::log(diagnostics, vec![sarif::of_bound(bound)])),
+            Format::Json => match partial.and_then(|partial| partial.object.clone()) {
+                Some(mut object) => {
+                    object["statistics"] = serde_json::json!(statistics);
+                    self.request.json(object)
+                }
+                None => {
+                    let refusal = Refusal::inconclusive(bound, files.clone(), diagnostics.clone(), statistics);
+                    self.request.json(Refusal { sizes: sizes.as_ref().map(SizesObject::stopped), ..refusal })
+                }
+            },
+            Format::Sarif => json_text(&sarif::log(diagnostics, vec![sarif::of_bound(bound).at_size(sizes.as_ref())])),
             _ => {
-                let headline = match known {
-                    Some((known, _)) => format!("{known}  The details are missing, because {why}.\n"),
-                    None => {
-                        let no_answer = Headline::new("inconclusive", Tone::Open, advice::no_answer(bound, why));
+                let headline = match (known, partial) {
+                    (None | Some((_, Exit::Inconclusive | Exit::Interrupted)), Some(partial)) => partial.text.clone(),
+                    (Some((known, _)), _) => format!("{known}  The details are missing, because {why}.\n"),
+                    (None, None) => {
+                        let mut no_answer = Headline::new("inconclusive", Tone::Open, advice::no_answer(bound, why));
+                        if let Some(sizes) = sizes {
+                            no_answer.meaning = sizes.qualify(&no_answer.meaning);
+                        }
                         terminal::headline(&no_answer, self.style)
                     }
                 };

@@ -1,11 +1,11 @@
 //! The table of diagnostic codes, each with its explanation (`watershed explain CODE`).
 //!
-//! `E…` codes are errors, `W…` warnings and `N…` notes. The first two digits name the subject:
+//! `E…` codes are errors, and `W…` codes are warnings. The first two digits name the subject:
 //!
 //! - `01` text and syntax, `02` names, columns and types, `03` locations, `04` safety, time and stratification
 //! - `05` facts and network, `06` usage and files, `07` schedules and witnesses, `08` runtime errors
 //! - `09` fault injection, `10` component graphs, `12` unknown inputs
-//! - `13` points of order, `14` coordination, `15` artifacts, `16` pictures, `17` lattices, `18` shorthands
+//! - `14` coordination, `15` artifacts, `16` pictures, `17` lattices, `18` shorthands
 //! - `19` logs, `20` the page in the browser, `21` timers, inputs, history and roles, `22` assumptions and lemmas
 
 use super::Severity;
@@ -24,11 +24,7 @@ impl<'de> Deserialize<'de> for Code {
 impl Code {
     /// Returns the severity, which follows from the first letter of the code.
     pub fn severity(self) -> Severity {
-        match self.0.as_bytes().first() {
-            Some(b'E') => Severity::Error,
-            Some(b'W') => Severity::Warning,
-            _ => Severity::Note,
-        }
+        if self.0.starts_with('E') { Severity::Error } else { Severity::Warning }
     }
 
     /// Returns whether a diagnostic with this code is printed even if the user asks for the verdict only.
@@ -42,6 +38,8 @@ impl Code {
             OUTPUT_UNDERIVABLE,
             UNKNOWN_SYMBOL,
             UNREAD_HEAD,
+            SINGLETON_VARIABLE,
+            VACUOUS_GOAL,
             EMPTY_LOG,
             LOG_FIELD,
             SEES_ONE_NODE,
@@ -52,7 +50,6 @@ impl Code {
             HIDDEN_BY_CRASH,
             NEGATED_EVERYWHERE,
             INPUT_NEEDS_ARRIVAL,
-            OBSERVED_OUTPUT,
             NO_ZERO,
             NOTHING_LEAVES,
             REPLICAS_DIFFER,
@@ -69,6 +66,8 @@ impl Code {
             ORDERS_SETS,
             LIMIT_ENDS_RUN,
             NO_TIMERS,
+            NO_EFFECT,
+            EMPTY_ROLE,
             UNDECLARED_TIMER,
             STAYS_BUSY,
             RACING_INPUT,
@@ -105,7 +104,6 @@ mod lattices;
 mod lints;
 mod logs;
 mod pictures;
-mod points;
 mod premises;
 mod roles;
 mod searching;
@@ -116,8 +114,8 @@ mod unknowns;
 
 pub use {
     artifacts::*, coordination::*, environment::*, faults::*, files::*, flow::*, large_searches::*, lattices::*,
-    lints::*, logs::*, pictures::*, points::*, premises::*, roles::*, searching::*, serving::*, shorthands::*,
-    table::Entry, table::TABLE, unknowns::*,
+    lints::*, logs::*, pictures::*, premises::*, roles::*, searching::*, serving::*, shorthands::*, table::Entry,
+    table::TABLE, unknowns::*,
 };
 
 table! {
@@ -282,6 +280,11 @@ table! {
          `crashed` and for history.\n\n\
          wrong:  suspect(N, M)@next :- peer(N, M), crash(N, M, T);\n\
          right:  post(N, M) :- log(N, M), notin crash(N, N, _);";
+    OBSERVED_OUTPUT = "E0307", "an output that observer rules derive",
+        "An output or a choice is a relation of a single node, whereas history, and a rule that reads several nodes,\n\
+         describe the whole network. Properties can read such a relation, but outcomes cannot be compared by it.\n\n\
+         wrong:  never differ;   output differ;   differ(#X) :- val(#X, A), val(#Y, B), A != B;\n\
+         right:  never differ;   output val;      differ(#X) :- val(#X, A), val(#Y, B), A != B;";
     UNSAFE_VARIABLE = "E0401", "an unbound variable",
         "Each variable in a head, in a comparison or in a negated atom must be bound: it is also an argument of a\n\
          positive body atom, or equal to an expression over such variables. A variable that occurs only in one\n\
@@ -530,11 +533,6 @@ table! {
          misspelled.\n\n\
          unsure: told(#N, M)@async :- knows(#X, M), peer(#X, Y);\n\
          sure:   told(#Y, M)@async :- knows(#X, M), peer(#X, Y);      told(#_All, M)@async :- knows(#X, M);";
-    OBSERVED_OUTPUT = "W0302", "an output that observer rules derive",
-        "An output is a relation of a single node. A rule that reads several nodes describes global snapshots. Its\n\
-         relation can be used for `never`, `pre` and `post`, but it is left out of the outputs.\n\n\
-         wrong:  never differ;   output differ;   differ(#X) :- val(#X, A), val(#Y, B), A != B;\n\
-         right:  never differ;                    differ(#X) :- val(#X, A), val(#Y, B), A != B;";
     SYNCHRONOUS_RULE = "W0303", "a rule that works only with synchronous rounds",
         "The rule reads several nodes, or the facts of a numbered round. With synchronous rounds, all nodes step\n\
          together, so the rule has a meaning. In an asynchronous network it has none, and the other commands\n\

@@ -44,7 +44,6 @@ fn group<'a>(sources: &'a SourceMap, diagnostic: &'a Diagnostic) -> Group<'a> {
     let level = match diagnostic.severity() {
         Severity::Error => Level::ERROR,
         Severity::Warning => Level::WARNING,
-        Severity::Note => Level::NOTE,
     };
     let mut group = Group::with_title(level.primary_title(escape::line(&diagnostic.message)).id(diagnostic.code.0));
     for window in windows(sources, diagnostic) {

@@ -131,13 +131,6 @@ pub const STRATIFIED: Gap = Gap {
     instead: "run the program without `--semantics`",
 };
 
-/// `check --points`.
-pub const POINTS: Gap = Gap {
-    subject: "`--points`",
-    lacks: &[(&[TIMER, MAY, MUST], "a point of order is a race between messages, which timers and inputs are not")],
-    instead: "`--why` explains the runs",
-};
-
 /// A search for all values of unknown inputs.
 pub const UNKNOWN_INPUTS: Gap = Gap {
     subject: "a search with unknown inputs",
@@ -157,4 +150,4 @@ pub const UNKNOWN_CONSTANTS: Gap = Gap {
 
 /// All gaps. The other commands support every construct.
 pub const ALL: &[&Gap] =
-    &[&ROUNDS, &COORDINATE, &RECLAIM, &EQUIV, &FLOW, &STRATIFIED, &POINTS, &UNKNOWN_INPUTS, &UNKNOWN_CONSTANTS];
+    &[&ROUNDS, &COORDINATE, &RECLAIM, &EQUIV, &FLOW, &STRATIFIED, &UNKNOWN_INPUTS, &UNKNOWN_CONSTANTS];

@@ -19,6 +19,17 @@ pub enum Premise {
     Node(Value),
 }
 
+impl Premise {
+    /// Returns the relations whose facts decide whether the assumption is true.
+    pub fn reads(&self) -> Vec<RelationId> {
+        match self {
+            Premise::Never(rule) => rule.reads().collect(),
+            Premise::Shared(relation) | Premise::Once(relation) | Premise::Ring(relation) => vec![*relation],
+            Premise::Node(_) => Vec::new(),
+        }
+    }
+}
+
 /// A fact of a derived relation, as the program writes it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct WrittenFact {
@@ -51,6 +62,19 @@ pub struct Premises {
     pub between: Option<RelationId>,
     /// The lemmas with a word such as `kept` or `earlier`. They are no properties, and only proofs read them.
     pub hints: Vec<(super::cube::Cube, Span)>,
+    /// The constants whose values rules or assumptions use, such as `quorum = 2`. They do not vary with the instance.
+    pub constants: Vec<String>,
+    /// The values that the unknown inputs were given, if the text of the program has any.
+    pub valuation: Option<AppliedValuation>,
+}
+
+/// The valuation from which a program results.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct AppliedValuation {
+    /// Its text, as `--valuation` reads it.
+    pub text: String,
+    /// Whether it decides facts of a derived relation. Unlike inputs, these then stay the same in all instances.
+    pub fixes_derived_facts: bool,
 }
 
 impl Premises {

@@ -50,6 +50,13 @@ impl Relation {
         Relation { name, arity, kind, lattice: None, observer: false, builtin: false, normalised: false, span }
     }
 
+    /// Returns the lattice in which the ultimate value of a cell is the greatest lower bound of its late values (lattices §3).
+    ///
+    /// Returns `None` if outcomes treat the facts as plain ones, because no column merges, or because its type has no such bounds.
+    pub fn outcome_lattice(&self) -> Option<&Lattice> {
+        self.lattice.as_ref().filter(|lattice| lattice.has_meets())
+    }
+
     /// Returns whether this is an EDB relation.
     pub fn is_edb(&self) -> bool {
         self.kind != Kind::Idb

@@ -28,6 +28,7 @@ mod facts;
 pub mod forall;
 mod head;
 mod hints;
+mod ineffective;
 mod integers;
 mod lattices;
 mod laws;
@@ -50,6 +51,7 @@ mod sizes;
 mod strata;
 mod suggest;
 mod unlocated;
+mod unread;
 mod user_types;
 
 use super::{Environment, Kind, Order, Premises, Program, Relation, RelationId, Rule, RuleKind, Spelling};
@@ -65,6 +67,7 @@ use constants::Constants;
 use integers::IntegerColumns;
 use observers::{Role, Roles};
 use promises::Promises;
+pub use receivers::possible_locations;
 use relations::Drafts;
 use rustc_hash::FxHashSet;
 use suggest::Suggestions;
@@ -136,8 +139,8 @@ pub fn resolve(sources: &SourceMap, trees: &[Ast], options: &Options) -> (Option
         moments::align(&mut program, &mut diagnostics);
         diagnostics.extend(crashes::vacuous_premises(&program));
     }
-    if !program.facts.is_empty() && !any_error(&diagnostics) {
-        diagnostics.extend(lints::misspelled_heads(&program));
+    if !any_error(&diagnostics) {
+        diagnostics.extend(unread::warnings(&program, options));
     }
     diagnostics.sort_by_key(|d| d.primary.as_ref().map(|label| (label.span.file, label.span.start)));
     // Shorthands repeat literals, and with them their mistakes.
@@ -204,7 +207,6 @@ fn checked(
     underived(&drafts, &normalised, &environment, suggestions, diagnostics);
     let outputs = options.outputs.as_deref();
     let mut declared = declarations::read(&drafts, &relations, (outputs, &helpers), suggestions, diagnostics);
-    lattices::outputs(&relations, &mut declared, diagnostics);
     let (promised, keys) = promises.properties(&drafts, &relations, &rules.operational, diagnostics);
     declared.properties.extend(promised);
     let restricted = deliveries::read(&drafts, &nodes, &constants, options, suggestions, diagnostics);
@@ -235,7 +237,7 @@ fn checked(
         properties_declared: declared.properties.iter().any(|property| property.promise.is_none()),
         choices: declared.choices,
         properties: declared.properties,
-        premises: Premises { facts: written, seen, ..Premises::default() },
+        premises: Premises { facts: written, seen, constants: definitions.used, ..Premises::default() },
         keys,
         columns: Default::default(),
         table_writes: Default::default(),
@@ -300,6 +302,7 @@ fn check_whole(program: &Program, drafts: &Drafts<'_>, options: &Options, diagno
         diagnostics.retain(|finding| finding.code != codes::SMALL_VALUES_ONLY);
     } else {
         lints::warnings(program, diagnostics);
+        ineffective::warnings(program, drafts, diagnostics);
     }
 }
 

@@ -11,7 +11,7 @@ use super::ast::{Ast, ItemKind, StringLiteral};
 use super::expand::{self, Rank};
 use super::parser;
 use super::print::print;
-use super::ready_made;
+use super::{ready_made, singletons};
 use crate::diagnostic::{Diagnostic, any_error, codes};
 use crate::files::{self, File};
 use crate::source::{FileId, SourceMap, Span};
@@ -157,6 +157,7 @@ pub fn load(inputs: &[Input]) -> Loaded {
             Err(problem) => loader.loaded.diagnostics.push(problem.diagnostic(&name, None)),
         }
     }
+    loader.loaded.diagnostics.extend(singletons::warnings(&loader.loaded.trees));
     let hidden = loader.add_ready_made();
     let Loader { mut loaded, ranks, .. } = loader;
     let of_shorthands = expand::expand(&mut loaded.trees, &ranks, &constants);

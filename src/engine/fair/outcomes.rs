@@ -172,8 +172,9 @@ impl Outcomes {
         while let Some((part, flickering)) = open.pop() {
             for (node, fact) in flickering {
                 let steps = &tables.steps;
-                let is_above =
-                    |&other: &FactId| other == fact || steps.program.is_below(steps.fact(fact), steps.fact(other));
+                let is_above = |&other: &FactId| {
+                    other == fact || steps.program.is_implied_output(steps.fact(fact), steps.fact(other))
+                };
                 let keeps = |edge: &Edge| steps.list(tables.step_of(edge).effect.outputs).iter().any(is_above);
                 let edges: Vec<Edge> =
                     part.iter().copied().filter(|edge| tables.node_of(edge) != node || keeps(edge)).collect();

@@ -5,11 +5,29 @@
 //! them. The runs come from the reference evaluator, and the instances include odd ones that nobody would write, because
 //! that is where such mistakes hide ([`Generator::varied`]).
 //!
+//! The translation is compared with the reference evaluator in four ways:
+//!
+//! | Module | What it checks |
+//! |---|---|
+//! | [`clauses`] | A run is a model of the clauses and the assumptions. |
+//! | [`transitions`] | Its first state and its steps are those of the transition system. |
+//! | [`coverage`] | Each rule agrees with its clauses in states that fire it, even if no run does. |
+//! | [`network`] | The first two also hold under random traffic, which exercises `fifo`, timers and restarts. |
+//!
 //! Passing the examination proves nothing, whereas failing it means that Watershed has a bug.
 #![expect(clippy::disallowed_fields, clippy::disallowed_methods, reason = "this module runs single instances")]
 
 mod clauses;
+mod coverage;
+mod evaluate;
+mod firing;
+mod model;
+mod network;
 mod schemas;
+mod states;
+#[cfg(all(test, feature = "z3"))]
+mod tests;
+mod transitions;
 
 pub use schemas::check_run;
 
@@ -17,19 +35,26 @@ use super::claims::Prover;
 use super::instances::Generator;
 use super::trace::{MAX_ROUNDS, Trace, agree, facts_of};
 use super::{Limits, Task};
+use crate::solver::ground::afresh;
 use crate::terms::Theory;
 use analysis::polarity::Standing;
 use dedalus::program::rule::BinaryOperator;
 use dedalus::program::{Expr, Fact, InitialFact, Order, Program, Property, RelationId, Value, When};
+use dedalus::source::Span;
+use evaluate::Evaluator;
 use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
 use semantics::StepRecord;
 use semantics::budget::Budget;
 use semantics::snapshot::contradicts;
 use std::collections::BTreeSet;
+use transitions::Transitions;
 
 /// The number of instances that are examined. Those that raise a runtime error do not count.
 const INSTANCES: usize = 20;
+
+/// The number of steps of a run that are compared with the transition system.
+const MAX_TRANSITIONS: usize = 8;
 
 /// A run ends once it has evaluated this many rules and facts, unless a relation is still growing.
 const MAX_RUN_WORK: usize = 1_500;
@@ -49,33 +74,53 @@ enum Condition {
     Finite,
 }
 
-/// Examines the proof of the goals in `task`. `uses_axioms` says whether
-/// it comes from the axioms about runs. Returns the number of instances on which nothing contradicts it, which is 20 unless the
-/// budget ends or nearly all instances raise runtime errors.
+/// How far an audit got without finding a contradiction.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Audit {
+    /// The number of instances that were run, which is 20 unless the budget ends or nearly all instances raise runtime errors.
+    pub instances: usize,
+    /// The rules whose translation was not compared with the reference evaluator, because no state was found that fires them.
+    pub unexamined: BTreeSet<Span>,
+}
+
+/// Examines the proof of the goals in `task`. `uses_axioms` says whether it comes from the axioms about runs.
 ///
 /// # Errors
-/// Returns a sentence about the first contradiction, which includes the instance.
-pub fn cross_examine(task: Task<'_>, uses_axioms: bool, budget: &Budget) -> Result<usize, String> {
-    let theory = uses_axioms.then(|| Theory::read(task.theory));
-    let prover = theory.as_ref().map(|theory| Prover::new(task, theory, Limits::FIRST, budget));
+/// Returns a sentence about the first contradiction, which includes the instance or the state.
+pub fn cross_examine(task: Task<'_>, uses_axioms: bool, budget: &Budget) -> Result<Audit, String> {
+    if !uses_axioms {
+        return examine(task, None, budget);
+    }
+    afresh(|| {
+        let theory = Theory::read(task.theory);
+        examine(task, Some(&Prover::new(task, &theory, Limits::FIRST, budget)), budget)
+    })
+}
+
+/// Like [`cross_examine`], with the prover whose translation the proof uses.
+fn examine(task: Task<'_>, prover: Option<&Prover<'_>>, budget: &Budget) -> Result<Audit, String> {
     let mut conditions = analyzed_conditions(task);
-    conditions.extend(prover.iter().flat_map(structural_conditions));
+    conditions.extend(prover.into_iter().flat_map(structural_conditions));
     // No proof of `never` needs a relation to be finite.
     if !task.outcome && task.properties.iter().all(|&index| !task.program.properties[index].kind.is_eventual()) {
         conditions.retain(|(_, condition)| *condition != Condition::Finite);
     }
-    let mut examination = Examination { work: 0, task, conditions, prover: prover.as_ref(), budget };
-    let generator = match &prover {
+
+    let transitions = prover.map(|prover| Transitions::new(task.program, &prover.rules));
+    let translation = prover.zip(transitions.as_ref());
+    let mut examination = Examination { work: 0, task, conditions, translation, budget };
+    let generator = match prover {
         Some(prover) => Generator::with_rules(task.program, &prover.rules),
         None => Generator::new(task.program),
     };
-    let mut examined = 0;
+
+    let mut runs = Vec::new();
     for (seed, mut instance) in (0..).zip(generator.varied()) {
-        if examined == INSTANCES || budget.check().is_err() {
+        if runs.len() == INSTANCES || budget.check().is_err() {
             break;
         }
         // Only the axioms know `fifo` and `serial`.
-        if !uses_axioms {
+        if prover.is_none() {
             instance.program.order = Order::Any;
             instance.program.delivery.serial.fill(false);
         }
@@ -83,9 +128,27 @@ pub fn cross_examine(task: Task<'_>, uses_axioms: bool, budget: &Budget) -> Resu
         if let Some(contradiction) = examination.contradiction(&instance.program, &traces) {
             return Err(format!("{contradiction}, which is false in a run of `{}`", generator.text(&instance)));
         }
-        examined += 1;
+        runs.push((instance.program, traces));
     }
-    Ok(examined)
+
+    let mut audit = Audit { instances: runs.len(), ..Audit::default() };
+    if let Some((prover, transitions)) = translation {
+        let evaluator = Evaluator { program: task.program, rules: &prover.rules };
+        audit.unexamined = coverage::examine(evaluator, &transitions.system, &runs, budget)?;
+
+        if let Some(offer) = clauses::unstable_offer(&prover.rules, &prover.structure) {
+            return Err(format!("it assumed that no input can disable `{}`", task.program.relation(offer).name));
+        }
+        // With two or three nodes, a few steps are enough for messages to overtake each other.
+        let network = runs
+            .iter()
+            .map(|(instance, _)| instance)
+            .min_by_key(|instance| (instance.nodes.len() == 1, instance.nodes.len()));
+        if let Some(what) = network.and_then(|instance| network::mistranslated(instance, budget)) {
+            return Err(format!("it assumed that its axioms describe {what}, which is false under random traffic"));
+        }
+    }
+    Ok(audit)
 }
 
 /// Returns what the analysis of the rules claims, and that the outputs settle if the outcome is among the goals.
@@ -133,7 +196,7 @@ struct Examination<'e> {
     task: Task<'e>,
     conditions: BTreeSet<(RelationId, Condition)>,
     /// The translation of the program, if the proof uses it.
-    prover: Option<&'e Prover<'e>>,
+    translation: Option<(&'e Prover<'e>, &'e Transitions)>,
     budget: &'e Budget,
     /// The number of rules and facts that the runs so far have evaluated.
     work: usize,
@@ -158,9 +221,14 @@ impl Examination<'_> {
         if let Some((id, condition)) = conditions.find(|(id, condition)| !condition.holds(instance, *id, traces)) {
             return Some(format!("it assumed that `{}` {}", instance.relation(*id).name, condition.describe()));
         }
-        let mistranslated = |prover| traces.iter().find_map(|trace| clauses::mistranslated(instance, prover, trace));
-        if let Some(what) = self.prover.and_then(mistranslated) {
-            return Some(format!("it assumed that its axioms describe {what}"));
+        if let Some((prover, transitions)) = self.translation {
+            for trace in traces {
+                let wrong = clauses::mistranslated(instance, &prover.rules, &prover.structure, trace)
+                    .or_else(|| transitions.mistranslated(instance, trace, MAX_TRANSITIONS));
+                if let Some(what) = wrong {
+                    return Some(format!("it assumed that its axioms describe {what}"));
+                }
+            }
         }
         let mut properties = self.task.properties.iter().map(|&index| &instance.properties[index]);
         let violated = properties.find(|property| traces.iter().any(|trace| violates(trace, property)))?;

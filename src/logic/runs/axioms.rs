@@ -310,6 +310,12 @@ impl<'s> Run<'s> {
         Some(axiom.because(Source::Runs, origins(std::iter::once(clause))))
     }
 
+    /// Returns the number of the assumption that a run takes only one input of a predicate, if there is one.
+    fn input_limit(&self, predicate: usize) -> Option<usize> {
+        let mut assumptions = self.setting.rules.assumptions.iter();
+        assumptions.position(|(_, statement)| matches!(statement, Statement::OneInput(offer) if *offer == predicate))
+    }
+
     fn is_delivered(&self, predicate: usize) -> bool {
         let own = &self.setting.rules.predicates[predicate];
         matches!(own.arrival, Some(Arrival::Message | Arrival::Timer)) && own.cancellations.is_empty()
@@ -335,11 +341,11 @@ impl<'s> Run<'s> {
         add(rules.clauses_of(predicate).any(|clause| clause.kind == RuleKind::Inductive), &["steps-have-predecessors"]);
         add(is_fair && own.ends, &["events-end"]);
         add(own.arrival.is_some(), &["arrivals-hold"]);
-        let has_offers = rules.predicates.iter().any(|other| matches!(other.arrival, Some(Arrival::Offer(_))));
+        let has_offers = rules.predicates.iter().any(|other| matches!(other.arrival, Some(Arrival::Offer)));
         match own.arrival {
-            Some(Arrival::Offer(limit)) => {
+            Some(Arrival::Offer) => {
                 add(true, &["inputs-were-offered"]);
-                add(limit == Some(1), &["one-input-in-all"]);
+                add(self.input_limit(predicate).is_some(), &["one-input-in-all"]);
             }
             Some(arrival) => {
                 add(true, &["arrivals-were-sent"]);
@@ -400,6 +406,10 @@ impl<'s> Run<'s> {
                 axiom.cost = if own.is_projection { 2 } else { 10 };
             } else if axiom.name.starts_with("copies-arrive-once") && own.arrival == Some(Arrival::Message) {
                 axiom.source = Source::NoDuplicates;
+            } else if axiom.name.starts_with("one-input-in-all")
+                && let Some(number) = self.input_limit(predicate)
+            {
+                axiom.source = Source::Assumption(number);
             }
             axiom.comment.clone_from(&comment);
         }
@@ -434,7 +444,8 @@ impl<'s> Run<'s> {
                 };
                 cone.iter().filter(arrives).flat_map(law).collect()
             }
-            Statement::Shared(_) | Statement::Fifo => Vec::new(),
+            // These are part of the vocabulary, of the transition system, and of the laws of a predicate.
+            Statement::Shared(_) | Statement::Fifo | Statement::OneInput(_) => Vec::new(),
             _ if !self.mark.is_empty() => Vec::new(),
             Statement::Never(body) => self.read_ever(body).implying(name, Term::truth(false)).into_iter().collect(),
             Statement::Some(body) => vec![Axiom::fact(name, self.read_ever(body).matched())],

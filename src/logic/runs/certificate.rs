@@ -239,6 +239,9 @@ impl Checker<'_> {
         contents.properties.extend(claims.iter().filter_map(|&claim| prover.entries[claim].property));
         contents.outcome |= prover.task.outcome && covers_fair_runs(prover.task.program) && prover.is_confluent();
         contents.assumptions.extend(prover.rules.assumptions.iter().map(|(assumption, _)| assumption.clone()));
+        if prover.task.outcome || claims.iter().any(|&claim| prover.entries[claim].claim.is_fair()) {
+            contents.assumptions.extend(prover.finite_inputs());
+        }
         Ok(())
     }
 

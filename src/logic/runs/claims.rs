@@ -164,7 +164,7 @@ impl<'p> Prover<'p> {
             counters.filter(|rule| !rule.positive.iter().any(|atom| brief.contains(&(atom.relation.0 as usize))))
         {
             let head = rule.head.relation.0 as usize;
-            let parts = if let Role::Aggregate(_, parts) = rules.predicates[head].role { parts } else { head };
+            let parts = rules.written(head);
             [head, parts].into_iter().for_each(|predicate| rules.predicates[predicate].is_endless = true);
         }
         rules.add_histories();

@@ -181,8 +181,17 @@ impl Encoding {
         (row, place.chain(clause.body.iter().cloned().map(read)).collect())
     }
 
+    /// Returns a history predicate after a step of `actor`. `facts` has the facts of this step, and the history before it.
+    pub fn history_after(&mut self, history: usize, actor: &Term, facts: &State) -> Option<usize> {
+        let row = self.row(history);
+        let mut clauses = vec![(row.clone(), vec![self.has(facts.get(&history), &row)])];
+        clauses.extend(self.program.clauses_of(history).map(|clause| self.instantiate(clause, actor, facts)));
+        self.define(history, Role::Derived, clauses)
+    }
+
     /// Evaluates one step for each match of `guard`, whose first column is the node and whose others are the parameters `P0_`,
-    /// `P1_`, and so on. Only the rules for the predicates in `cone` apply.
+    /// `P1_`, and so on. Only the rules for the predicates in `cone` apply. A clause for a numbered step is no rule:
+    /// [`super::system`] makes it part of the first state, or replaces its number by an event.
     pub fn step(&mut self, guard: &Atom, state: &State, batch: &State, cone: &BTreeSet<usize>) -> Step {
         let (program, structure) = (self.program.clone(), self.structure.clone());
         let here = &guard.arguments[0];

@@ -210,6 +210,29 @@ impl Generator {
         self.repair(&nodes, inputs, random)
     }
 
+    /// Like [`Self::instance`], with only one or two nodes of each role. Its inputs are random, or some of the program's own.
+    pub fn tiny(&self, seed: u64) -> Option<Instance> {
+        let random = &mut ChaCha8Rng::seed_from_u64(seed);
+        let size = if seed.is_multiple_of(3) { 2 } else { 1 };
+        let mut nodes = if self.roles.is_empty() { self.network(size) } else { self.named.clone() };
+        for (_, members) in &self.roles {
+            nodes.extend(members.iter().take(size));
+        }
+
+        let is_gone = |value: &Value| self.program.node_of(*value).is_some() && !nodes.contains(value);
+        let mut inputs = own_inputs(&self.program);
+        inputs.retain(|(node, _, fact)| !is_gone(node) && !fact.values.iter().any(is_gone));
+
+        let is_role = |(_, _, fact): &Input| self.roles.iter().any(|(role, _)| *role == fact.relation);
+        if seed.is_multiple_of(2) {
+            inputs.retain(is_role);
+            inputs.extend(self.random_inputs(&nodes, random).into_iter().filter(|input| !is_role(input)));
+        } else {
+            inputs.retain(|input| is_role(input) || random.random_bool(0.75));
+        }
+        self.repair(&nodes, inputs, random)
+    }
+
     /// Iterates over a few hundred small instances that satisfy the assumptions, perhaps with repetitions. The first ones are the
     /// program's own, and the smallest network without and with facts. Then random ones alternate with ones in which a fact has a
     /// value of an unexpected kind, such as a symbol or a set where the program has integers.

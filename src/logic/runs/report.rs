@@ -137,6 +137,9 @@ impl Prover<'_> {
                 proof.assumptions.insert(assumption.clone());
             }
         }
+        if is_fair {
+            proof.assumptions.extend(self.finite_inputs());
+        }
         proof.agreed.sort_by_key(|id| (self.structure.component[id.0 as usize], *id));
         proof.agreed.dedup();
         let reads_crashes = program.environment.crashed.is_some_and(|id| cone.contains(&(id.0 as usize)));
@@ -155,6 +158,12 @@ impl Prover<'_> {
         (proof, used)
     }
 
+    /// Returns what each claim about fair runs takes for granted: that the `may` rules with a limit stop at some time.
+    pub fn finite_inputs(&self) -> impl Iterator<Item = Assumption> {
+        let inputs = self.task.program.environment.inputs.iter().enumerate();
+        inputs.filter(|(_, rule)| rule.limit.is_some()).map(|(index, _)| Assumption::FiniteInputs(index))
+    }
+
     fn open(&self, claim: Option<usize>) -> Finding {
         let instead = |claim: usize| {
             self.entries[claim].instead.iter().copied().find(|&lemma| !self.is_proved(lemma)).unwrap_or(claim)
@@ -165,7 +174,9 @@ impl Prover<'_> {
     }
 
     pub fn findings(mut self, agreement: Option<Agreement>) -> Findings {
-        let (mut findings, mut all, mut open) = (Findings::default(), BTreeSet::new(), Vec::new());
+        let mut findings = Findings::default();
+        let mut all = BTreeSet::new();
+        let mut has_open_goal = false;
         let mut proved = |prover: &mut Self, claims: &[usize], is_fair: bool| {
             let (proof, used) = prover.proof(claims, is_fair);
             all.extend(used);
@@ -174,7 +185,7 @@ impl Prover<'_> {
         for &index in self.task.properties {
             let Some(claim) = self.claim_of(index) else { continue };
             let is_fair = self.entries[claim].claim.is_fair();
-            open.extend(self.entries[claim].claim.predicates().into_iter().filter(|_| !self.is_proved(claim)));
+            has_open_goal |= !self.is_proved(claim);
             findings.properties.push((
                 index,
                 if self.is_proved(claim) { proved(&mut self, &[claim], is_fair) } else { self.open(Some(claim)) },
@@ -184,17 +195,25 @@ impl Prover<'_> {
             Some(Ok(claims)) => Some(proved(&mut self, &claims, true)),
             Some(Err(predicate)) => {
                 findings.differing = self.rules.predicates[predicate].relation;
-                open.push(predicate);
+                has_open_goal = true;
                 Some(self.open(self.difference(predicate)))
             }
             None => None,
         };
         // An attempt that leaves a goal open is followed by one with guesses.
-        if self.limits.certifies && self.limits.simulates && (self.limits.guesses || open.is_empty()) {
+        if self.limits.certifies && self.limits.simulates && (self.limits.guesses || !has_open_goal) {
             findings.hints = self.judge_hints();
         }
-        let cone = self.structure.cone(open);
-        findings.unread = self.rules.unread.iter().filter(|(at, _)| cone.contains(at)).map(|(_, span)| *span).collect();
+        if self.budget.check().is_err() {
+            // Where a limit finds the prover says nothing about what it lacks, unless the solver had a real counterexample.
+            let is_settled = |finding: &Finding| match finding {
+                Finding::Proved(_) => true,
+                Finding::Open(Some(story)) => story.obligation.is_some() && !story.lines.is_empty(),
+                Finding::Open(None) => false,
+            };
+            findings.properties.retain(|(_, finding)| is_settled(finding));
+            findings.outcome.take_if(|finding| !is_settled(finding));
+        }
         if self.limits.certifies && (!all.is_empty() || findings.of(None).and_then(Finding::proof).is_some()) {
             findings.certificate = self.certificate(&all);
         }

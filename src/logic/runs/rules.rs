@@ -3,7 +3,9 @@
 //! [`super::translate`] creates it. Aggregates, columns that merge, and negated atoms with `_` get predicates of their own.
 //! The first predicates are the relations of the program, with the same numbers.
 
+use super::obstacle::Untranslated;
 use crate::terms::{Sort, Term};
+use dedalus::function::Function;
 use dedalus::program::cube::{Aspect, Cube, Table};
 use dedalus::program::{RelationId, RuleKind, Value};
 use dedalus::source::Span;
@@ -59,8 +61,8 @@ pub enum Role {
 pub enum Arrival {
     Message,
     Timer,
-    /// They offer an input, with the limit of their `may` rule.
-    Offer(Option<u32>),
+    /// They offer an input.
+    Offer,
 }
 
 #[derive(Debug, Clone)]
@@ -183,6 +185,10 @@ pub enum Assumption {
     Serial(Vec<RelationId>, Vec<Value>),
     /// Messages arrive in order, on the same connections as in the program.
     Fifo,
+    /// The `may` rule with this index in [`dedalus::program::Environment::inputs`] is applied at most as often as it says.
+    InputLimit(usize),
+    /// That rule is applied finitely often, so it could have any other limit.
+    FiniteInputs(usize),
 }
 
 /// What an assumption says.
@@ -201,6 +207,8 @@ pub enum Statement {
     /// The nodes that receive one message at a time: all, or those of these predicates and these constants.
     Serial(Option<(Vec<usize>, Vec<Term>)>),
     Fifo,
+    /// A run takes at most one of the inputs that this predicate offers.
+    OneInput(usize),
 }
 
 /// A constant that a clause names.
@@ -238,8 +246,12 @@ pub struct Rules {
     pub step: usize,
     /// The arbitrary predicate that holds in the steps after which a node restarts.
     pub restarts: Option<usize>,
-    /// The rules that have no clauses, because they use values that the axioms do not describe, each with its predicate.
-    pub unread: Vec<(usize, Span)>,
+    /// The predicate that holds in the steps after those.
+    pub restarted: Option<usize>,
+    /// The functions that the solver knows only as `function!0`, `function!1`, and so on.
+    pub functions: Vec<Function>,
+    /// The items of the program that are left out.
+    pub untranslated: Vec<Untranslated>,
 }
 
 /// Returns a text of the program as part of a name for the solver. Different texts give different results, and these contain
@@ -256,6 +268,11 @@ type Edge = (usize, usize, RuleKind, bool);
 impl Rules {
     pub fn node_sort(&self) -> Sort {
         self.node_sort.clone().unwrap_or(Sort::Int)
+    }
+
+    /// Returns the predicate that clauses derive for a relation: that of its parts if it merges, and otherwise its own.
+    pub fn written(&self, relation: usize) -> usize {
+        if let Role::Aggregate(_, parts) = self.predicates[relation].role { parts } else { relation }
     }
 
     pub fn clauses_of(&self, predicate: usize) -> impl Iterator<Item = &Clause> {

@@ -248,7 +248,8 @@ impl System {
         }
     }
 
-    fn idle(&self, at: usize) -> Table {
+    /// Returns the table with the facts of a predicate in the next idle step.
+    pub fn idle(&self, at: usize) -> Table {
         (if self.encoding.program.has_state(at) { Aspect::Plain } else { Aspect::Kept }, at)
     }
 
@@ -268,7 +269,7 @@ impl System {
             let arriving = match own.arrival {
                 None if own.role == Role::Arbitrary => self.any_facts(at),
                 None => events.get(&at).copied(),
-                Some(Arrival::Offer(_)) => {
+                Some(Arrival::Offer) => {
                     let mut body = vec![acts, takes_input.clone(), self.is_alone(at, &row)];
                     body.extend(own.enabled.map(|enabled| self.had(self.idle(enabled), &row)));
                     self.encoding.subset(at, &row, body)
@@ -401,12 +402,10 @@ impl System {
             // History rules read the facts of the step, and the history before it.
             let earlier = self.state(Aspect::Plain, BEFORE).into_iter().filter(|(at, _)| !self.local.contains(at));
             let facts: State = earlier.chain(self.step.facts.clone()).collect();
-            for &at in history.iter().filter(|_| version == AFTER) {
-                let row = self.encoding.row(at);
-                let mut clauses = vec![(row.clone(), vec![self.had((Aspect::Plain, at), &row)])];
-                clauses
-                    .extend(rules.clauses_of(at).map(|clause| self.encoding.instantiate(clause, &self.actor, &facts)));
-                shown[AFTER].extend(self.encoding.define(at, Role::Derived, clauses).map(|copy| (at, copy)));
+            if version == AFTER {
+                for &at in history {
+                    shown[AFTER].extend(self.encoding.history_after(at, &self.actor, &facts).map(|copy| (at, copy)));
+                }
             }
             let seen = self
                 .encoding

@@ -2,7 +2,7 @@
 #![expect(clippy::disallowed_fields, clippy::disallowed_methods, reason = "this module runs single instances")]
 
 use super::samples::{deliverable, random_step};
-use dedalus::program::{Fact, NodeId, Program, RelationId};
+use dedalus::program::{Fact, Fault, Feature, NodeId, Program, RelationId};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
@@ -86,6 +86,29 @@ impl Trace {
             }
         }
         trace.growing = latest_growth.filter(|(at, _)| MAX_ROUNDS <= at + QUIET_ROUNDS).map(|(_, relation)| relation);
+        Some(trace)
+    }
+
+    /// Takes this many random steps. Messages are slow but never lost or duplicated, and if the program has restarts, every
+    /// fifth step ends with one. Returns `None` if a rule fails or a limit is reached.
+    pub fn with_many_restarts(
+        program: &Program,
+        steps: usize,
+        random: &mut ChaCha8Rng,
+        budget: &Budget,
+    ) -> Option<Trace> {
+        let mut simulation = Simulation::new(program, budget);
+        let mut trace = Trace::default();
+        trace.observe(&mut simulation)?;
+        for index in 1..=steps {
+            let node = NodeId(random.random_range(..program.nodes.len() as u32));
+            let mut step = random_step(&mut simulation, node, 0.4, random);
+            step.faults.clear();
+            if program.has(Feature::Restarts) && index.is_multiple_of(5) {
+                step.faults.push(Fault::Restart);
+            }
+            trace.take(&mut simulation, &step)?;
+        }
         Some(trace)
     }
 

@@ -7,18 +7,23 @@
 //! - With restarts, an arbitrary predicate says after which steps a node restarts. Clauses with `@next` negate it, unless their
 //!   relation is durable, and the facts of the first step hold again.
 //! - A `may` rule keeps those literals that are the same in the idle step and in the step that takes the input.
-//! - If a rule uses a value that the axioms do not describe, its relation is arbitrary.
+//!
+//! **Nothing is dropped.** The axioms say that a relation has no other facts than its clauses derive, so a forgotten rule would be
+//! a false axiom. Each item of the program therefore gets a [`Treatment`], or fails with a reason and makes its relation arbitrary.
 
 mod body;
 mod operations;
 mod premises;
 
+use super::obstacle::{Unsupported, Untranslated};
 use super::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Summary, Time, escaped};
 use super::sorts::{Classes, NODES};
 use crate::terms::{Sort, Term};
-use body::{Body, Unread};
+use body::Body;
+pub use body::fact_as_rule;
 use dedalus::lattice::Lattice;
-use dedalus::program::{Feature, Kind, Program, RelationId, Rule, RuleKind, Visibility, When};
+use dedalus::program::{Feature, Kind, Premises, Program, RelationId, Rule, RuleKind, Visibility, When};
+use dedalus::source::Span;
 pub use operations::{arithmetic, compare, precedes};
 pub use premises::roles;
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,19 +41,59 @@ pub fn translate(program: &Program) -> Rules {
         restarts: None,
     };
     translator.declare();
-    let operational = program.rules.iter().map(|rule| (rule, false));
-    for (rule, observes) in operational.chain(program.observers.iter().map(|rule| (rule, true))) {
-        let read = translator.rule(rule, observes);
-        translator.unless_read(read, rule);
+
+    // The pattern has no `..`, so that a new kind of premise does not compile until it is translated.
+    let Premises {
+        initial,
+        facts,
+        assumptions: _,
+        roles: _,
+        lasting: _,
+        seen: _,
+        between: _,
+        hints: _,
+        constants: _,
+        valuation: _,
+    } = &program.premises;
+    for rule in &program.rules {
+        translator.item(rule, Item::Rule);
     }
-    for rule in &program.premises.initial {
-        let read = translator.initial(rule);
-        translator.unless_read(read, rule);
+    for rule in &program.observers {
+        translator.item(rule, Item::Observer);
     }
-    translator.facts();
+    for rule in initial {
+        translator.item(rule, Item::FactWithBody);
+    }
+    for given in facts {
+        translator.item(&fact_as_rule(given), Item::Fact(given.when));
+    }
+
     translator.premises();
     program.rules.iter().for_each(|rule| translator.add_guard(rule));
     translator.finish()
+}
+
+/// What a [`Rule`] stands for in the program.
+#[derive(Clone, Copy)]
+enum Item {
+    /// A rule that nodes evaluate.
+    Rule,
+    /// An observer rule or a history rule.
+    Observer,
+    Fact(When),
+    FactWithBody,
+}
+
+/// How the axioms describe an item.
+enum Treatment {
+    /// By the clauses that were added for it.
+    Clauses,
+    /// By the schemas about kept facts, because it keeps all facts of its relation forever.
+    Persistence,
+    /// As a claim about whole runs, which [`Translator::premises`] adds. No rule reads the head of a lemma.
+    Lemma,
+    /// By the schemas about rings, because it defines `between`.
+    Ring,
 }
 
 /// A relation, the number of the variable in each column that is left out, the time, and whether an observer reads it.
@@ -77,7 +122,7 @@ impl Translator<'_> {
 
     /// The predicate that rules and facts derive for a relation.
     fn written(&self, relation: RelationId) -> usize {
-        self.parts.get(&(relation.0 as usize)).map_or(relation.0 as usize, |part| part.0)
+        self.rules.written(relation.0 as usize)
     }
 
     fn declare(&mut self) {
@@ -144,8 +189,8 @@ impl Translator<'_> {
                 self.program.relations.iter().take_while(|other| other.lattice.as_ref() != Some(lattice)).count(),
             ),
             _ => {
-                self.rules.predicates[number].role = Role::Arbitrary;
-                self.rules.unread.push((number, self.program.relations[number].span));
+                let span = self.program.relations[number].span;
+                self.leave_out(RelationId(number as u32), span, Unsupported::UnprovedLaw);
                 return;
             }
         };
@@ -162,24 +207,46 @@ impl Translator<'_> {
         self.parts.insert(number, (part, summary == Summary::Collection));
     }
 
-    fn unless_read(&mut self, read: Result<(), Unread>, rule: &Rule) {
-        if read.is_err() {
-            let predicate = self.written(rule.head.relation);
-            self.rules.predicates[predicate].role = Role::Arbitrary;
-            self.rules.unread.push((predicate, rule.span));
+    /// Translates a rule or a fact, or leaves it out.
+    fn item(&mut self, rule: &Rule, item: Item) {
+        let relation = rule.head.relation;
+        let treatment = match item {
+            Item::Observer if self.is_lemma_about_runs(rule) => Ok(Treatment::Lemma),
+            Item::Observer if self.program.premises.between == Some(relation) => Ok(Treatment::Ring),
+            Item::Observer => self.rule(rule, true),
+            Item::Rule => self.rule(rule, false),
+            // Such a fact belongs to a step of a node, whereas the predicate of an observer is about snapshots.
+            Item::Fact(_) | Item::FactWithBody if self.program.relation(relation).observer => {
+                Err(Unsupported::FactOfObserver)
+            }
+            Item::Fact(when) => self.fact(rule, when),
+            Item::FactWithBody => self.fact_with_body(rule),
+        };
+
+        let head = self.written(relation);
+        match treatment {
+            Ok(Treatment::Clauses | Treatment::Lemma | Treatment::Ring) => {}
+            Ok(Treatment::Persistence) => self.rules.predicates[head].is_kept = true,
+            Err(reason) => self.leave_out(relation, rule.span, reason),
         }
     }
 
-    fn rule(&mut self, rule: &Rule, observes: bool) -> Result<(), Unread> {
+    /// Lets a relation have any facts, because the item at `span` has no translation.
+    fn leave_out(&mut self, relation: RelationId, span: Span, reason: Unsupported) {
+        let head = self.written(relation);
+        let predicate = &mut self.rules.predicates[head];
+        predicate.role = Role::Arbitrary;
+        // The relation may copy a counter, and no clause shows that.
+        predicate.is_endless = predicate.time != Time::Static;
+        self.rules.untranslated.push(Untranslated { span, reason, relation: Some(relation) });
+    }
+
+    fn rule(&mut self, rule: &Rule, observes: bool) -> Result<Treatment, Unsupported> {
         let (program, relation, head) = (self.program, rule.head.relation, self.written(rule.head.relation));
-        if self.is_lemma_about_runs(rule) || Some(relation) == program.premises.between {
-            return Ok(());
-        }
         let is_lost = !observes && rule.kind == RuleKind::Inductive && !program.is_durable(relation);
         let restarts = self.restarts.filter(|_| is_lost);
         if !observes && restarts.is_none() && rule.is_exact_persistence() && rule.location.is_none_or(is_variable) {
-            self.rules.predicates[head].is_kept = true;
-            return Ok(());
+            return Ok(Treatment::Persistence);
         }
         let mut kind = if observes { RuleKind::Deductive } else { rule.kind };
         let offer = program.input_rule(relation).map(|index| program.environment.inputs[index].limit);
@@ -189,10 +256,10 @@ impl Translator<'_> {
             && self.rules.predicates[head].is_part
             && (offer.is_some() || program.is_timer(relation))
         {
-            return Err(Unread);
+            return Err(Unsupported::MergingTimerOrInput);
         } else if kind == RuleKind::Async {
             let arrival = if program.is_timer(relation) { Arrival::Timer } else { Arrival::Message };
-            self.rules.predicates[head].arrival = Some(offer.map_or(arrival, Arrival::Offer));
+            self.rules.predicates[head].arrival = Some(if offer.is_some() { Arrival::Offer } else { arrival });
             self.rules.predicates[head].ends = offer.flatten().is_some();
         }
         let changed = if offer.is_some() { self.changed_by_inputs() } else { BTreeSet::new() };
@@ -203,7 +270,8 @@ impl Translator<'_> {
         if let (Some([before, _]), Some(place)) = (restarts, body.place.clone()) {
             body.after.push(Literal::Negative(Atom { predicate: before, arguments: vec![place] }));
         }
-        body.conclude(kind, None)
+        body.conclude(kind, None)?;
+        Ok(Treatment::Clauses)
     }
 
     /// Whether a rule is that of a lemma, and reads no snapshot.
@@ -219,11 +287,11 @@ impl Translator<'_> {
             && !rule.reads().any(is_observed)
     }
 
-    /// If a rule offers an input, adds a predicate with its whole body.
+    /// If a rule offers an input, adds a predicate with its whole body. Without one, the input may come at any time.
     fn add_guard(&mut self, rule: &Rule) {
         let offer = rule.head.relation.0 as usize;
         let own = self.rules.predicates[offer].clone();
-        if !matches!(own.arrival, Some(Arrival::Offer(_))) {
+        if !matches!(own.arrival, Some(Arrival::Offer)) {
             return;
         }
         let start = self.rules.clauses.len();
@@ -256,13 +324,13 @@ impl Translator<'_> {
     }
 
     /// Adds the clauses of a fact with a body.
-    fn initial(&mut self, rule: &Rule) -> Result<(), Unread> {
+    fn fact_with_body(&mut self, rule: &Rule) -> Result<Treatment, Unsupported> {
         let start = self.rules.clauses.len();
         let mut body = Body::new(self, rule, Time::Static, true);
         body.read(&BTreeSet::new())?;
         body.conclude(RuleKind::Deductive, Some(1))?;
         self.boot(start, rule.head.relation);
-        Ok(())
+        Ok(Treatment::Clauses)
     }
 
     /// Repeats the clauses for the first step from the index `start` on, for the step after a restart.
@@ -276,33 +344,34 @@ impl Translator<'_> {
         }
     }
 
-    /// Adds a clause for each fact of a derived relation.
-    fn facts(&mut self) {
-        for given in &self.program.premises.facts {
-            let (start, rule) = (self.rules.clauses.len(), body::fact_as_rule(given));
-            let step = if let When::Step(step) = given.when { Some(step) } else { None };
-            let time = self.rules.predicates[given.fact.relation.0 as usize].time;
-            let read = if time == Time::Global {
-                Err(Unread)
-            } else {
-                Body::new(self, &rule, time, false).conclude(rule.kind, step)
-            };
-            self.unless_read(read, &rule);
-            self.boot(start, given.fact.relation);
-        }
+    /// Adds the clauses of a fact of a derived relation.
+    fn fact(&mut self, rule: &Rule, when: When) -> Result<Treatment, Unsupported> {
+        let start = self.rules.clauses.len();
+        let time = self.rules.predicates[rule.head.relation.0 as usize].time;
+        let step = match when {
+            When::Step(step) => Some(step),
+            When::Always => None,
+        };
+        Body::new(self, rule, time, false).conclude(RuleKind::Deductive, step)?;
+        self.boot(start, rule.head.relation);
+        Ok(Treatment::Clauses)
     }
 
     /// Gives all terms their final sorts.
     fn finish(mut self) -> Rules {
         self.drop_shared_locations();
         self.classes.order_fields();
-        let Translator { mut rules, classes, restarts, .. } = self;
-        // Such a relation may copy a counter, and no clause shows that.
-        rules
-            .unread
-            .iter()
-            .for_each(|&(at, _)| rules.predicates[at].is_endless = rules.predicates[at].time != Time::Static);
-        rules.clauses.retain(|clause| rules.predicates[clause.head.predicate].role == Role::Derived);
+        let Translator { mut rules, classes, restarts, functions, .. } = self;
+        rules.functions = functions.into_iter().map(|((function, _), _)| function).collect();
+        rules.restarted = restarts.map(|[_, after]| after);
+        rules.clauses.retain(|clause| match rules.predicates[clause.head.predicate].role {
+            Role::Derived => true,
+            // Another item of the relation was left out, so the axioms say nothing about it.
+            Role::Arbitrary => false,
+            Role::Input | Role::Subset | Role::Aggregate(..) | Role::BuiltIn(_) => {
+                unreachable!("internal error: a clause for a predicate whose axioms would ignore it")
+            }
+        });
         for predicate in &mut rules.predicates {
             predicate.classes.iter_mut().for_each(|class| *class = classes.root(*class));
             predicate.sorts = predicate.classes.iter().map(|&class| classes.sort(class)).collect();
@@ -315,6 +384,15 @@ impl Translator<'_> {
         rules
             .numbers
             .extend(rules.compounds.values().flat_map(BTreeMap::values).filter(|&&class| classes.is_number(class)));
+        let mut nested: Vec<usize> = rules.compounds.values().flat_map(BTreeMap::values).copied().collect();
+        while let Some(class) = nested.pop() {
+            if !rules.compounds.contains_key(&class)
+                && let Some(fields) = classes.fields(class)
+            {
+                nested.extend(fields.values());
+                rules.compounds.insert(class, fields);
+            }
+        }
         rules.constants.iter_mut().for_each(|constant| constant.class = classes.root(constant.class));
         rules.divisors.iter_mut().for_each(|(class, _)| *class = classes.root(*class));
         rules.constants.sort_by_key(|constant| (constant.class, constant.value));

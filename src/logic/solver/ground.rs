@@ -156,6 +156,16 @@ impl GroundSolver {
         }
     }
 
+    /// Like [`Self::check`], with one more formula for this question only.
+    pub fn check_with(&mut self, arena: &Arena, formula: Id, work: u64, budget: &Budget) -> Answer {
+        let formula = truth(&self.term(arena, formula));
+        self.solver.push();
+        self.solver.assert(formula);
+        let answer = self.check(work, budget);
+        self.solver.pop(1);
+        answer
+    }
+
     /// Returns the value of a term in the latest model. Truth values are 0 and 1, and other values get numbers.
     pub fn value(&mut self, arena: &Arena, id: Id) -> i64 {
         let term = self.term(arena, id);

@@ -33,6 +33,10 @@ impl GroundSolver {
         Answer::Unknown
     }
 
+    pub fn check_with(&mut self, _: &Arena, _: Id, _: u64, _: &Budget) -> Answer {
+        Answer::Unknown
+    }
+
     pub fn value(&mut self, _: &Arena, _: Id) -> i64 {
         0
     }

@@ -109,7 +109,7 @@ impl Line {
     }
 
     /// Returns for each unknown whether rules expect an integer in a column that contains it.
-    fn integers(&self, program: &Program) -> Vec<bool> {
+    pub fn integers(&self, program: &Program) -> Vec<bool> {
         let mut integers = vec![false; self.names.len()];
         for given in &program.facts {
             for (column, &value) in given.fact.values.iter().enumerate() {

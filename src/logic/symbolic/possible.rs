@@ -73,8 +73,12 @@ pub struct Derived {
 /// # Errors
 /// Returns the first question with two possible answers, or the limit that was reached.
 pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
-    let relevant = relevant(program);
-    let mut possible = Possible::new(program, oracle, &relevant, false);
+    decide_relations(program, &relevant(program), oracle)
+}
+
+/// Like [`decide_conditions`], but evaluates the relations that `relevant` marks. They must include all that their rules read.
+pub(super) fn decide_relations(program: &Program, relevant: &[bool], oracle: &mut Oracle<'_>) -> Result<(), Halt> {
+    let mut possible = Possible::new(program, oracle, relevant, false);
     possible.given()?;
     loop {
         let before = possible.count;

@@ -64,8 +64,6 @@ pub struct PlanObject {
     pub transitions: usize,
     /// The only ultimate model of the program with the plan, sorted. `null` if there is none.
     pub model: Option<Vec<String>>,
-    /// The number of small instances for which the plan also works. `null` without `--up-to`.
-    pub small_instances: Option<usize>,
     /// The number of messages and rounds in a run of the program with the plan.
     pub run: Option<RunCost>,
     /// The message relations that the original program uses in a run, and the program with the plan does not.
@@ -169,7 +167,6 @@ fn plan_object(case: &CoordinateCase<'_>, coordinated: &Coordinated) -> PlanObje
         states: trial.search.states,
         transitions: trial.search.transitions,
         model: trial.model.as_ref().map(|model| model.iter().cloned().collect()),
-        small_instances: trial.small.map(|small| small.instances),
         run: trial.measured.map(run_cost),
         silenced: trial.silenced.iter().map(|&id| case.program.relation(id).name.clone()).collect(),
     }

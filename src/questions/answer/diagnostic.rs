@@ -43,14 +43,14 @@ impl SpanObject {
     }
 }
 
-/// An error, a warning or a note.
+/// An error or a warning.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[schemars(transform = super::schema::require_what_the_interface_fixes)]
 pub struct DiagnosticObject {
     /// The code, such as `W0301`.
-    #[schemars(regex(pattern = "^[EWN][0-9]{4}$"))]
+    #[schemars(regex(pattern = "^[EW][0-9]{4}$"))]
     pub code: &'static str,
-    /// `error`, `warning` or `note`.
+    /// `error` or `warning`.
     pub severity: Level,
     /// The message, which is one sentence.
     pub message: String,

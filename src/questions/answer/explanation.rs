@@ -15,9 +15,9 @@ pub struct ExplanationObject {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct CodeObject {
     /// The code, such as `E0203`.
-    #[schemars(regex(pattern = "^[EWN][0-9]{4}$"))]
+    #[schemars(regex(pattern = "^[EW][0-9]{4}$"))]
     pub code: &'static str,
-    /// `error`, `warning` or `note`.
+    /// `error` or `warning`.
     pub severity: Level,
     /// The title, which is a few words long.
     pub title: &'static str,

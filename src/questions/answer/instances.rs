@@ -1,4 +1,4 @@
-//! The results of searching all small instances (`--up-to`).
+//! The small instances in which `prove` looked for a counterexample.
 
 use schemars::JsonSchema;
 use serde::Serialize;

@@ -7,6 +7,7 @@ use crate::answer::{
 use crate::keywords::ClassName;
 use crate::prove::grounds;
 use crate::prove::proof::Proof;
+use crate::view::scope;
 use analysis::Theorem;
 use logic::runs::Finding;
 use report::words::shown;
@@ -71,6 +72,8 @@ pub struct ProofObject {
     pub edb: Vec<EdbObject>,
     /// Additional assumptions about instances. Each one is a sentence.
     pub assumptions: Vec<String>,
+    /// The places of the rules whose translation the audit of the proof could not test.
+    pub unexamined: Vec<String>,
     /// How the facts of each relation change over time.
     pub polarity: Vec<PolarityObject>,
 }
@@ -159,7 +162,8 @@ impl ProofObject {
             exclusion: found.others.counterexample.as_ref().and_then(|random| random.assumption.clone()),
             random_instances: found.others.random,
             edb: classification::edb(program),
-            assumptions: proof.assumed().into_iter().map(|(text, _)| text).chain(proof.assumptions()).collect(),
+            assumptions: proof.assumptions(),
+            unexamined: scope::unexamined(sources, &found.own.known.unexamined),
             polarity: polarity::polarity(program, sources, analysis),
         }
     }

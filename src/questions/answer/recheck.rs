@@ -2,15 +2,16 @@
 
 use crate::answer::{DiagnosticObject, Statistics};
 use crate::keywords::RecheckVerdict;
-use crate::prove::grounds;
 use crate::prove::recheck::{Accepted, Objection};
-use crate::view;
+use crate::view::{self, scope};
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use report::document::{Document, Headline, Row};
 use report::style::Tone;
+use report::words::conjoined;
 use schemars::JsonSchema;
 use serde::Serialize;
+use verify::restriction;
 
 /// The answer of `prove --recheck`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -31,6 +32,10 @@ pub struct RecheckObject {
     pub unchecked: Vec<String>,
     /// The assumptions about instances that the queries may use.
     pub assumptions: Vec<String>,
+    /// The places of the rules whose translation the audit could not test.
+    pub unexamined: Vec<String>,
+    /// The goals that an accepted certificate was not asked to prove, because `--property` does not select them.
+    pub skipped: Vec<String>,
     /// Warnings.
     pub diagnostics: Vec<DiagnosticObject>,
     /// The costs of the answer.
@@ -54,13 +59,15 @@ impl RecheckObject {
             solvers: Vec::new(),
             unchecked: Vec::new(),
             assumptions: Vec::new(),
+            unexamined: Vec::new(),
+            skipped: Vec::new(),
             diagnostics: Vec::new(),
             statistics: Statistics::default(),
         };
         match result {
-            Ok(Accepted { contents, solvers }) => {
-                let declared = contents.assumptions.iter().map(|one| grounds::describe(program, sources, one));
-                let assumptions = declared.map(|(text, _)| text).chain(grounds::caveats(program)).collect();
+            Ok(Accepted { contents, solvers, audit, skipped }) => {
+                let assumptions =
+                    scope::sentences(program, sources, &restriction::of_proof(program, contents.assumptions));
                 let queries = contents.queries.len();
                 RecheckObject {
                     verdict: RecheckVerdict::Accepted,
@@ -68,6 +75,8 @@ impl RecheckObject {
                     solvers,
                     unchecked: contents.unchecked,
                     assumptions,
+                    unexamined: scope::unexamined(sources, &audit.unexamined),
+                    skipped,
                     ..object
                 }
             }
@@ -85,6 +94,16 @@ impl RecheckObject {
     pub fn document(&self, statistics: &Statistics) -> Document<'static> {
         let reason = self.reason.clone().unwrap_or_default();
         let (tone, meaning) = match (self.verdict, self.line) {
+            (RecheckVerdict::Accepted, _) if !self.skipped.is_empty() => {
+                let skipped: Vec<String> = self.skipped.iter().map(|goal| format!("`{goal}`")).collect();
+                (
+                    Tone::Good,
+                    format!(
+                        "the certificate proves the selected goals, which do not include {}",
+                        conjoined(&skipped, 4)
+                    ),
+                )
+            }
             (RecheckVerdict::Accepted, _) => {
                 (Tone::Good, "the certificate proves every goal of this program".to_string())
             }
@@ -103,6 +122,7 @@ impl RecheckObject {
         }
         rows.extend(view::labeled("unchecked", self.unchecked.iter().map(|step| step.as_str().into())));
         rows.extend(view::labeled("assumes", self.assumptions.iter().map(|text| text.as_str().into())));
+        rows.extend(scope::audit_row(&self.unexamined));
         let steps = [
             (self.solvers.len() == 1, "install cvc5 (`pip install cvc5`), so that a second solver checks the queries"),
             (

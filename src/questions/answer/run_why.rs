@@ -27,8 +27,8 @@ pub struct RunWhyObject {
 pub struct CitationObject {
     /// The reason in words.
     pub text: String,
-    /// The index of the step, counted from 0 over the stem and the loop.
-    pub step: usize,
+    /// The index of the step, counted from 0 over the stem and the loop, or `null` if the reason is about how the run ends.
+    pub step: Option<usize>,
     /// The rules between its trigger and its effect, or the one that refuses the trigger.
     pub rules: Vec<SpanObject>,
 }

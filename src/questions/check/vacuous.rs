@@ -5,6 +5,7 @@
 //! would take too much work to find out is not reported.
 
 use super::Case;
+use super::wrong_node::{self, WrongNode};
 use analysis::Analysis;
 use analysis::infinite::limits;
 use dedalus::diagnostic::codes;
@@ -64,6 +65,8 @@ pub struct Vacuity<'p> {
     pub dead: Vec<DeadRule<'p>>,
     /// The literals that make a property hold, whatever the rest of their rule says.
     pub false_literals: Vec<FalseLiteral<'p>>,
+    /// The atoms with which a property reads a node that never has their relation.
+    pub wrong_nodes: Vec<WrongNode<'p>>,
     /// The number of rules of which it is unknown whether they apply, unless `counts` shows them.
     pub unseen: usize,
     /// The comparisons that limit a counter, and stop some run.
@@ -143,6 +146,15 @@ pub fn examine<'p>(case: &Case<'p>, reductions: Reductions, is_verbose: bool, bu
             }));
         }
     }
+
+    let mut reads = wrong_node::located_reads(case, &doubtful);
+    reads.retain(|read| {
+        let is_reported = found.dead.iter().any(|dead| dead.literal == read.span)
+            || found.false_literals.iter().any(|other| other.literal == read.span);
+        !is_reported && !is_allowed(read.rule) && !sources.allows(codes::CANNOT_FAIL, read.span)
+    });
+    found.wrong_nodes = wrong_node::find(&reads, &prober, &others);
+
     if doubtful.iter().any(|property| property.kind.is_eventual()) {
         found.limits = reached_limits(case.analysis, &prober);
         found.limits.retain(|&limit| !sources.allows(codes::LIMIT_ENDS_RUN, limit));

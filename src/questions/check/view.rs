@@ -1,20 +1,22 @@
 //! The answer of `check` and `explore` as a document.
 
-pub(crate) mod points;
+pub mod race;
 mod size;
 pub(crate) mod vacuous;
 mod valuations;
 
 use crate::answer::Statistics;
-use crate::check::Case;
+use crate::check::{Case, sizes};
 use crate::view;
-use crate::view::{advice, classification, runs};
+use crate::view::{advice, classification, runs, scope};
 use dedalus::program::{Program, Promise, Property, PropertyKind, gap};
+use logic::runs::Assumption;
 use report::document::{Block, Document, Headline, Part, Row, Shown, Text};
 use report::style::Tone;
 use report::words::{conjoined, counted, listed, shown, shown_models};
 use verify::answer::ReplayedViolation;
 use verify::knowledge::Reason;
+use verify::restriction::Restriction;
 use verify::{Basis, Goal, GoalStatus, Scope, Verdict};
 
 /// The maximum number of facts in a sentence.
@@ -26,24 +28,21 @@ const MAX_MODELS: usize = 60;
 pub fn headline(case: &Case<'_>) -> Headline {
     const SAME: &str = "all fair runs have the same outcome";
     let answer = case.answer;
-    let (tone, meaning) = match answer.verdict {
+    let (tone, mut meaning) = match answer.verdict {
         Verdict::Confluent => {
             let meaning = match answer.scope {
-                Scope::AllInstances => format!("for any number of nodes and any input, {SAME}"),
-                Scope::Bounded => format!("{}{SAME}", small_instances(case)),
-                Scope::ThisInstance if case.valuations.is_some() => {
-                    format!("for all values of the unknown inputs, {SAME}")
-                }
-                Scope::ThisInstance => SAME.to_string(),
+                Scope::AllInstances => format!("{}, {SAME}", scope::all_instances(case.program, &answer.restrictions)),
+                _ => format!("{}{SAME}", valuations::scope(case.valuations)),
             };
-            // A race may decide the `choice` relations, so there can be several outcomes.
-            let chosen: Vec<String> = (case.program.choices.iter())
-                .filter(|_| !answer.known.chosen.is_empty())
-                .map(|&relation| format!("`{}`", case.program.relation(relation).name))
-                .collect();
-            let besides = match &chosen[..] {
-                [] => String::new(),
-                names => format!("apart from the choice of {}, ", listed(names, MAX_FACTS)),
+            // A race may decide the `choice` relations, so there can be several outcomes, if only at a smaller size.
+            let may_differ = !answer.known.chosen.is_empty() || case.sizes.is_some();
+            let choices = case.program.choices.iter();
+            let names: Vec<String> =
+                choices.map(|&relation| format!("`{}`", case.program.relation(relation).name)).collect();
+            let besides = if may_differ && !names.is_empty() {
+                format!("apart from the choice of {}, ", listed(&names, MAX_FACTS))
+            } else {
+                String::new()
             };
             let inputs = if case.program.compares_inputs() { "for the same inputs, " } else { "" };
             (Tone::Good, format!("{inputs}{besides}{meaning}{}", on_this_instance(case)))
@@ -54,7 +53,7 @@ pub fn headline(case: &Case<'_>) -> Headline {
         }
         Verdict::Diffluent => (Tone::Bad, "the outcome depends on when messages arrive".to_string()),
         Verdict::Violated => {
-            let inputs = if case.valuations.is_some() || case.instances.is_some() { "for some inputs, " } else { "" };
+            let inputs = if case.valuations.is_some() { "for some inputs, " } else { "" };
             (Tone::Bad, format!("{inputs}{}", violated_properties(case)))
         }
         Verdict::Inconclusive => {
@@ -67,6 +66,11 @@ pub fn headline(case: &Case<'_>) -> Headline {
             (Tone::Open, meaning)
         }
     };
+    if let Some(sizes) = case.sizes
+        && !case.is_verified()
+    {
+        meaning = sizes.qualify(&meaning);
+    }
     Headline::new(answer.verdict.name(), tone, meaning)
 }
 
@@ -77,17 +81,16 @@ fn holding_properties(case: &Case<'_>) -> String {
         all.retain(|one| !case.program.is_implicit_key(one));
     }
     let (_, names) = properties(case.program, &all);
-    let scope = match case.answer.scope {
-        Scope::Bounded => small_instances(case),
-        _ if case.valuations.is_some() => "for all values of the unknown inputs, ",
-        _ => "",
-    };
+    let scope = valuations::scope(case.valuations);
     format!("{scope}verified {names}{}", on_this_instance(case))
 }
 
 /// Returns the end of a verdict about a single instance, such as ` on this instance (3 nodes, at most 1 restart)`.
 /// It is empty if the verdict has a wider scope.
 fn on_this_instance(case: &Case<'_>) -> String {
+    if let Some(sizes) = case.sizes {
+        return for_all_sizes(case.program, sizes);
+    }
     if case.answer.scope != Scope::ThisInstance {
         return String::new();
     }
@@ -100,7 +103,19 @@ fn on_this_instance(case: &Case<'_>) -> String {
     let names = Vec::from_iter(limits.nodes.iter().flatten().map(|&node| case.program.show_node(node)));
     let faulty =
         if names.is_empty() || !limits.allow_any() { String::new() } else { format!("; faulty: {}", names.join(", ")) };
-    format!(" on this instance ({}{faults}{faulty})", counted(case.program.nodes.len() as u64, "node"))
+    let mut parts = vec![counted(case.program.nodes.len() as u64, "node")];
+    parts.extend(scope::highlights(case.program, &case.answer.restrictions));
+    format!(" on this instance ({}{faults}{faulty})", parts.join(", "))
+}
+
+/// Returns the end of a verdict about a range, such as ` for n=2..5 (no faults)`. It names no nodes, since they vary with the size.
+fn for_all_sizes(program: &Program, sizes: &sizes::Sizes) -> String {
+    let ranges = sizes::describe(sizes.ranges());
+    if !program.faults.allow_any() {
+        return format!(" for {ranges} (no faults)");
+    }
+    let faulty = if program.faults.nodes.is_some() { ", only at the nodes of `--faulty`" } else { "" };
+    format!(" for {ranges} (at most {}{faulty})", view::fault_limits(&program.faults))
 }
 
 /// Returns a clause that says what can go wrong, or that lists the violated properties if there are several.
@@ -133,15 +148,6 @@ pub fn violated_properties(case: &Case<'_>) -> String {
         (None, PropertyKind::FinallyNever) => {
             format!("there is a fair run in which `{name}` never becomes permanently false")
         }
-    }
-}
-
-/// Returns the beginning of a sentence about all small instances.
-fn small_instances(case: &Case<'_>) -> &'static str {
-    if case.instances.is_some_and(|searched| searched.erring > 0) {
-        "in the small instances that were tried and in which no rule fails, "
-    } else {
-        "in the small instances that were tried, "
     }
 }
 
@@ -188,9 +194,6 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics) -> Document<'a> {
     }
     parts.extend(vacuous::counts(case));
 
-    if let Some(points) = case.points {
-        parts.push(points::part(case, points));
-    }
     let rows = view::search(statistics, search).into_iter().chain(size::obstacles(case)).collect();
     parts.push(view::rows("search", rows).shown(Shown::Verbose));
     parts.extend(view::jobs(case.program, &case.answer.jobs));
@@ -213,6 +216,11 @@ fn is_about_outcome(case: &Case<'_>) -> bool {
 /// Returns the sentences below the headline: what happens, and where.
 fn summary(case: &Case<'_>) -> Vec<Text> {
     let mut sentences = vacuous::all_unreached(case);
+    if let Some(sizes) = case.sizes
+        && case.is_verified()
+    {
+        sentences.push(format!("The details are for the largest size, {}.", sizes::describe(&sizes.current())).into());
+    }
     sentences.extend(refutation_or_limit(case));
     if case.answer.violations.iter().flat_map(|found| &found.schedule.cycle).any(|step| !step.waiting_loops.is_empty())
     {
@@ -230,9 +238,9 @@ fn refutation_or_limit(case: &Case<'_>) -> Vec<Text> {
     }
     if answer.witness.is_some() {
         let mut sentences = Vec::new();
-        if let Some((place, race)) = case.race {
-            let rule = Text::from("The order matters at ").and(Text::place(case.sources, place.spans()[0]));
-            sentences.push(rule.and(format!(": {}.", points::races(program, race))));
+        if let Some(race) = case.race {
+            let rule = Text::from("The order matters at ").and(Text::place(case.sources, race.span));
+            sentences.push(rule.and(format!(": {}.", race::describe(program, race))));
         }
         // The runs fill a screen, and the answers to these questions follow them.
         let stated = |is_wanted| {
@@ -277,15 +285,8 @@ pub fn rows(case: &Case<'_>) -> Vec<Row> {
     let mut rows = questions(case);
     rows.extend(outcome(case));
 
-    if case.instances.is_none() || case.instance.is_some() {
-        rows.extend(view::network(case.program));
-    }
+    rows.extend(view::network(case.program));
     rows.extend(view::environment(case.program));
-    if let Some(searched) = case.instances {
-        rows.extend(view::instances(searched, case.instance));
-        let domains = verify::instances::domains(case.program, searched.bounds).into_iter().map(Text::from);
-        rows.extend(view::labeled("values", domains).filter(|_| case.instance.is_none()));
-    }
     if let Some(searched) = case.valuations {
         rows.extend(valuations::rows(searched, case.command == "explore"));
     }
@@ -294,7 +295,23 @@ pub fn rows(case: &Case<'_>) -> Vec<Row> {
         rows.push(Row::new("inputs", classification::inputs(case.program)));
     }
 
+    let restrictions = case.answer.restrictions.iter().filter(|restriction| !has_own_row(restriction));
+    rows.extend(scope::rows(case.program, case.sources, restrictions));
+    rows.extend(scope::audit_row(&scope::unexamined(case.sources, &case.answer.known.unexamined)));
+
     rows
+}
+
+/// Whether the rows about the environment or the unknown inputs show a restriction, whatever the verdict is.
+fn has_own_row(restriction: &Restriction) -> bool {
+    use Restriction::{Assumed, Comparison, Drift, Timely};
+    matches!(
+        restriction,
+        Assumed(Assumption::Serial(..) | Assumption::Fifo | Assumption::InputLimit(_))
+            | Drift(_)
+            | Timely
+            | Comparison(_)
+    )
 }
 
 /// Returns a row for each question. If confluence is the only one, the verdict says it all.
@@ -392,9 +409,6 @@ fn basis(case: &Case<'_>) -> String {
             let each = if case.answer.examples.is_empty() { " in each case" } else { "" };
             format!("{basis}: a replayed run proves each property{each}")
         }
-        Basis::Explored if case.instances.is_some() && case.instance.is_none() => {
-            "explored: exhaustive search, within these bounds and for these values only".to_string()
-        }
         Basis::Explored if answered_for_all.is_some_and(|searched| searched.answered.is_some()) => {
             "explored: exhaustive search, for these values".to_string()
         }
@@ -440,16 +454,15 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
     let (program, answer) = (case.program, case.answer);
     let mut steps = Vec::from_iter(view::wrong_lemma(case));
     if let Basis::Bound(bound) = answer.basis {
+        if let Some(sizes) = case.sizes {
+            let options: Vec<String> = sizes.current().iter().map(|value| format!("--const {value}")).collect();
+            steps.push(format!("continue with this size alone: `{}`", options.join(" ")));
+        }
         steps.extend(advice::advice(program, case.analysis, bound, answer));
     }
     match answer.verdict {
-        Verdict::Diffluent if !has_faults(case) => {
-            if gap::POINTS.refusal(program).is_none() && case.points.is_none() {
-                steps.push("`--points` finds the rules where message order matters".to_string());
-            }
-            if gap::COORDINATE.refusal(program).is_none() {
-                steps.push("`watershed coordinate` looks for a fix".to_string());
-            }
+        Verdict::Diffluent if !has_faults(case) && gap::COORDINATE.refusal(program).is_none() => {
+            steps.push("`watershed coordinate` looks for a fix".to_string());
         }
         Verdict::Violated if answer.violations.iter().any(breaks_key_in_batch) => {
             steps.push(

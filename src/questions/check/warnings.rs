@@ -4,11 +4,14 @@ use super::view::vacuous;
 use super::{Case, environment, replicas};
 use crate::view::advice;
 use analysis::classify::persistence_rule;
-use analysis::infinite;
+use analysis::infinite::{self, Counter, Extent};
 use analysis::polarity::distributive;
 use analysis::recurrence::Recurrence;
+use analysis::safety::{self, Instability};
 use dedalus::diagnostic::{Code, Diagnostic, codes};
+use dedalus::program::RelationId;
 use semantics::budget::Bound;
+use std::cmp::Reverse;
 use verify::{Basis, Verdict};
 
 /// Returns the warnings about an answer that no comment allows. Those about a vacuous answer are left out if one of the
@@ -16,13 +19,8 @@ use verify::{Basis, Verdict};
 pub fn warnings(case: &Case<'_>, reported: &[Code]) -> Vec<Diagnostic> {
     let mut warnings = match (case.answer.verdict, case.answer.basis) {
         (Verdict::Confluent | Verdict::Holds, _) => Vec::new(),
-        // These warnings guess why a search does not end, but this one was not allowed to.
-        (Verdict::Inconclusive, Basis::Bound(Bound::Interrupt | Bound::Timely)) => Vec::new(),
         (Verdict::Inconclusive, Basis::Bound(bound)) if bound != Bound::Proof => {
-            let growing = advice::growing_counters(case.analysis, case.answer, bound);
-            let others: Vec<_> = case.analysis.counters.iter().filter(|one| !growing.contains(one)).cloned().collect();
-            let unfounded = infinite::warnings(case.program, &others);
-            case.analysis.warnings(case.program).into_iter().filter(|warning| !unfounded.contains(warning)).collect()
+            Vec::from_iter(cause_of_limit(case, bound))
         }
         (Verdict::Inconclusive, _) => case.analysis.warnings(case.program),
         (Verdict::Diffluent | Verdict::Violated, _) => distributive::warnings(case.program),
@@ -30,15 +28,80 @@ pub fn warnings(case: &Case<'_>, reported: &[Code]) -> Vec<Diagnostic> {
     warnings.extend(replicas::warning(case));
     warnings.extend(case.answer.withdrawal());
     warnings.extend(environment::warnings(case));
-    if !reported.iter().any(|&code| code.questions_answer() && code != codes::NEVER_DERIVED) {
+    let unrelated = [codes::NEVER_DERIVED, codes::UNREAD_HEAD, codes::SINGLETON_VARIABLE, codes::VACUOUS_GOAL];
+    if !reported.iter().any(|code| code.questions_answer() && !unrelated.contains(code)) {
         warnings.extend(empty_outcomes(case));
         warnings.extend(vacuous::dead_rules(case));
         let literals = case.vacuity.iter().flat_map(|found| &found.false_literals);
         warnings.extend(literals.map(|literal| vacuous::false_literal(case, literal)));
+        let wrong_nodes = case.vacuity.iter().flat_map(|found| &found.wrong_nodes);
+        warnings.extend(wrong_nodes.map(|wrong| vacuous::wrong_node(case, wrong)));
     }
     warnings.extend(vacuous::reached_limits(case));
     warnings.retain(|warning| !case.sources.silences(warning));
     warnings
+}
+
+/// Returns the one warning that best explains why a search reached a limit, if there is one that no comment allows.
+fn cause_of_limit(case: &Case<'_>, bound: Bound) -> Option<Diagnostic> {
+    let counters = suspect_counters(case, bound).into_iter().map(|counter| infinite::warning(case.program, &counter));
+    let instabilities = suspect_instabilities(case).into_iter().map(|found| safety::warning(case.program, &found));
+    let candidates: Vec<Diagnostic> = match bound {
+        Bound::States | Bound::Transitions | Bound::Time | Bound::Memory | Bound::Models => {
+            counters.chain(instabilities).collect()
+        }
+        Bound::Facts | Bound::Integer | Bound::Value => counters.collect(),
+        Bound::Copies => instabilities.collect(),
+        Bound::Interrupt | Bound::Timely | Bound::Law | Bound::Solver | Bound::Proof | Bound::Process => Vec::new(),
+    };
+    candidates.into_iter().find(|warning| !case.sources.silences(warning))
+}
+
+/// Returns the counters that may have caused a limit, the most likely first.
+fn suspect_counters(case: &Case<'_>, bound: Bound) -> Vec<Counter> {
+    let Case { program, analysis, answer, .. } = *case;
+    let values_seen = |counter: &Counter| {
+        let profile = answer.known.profile.as_ref()?;
+        counter.columns().filter_map(|column| profile.unsettled.get(&column)).max()
+    };
+    let mut counters = advice::growing_counters(program, analysis, answer, bound);
+    if counters.is_empty() {
+        counters = infinite::unlimited(program, &analysis.dependencies, &analysis.counters);
+        counters.retain(|counter| values_seen(counter).is_some());
+    }
+    counters.sort_by_key(|counter| {
+        let fills_step = bound == Bound::Facts && counter.extent == Extent::OneStep;
+        Reverse((fills_step, values_seen(counter)))
+    });
+    counters
+}
+
+/// Returns the resent messages and the recursions that may have made a search large, the one with the most variants first.
+/// A small search rules out none of them.
+fn suspect_instabilities(case: &Case<'_>) -> Vec<Instability> {
+    let program = case.program;
+    let heads = |instability: &Instability| -> Vec<RelationId> {
+        let (Instability::Cycle { rules, .. } | Instability::Resent { rules, .. }) = instability;
+        rules.iter().map(|rule| program.rules[rule.0 as usize].head.relation).collect()
+    };
+    let mut instabilities = safety::unintended(program, case.analysis);
+    // Every table is a recursion, so that alone explains nothing.
+    instabilities.retain(|instability| !heads(instability).into_iter().all(|head| program.is_table(head)));
+    let Some(profile) = advice::large_search(case.answer) else { return instabilities };
+
+    let varied = || profile.messages.iter().chain(&profile.relations);
+    let most_variants = varied().map(|&(_, count)| count).max();
+    let variants = |instability: &Instability| {
+        let heads = heads(instability);
+        varied().filter(|(relation, _)| heads.contains(relation)).map(|&(_, count)| count).max()
+    };
+    instabilities.retain(|instability| match instability {
+        Instability::Resent { .. } => variants(instability).is_some(),
+        // Most mutable state is recursive, so a recursion is to blame only if nothing varies more.
+        Instability::Cycle { .. } => variants(instability) == most_variants,
+    });
+    instabilities.sort_by_cached_key(|instability| Reverse(variants(instability)));
+    instabilities
 }
 
 /// Warns if the program is confluent, but no output fact becomes permanently true, or none of a declared output can.

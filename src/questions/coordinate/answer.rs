@@ -259,15 +259,7 @@ pub fn rechecked(trial: &Trial) -> String {
         None => {
             let search = &trial.search;
             let states = counted(search.states as u64, "state");
-            let small = trial.small.map_or(String::new(), |small| {
-                let erring = if small.erring == 0 {
-                    String::new()
-                } else {
-                    format!(", but a rule fails in {} of them", small.erring)
-                };
-                format!(", also on {} ({}){erring}", counted(small.instances as u64, "small instance"), small.bounds)
-            });
-            format!("confluent, {states}, {}, class {class}{small}", counted(search.transitions as u64, "transition"))
+            format!("confluent, {states}, {}, class {class}", counted(search.transitions as u64, "transition"))
         }
         Some(failure) => failure.to_string(),
     }

@@ -54,10 +54,11 @@ pub fn rewrite(program: &Program, trees: &[Ast], channels: &Channels, plan: &Pla
             (order::ordered(&context, &surgery, (chosen, *queue, *copies), items, &mut writer), Some(writer))
         }
     };
-    let mut text = print(&Ast { items, ..Ast::default() });
+    let changed = Ast { items, ..Ast::default() };
+    let mut text = print(&changed);
     let mut rules_added = 0;
     if let Some(writer) = added {
-        let (more, rules) = writer.finish();
+        let (more, rules) = writer.finish(&changed);
         text.push_str(&more);
         rules_added = rules;
     }
@@ -84,5 +85,6 @@ pub fn lasting(program: &Program, trees: &[Ast]) -> String {
         let columns: Vec<String> = (1..=relation.arity).map(|column| format!("X{column}")).collect();
         writer.keep(&relation.name, &columns.iter().map(String::as_str).collect::<Vec<_>>());
     }
-    format!("{}{}", print(&Ast { items, ..Ast::default() }), writer.finish().0)
+    let changed = Ast { items, ..Ast::default() };
+    format!("{}{}", print(&changed), writer.finish(&changed).0)
 }

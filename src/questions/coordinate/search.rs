@@ -5,7 +5,6 @@ use crate::coordinate::price::{Load, Measured, Price, Prices, measure, merges};
 use crate::coordinate::rewrite::order::can_end;
 use crate::coordinate::rewrite::seal::named_sender;
 use crate::coordinate::rewrite::{Acknowledge, Channels, Copies, Plan, Queue, Sealing};
-use crate::coordinate::small::{Small, on_all};
 use crate::coordinate::trial::{Failure, Subject, Trial, attempt};
 use analysis::Analysis;
 use dedalus::program::{Program, RuleId};
@@ -15,8 +14,7 @@ use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use std::collections::{BTreeMap, BTreeSet};
 use verify::instance;
-use verify::instances::Searched;
-use verify::{Answer, Problem, RuntimeFailure, Scope, Verdict, decide};
+use verify::{Answer, Problem, RuntimeFailure, Verdict, decide};
 
 /// A plan that was checked.
 #[derive(Debug, Clone)]
@@ -60,9 +58,6 @@ pub struct Answered {
     pub before: Answer,
     /// The cost of one run without a plan.
     pub measured: Option<Measured>,
-    /// The small instances on which the program is confluent without a plan. `None` if they were not searched, or if
-    /// the program needs a plan.
-    pub small: Option<Searched>,
     /// The ultimate models of the program itself that have the requested facts, and whether these are all. `None` if
     /// they were not needed.
     pub own: Option<(Vec<Shown>, bool)>,
@@ -78,8 +73,8 @@ pub struct Answered {
 /// rules keep `@next` are counted separately.
 const MAX_ATTEMPTS: usize = 64;
 
-/// Finds the cheapest coordination that makes the program confluent on its instance, and on all small instances if they
-/// are given. The outcome must have the facts `wanted`.
+/// Finds the cheapest coordination that makes the program confluent on its instance. The
+/// outcome must have the facts `wanted`.
 ///
 /// # Errors
 /// Returns an error if a rule of the program fails in some step.
@@ -87,23 +82,21 @@ pub fn coordinate(
     program: &Program,
     analysis: &Analysis,
     trees: &[Ast],
-    (prices, small, wanted): (Prices, Option<Small<'_>>, &[String]),
+    (prices, wanted): (Prices, &[String]),
     budget: &Budget,
     options: instance::Options,
     watch: &mut dyn FnMut(Progress),
 ) -> Result<Answered, Box<RuntimeFailure>> {
     let unanswered = as_it_is(program, analysis, budget, options, watch)?;
-    let everywhere = small.is_none() || unanswered.before.scope == Scope::AllInstances;
     let certain = shown(program, unanswered.before.known.certain.iter().flatten());
     let is_as_wanted = unanswered.before.verdict == Verdict::Confluent && has_all(&certain, wanted);
-    if is_as_wanted && everywhere {
+    if is_as_wanted {
         return Ok(unanswered);
     }
     let mut search = PlanSearch {
         subject: Subject { program, trees, channels: &unanswered.channels, wanted },
         load: Load::of(program, &unanswered.channels, budget),
         prices,
-        small,
         budget,
         options,
         watch,
@@ -111,9 +104,6 @@ pub fn coordinate(
         own: None,
         open: None,
     };
-    if is_as_wanted && let Some(searched) = search.as_it_is_on_small() {
-        return Ok(Answered { small: Some(searched), ..unanswered.clone() });
-    }
     let (outcome, aim) = search.go(analysis, &unanswered.before);
     let (attempts, own) = (search.attempts, search.own);
     Ok(Answered { attempts, own, aim: Some(aim), outcome, ..unanswered.clone() })
@@ -138,7 +128,6 @@ pub fn as_it_is(
         channels,
         before,
         measured,
-        small: None,
         own: None,
         aim: None,
         attempts: Vec::new(),
@@ -182,7 +171,6 @@ struct PlanSearch<'a, 'w> {
     subject: Subject<'a>,
     load: Load,
     prices: Prices,
-    small: Option<Small<'a>>,
     budget: &'a Budget,
     options: instance::Options,
     watch: &'w mut dyn FnMut(Progress),
@@ -207,22 +195,6 @@ enum Choice {
 }
 
 impl PlanSearch<'_, '_> {
-    /// Checks the program without a plan on all small instances. If it is not confluent on all of them, this adds a
-    /// failed attempt and returns `None`.
-    fn as_it_is_on_small(&mut self) -> Option<Searched> {
-        let (share, anything) = (self.budget.search_share(), Aim::OneOf(Vec::new(), false));
-        let found = on_all(self.subject, self.small?, &Plan::Nothing, &anything, &share, self.options, self.watch);
-        found
-            .map_err(|failure| {
-                if let Some(bound) = failure.bound() {
-                    self.open.get_or_insert(bound);
-                }
-                let price = Price::default();
-                self.attempts.push(Attempt { plan: Plan::Nothing, price, failure: Some(failure) });
-            })
-            .ok()
-    }
-
     fn go(&mut self, analysis: &Analysis, before: &Answer) -> (PlanResult, Aim) {
         let Subject { program, trees, wanted, .. } = self.subject;
         let by_strata = stratified(program, trees, self.budget).ok().filter(|model| has_all(model, wanted));
@@ -275,12 +247,6 @@ impl PlanSearch<'_, '_> {
         // If the user chooses an outcome, plans may lose messages to reach it.
         if trial.failure.is_none() && self.subject.wanted.is_empty() && self.loses(&plan, &trial) {
             trial.failure = Some(Failure::Loses);
-        }
-        if let (None, Some(small)) = (&trial.failure, self.small) {
-            match on_all(self.subject, small, &plan, aim, &share, self.options, self.watch) {
-                Ok(searched) => trial.small = Some(searched),
-                Err(failure) => trial.failure = Some(failure),
-            }
         }
         let failure = trial.failure.clone();
         self.attempts.push(Attempt { plan: plan.clone(), price, failure: failure.clone() });

@@ -10,7 +10,6 @@ use dedalus::syntax::load::Input;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use verify::instance;
-use verify::instances::{NotSearched, Searched};
 use verify::read::{Read, read};
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Problem, Scope, Verdict, decide};
@@ -36,12 +35,6 @@ pub enum Failure {
     /// A rule fails with a runtime error.
     #[error("a rule fails with a runtime error in some step")]
     Fault,
-    /// The plan works on the given instance, but fails on this small instance.
-    #[error("works here, but {0} with the instance `{1}`")]
-    Elsewhere(Box<Failure>, String),
-    /// Small instances cannot be searched.
-    #[error("small instances are not searched: {0}")]
-    NotSearched(NotSearched),
     /// The rewritten program has errors. This is a bug in the rewrite.
     #[error("the rewritten program is rejected: {0}")]
     Refused(String),
@@ -52,7 +45,6 @@ impl Failure {
     pub fn bound(&self) -> Option<Bound> {
         match self {
             Failure::Open(bound) => Some(*bound),
-            Failure::Elsewhere(failure, _) => failure.bound(),
             _ => None,
         }
     }
@@ -73,8 +65,6 @@ pub struct Trial {
     pub search: SearchStatistics,
     /// The outcome, if the program is confluent.
     pub model: Option<Shown>,
-    /// The small instances on which the plan also works. `None` if they were not requested.
-    pub small: Option<Searched>,
     /// The cost of one run.
     pub measured: Option<Measured>,
     /// The message relations that the original program sends and this one does not.
@@ -121,7 +111,6 @@ pub fn attempt(
         scope: Scope::Bounded,
         search: SearchStatistics::default(),
         model: None,
-        small: None,
         measured: None,
         silenced: Vec::new(),
         failure: None,

@@ -9,7 +9,7 @@ use dedalus::schedule::Schedule;
 use report::document::{Block, Document, Headline, Part, Row, Shown, Text};
 use report::style::{Style, Tone};
 use report::terminal;
-use report::words::{counted, shown};
+use report::words::shown;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
@@ -19,10 +19,7 @@ pub fn headline(case: &CoordinateCase<'_>) -> Headline {
     let (tone, meaning) = match (case.chosen(), &case.answered.outcome) {
         (Some(chosen), _) => (Tone::Good, named(case.program, &case.answered.channels, &chosen.plan)),
         (None, PlanResult::Unneeded) if !case.wants_full => {
-            let small = case.answered.small.map_or(String::new(), |small| {
-                format!(", also on {} ({})", counted(small.instances as u64, "small instance"), small.bounds)
-            });
-            (Tone::Good, format!("the program is already confluent ({}){small}", case.answered.before.basis))
+            (Tone::Good, format!("the program is already confluent ({})", case.answered.before.basis))
         }
         (None, outcome) => {
             let meaning = match (case.full.filter(|_| case.wants_full), outcome) {

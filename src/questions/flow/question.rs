@@ -111,6 +111,8 @@ fn derived(description: SourceMap, named: &[(String, Span)], directory: &Path, i
     let read =
         read_program(&inputs, &resolve::Options { gap: Some(&dedalus::program::gap::FLOW), ..Default::default() });
     let (mut sources, mut diagnostics) = (read.sources, read.diagnostics);
+    // The description can refer to a relation that no rule reads.
+    diagnostics.retain(|finding| finding.code != codes::UNREAD_HEAD);
     // The program's files come first now. So the description is added again, and parsed again to get correct places.
     let Some((_, file)) = description.files().next() else { return Read { sources, diagnostics, ..Read::default() } };
     let file = sources.add(file.name.clone(), file.text.clone());

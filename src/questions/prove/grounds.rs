@@ -1,9 +1,10 @@
 //! What the proofs from the axioms about runs rest on, in words, and their certificate.
 
 use crate::prove::proof::Proof;
-use dedalus::program::{Expr, Premise, Program, Rule};
+use crate::view::scope;
+use dedalus::program::{Program, Rule};
 use dedalus::source::{FileId, SourceMap, Span};
-use logic::runs::{self, Assumption, Coverage, Finding, Story};
+use logic::runs::{self, Coverage, Finding, Story};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use verify::knowledge::Reason;
@@ -26,8 +27,7 @@ pub const WITHOUT_QUERY: &str = "no query";
 impl<'a> Proof<'a> {
     /// Returns what the latest attempt from the axioms about runs has found for a goal.
     pub fn finding(&self, goal: Goal) -> Option<&'a Finding> {
-        let property = if let Goal::Property(index) = goal { Some(index) } else { None };
-        self.found.own.known.findings.iter().rev().find_map(|findings| findings.of(property))
+        self.found.own.known.finding(goal)
     }
 
     /// Iterates over the goals that such an attempt has proved.
@@ -59,12 +59,6 @@ impl<'a> Proof<'a> {
         goal_name(self.program, goal)
     }
 
-    /// Returns the assumptions that these proofs use, each with its declaration if it has one.
-    pub fn assumed(&self) -> Vec<(String, Option<Span>)> {
-        let all: BTreeSet<&Assumption> = self.proofs().flat_map(|(_, proof)| &proof.assumptions).collect();
-        all.into_iter().map(|assumption| describe(self.program, self.sources, assumption)).collect()
-    }
-
     /// Returns the certificate for all proved goals, in SMT-LIB.
     pub fn certificate(&self) -> String {
         let mut text = HEADER.to_string();
@@ -79,9 +73,9 @@ impl<'a> Proof<'a> {
             };
             let _ = writeln!(text, "; {}: {state}", self.name(goal));
         }
-        self.assumed()
-            .iter()
-            .for_each(|(assumption, _)| _ = writeln!(text, "; assumes {}", assumption.replace(['\n', '\r'], " ")));
+        for assumption in self.assumptions() {
+            let _ = writeln!(text, "; assumes {}", assumption.replace(['\n', '\r'], " "));
+        }
         for rule in rule_texts(self.program, self.sources) {
             let _ = writeln!(text, "{RULE}{rule}");
         }
@@ -111,11 +105,6 @@ pub fn goal_name(program: &Program, goal: Goal) -> String {
     }
 }
 
-/// Returns a part of the program on one line.
-fn written(sources: &SourceMap, span: Span) -> String {
-    sources.text(span).split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
 fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
     program.rules.iter().chain(&program.observers).chain(&program.premises.initial)
 }
@@ -124,61 +113,7 @@ fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
 pub fn rule_texts(program: &Program, sources: &SourceMap) -> Vec<String> {
     let facts = program.premises.facts.iter().map(|given| given.span);
     let spans: BTreeSet<Span> = all_rules(program).map(|rule| rule.span).chain(facts).collect();
-    spans.into_iter().map(|span| written(sources, span)).collect()
-}
-
-/// Returns what every proof of a program assumes about an instance, apart from the kinds of its EDB relations.
-pub fn caveats(program: &Program) -> Vec<String> {
-    let mut caveats = Vec::new();
-    if program.given_in_any_instance().any(|(relation, _)| !program.relation(relation).is_edb()) {
-        caveats.push(
-            "only the inputs vary: other facts, such as the initial state, are as the program gives them".to_string(),
-        );
-    }
-    if all_rules(program).any(|rule| rule.can_err) {
-        caveats.push("no rule fails with a runtime error, and no integer exceeds 64 bits".to_string());
-    }
-    let mut lattices = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
-    let mut parts = all_rules(program).flat_map(|rule| rule.exprs()).flat_map(Expr::parts);
-    if lattices.any(|lattice| !lattice.is_proved())
-        || parts.any(|part| matches!(part, Expr::Apply(function, _) if function.has_unproved_law()))
-    {
-        caveats.push("declared joins and functions obey their laws, which were only tested (W1703)".to_string());
-    }
-    caveats
-}
-
-/// Returns an assumption in words, with its declaration if it has one.
-pub fn describe(program: &Program, sources: &SourceMap, assumption: &Assumption) -> (String, Option<Span>) {
-    let name = |id| &program.relation(id).name;
-    match assumption {
-        Assumption::Declared(index) => {
-            let (premise, span) = &program.premises.assumptions[*index];
-            let text = match *premise {
-                Premise::Never(_) => {
-                    written(sources, *span).trim_start_matches("assume ").trim_end_matches(';').to_string()
-                }
-                Premise::Shared(relation) => format!("shared {}", name(relation)),
-                Premise::Once(relation) => format!("once {}", name(relation)),
-                Premise::Ring(relation) => format!("ring {}", name(relation)),
-                Premise::Node(node) => format!("nodes {}", program.show_value(node)),
-            };
-            (text, Some(*span))
-        }
-        Assumption::Key(index) => (format!("the key of {}", name(program.keys[*index].relation)), None),
-        Assumption::Roles => {
-            let roles: Vec<&str> = program.premises.roles.iter().map(|&role| name(role).as_str()).collect();
-            let text = "nonempty, disjoint and of any size; other nodes named in rules exist and have no role";
-            (format!("roles ({}) are {text}", roles.join(", ")), None)
-        }
-        Assumption::NoNode(value) => (format!("no node is named {}", program.show_value(*value)), None),
-        Assumption::Serial(roles, nodes) => {
-            let names =
-                roles.iter().map(|&role| name(role).clone()).chain(nodes.iter().map(|&node| program.show_value(node)));
-            (format!("serial {}", names.collect::<Vec<_>>().join(", ")).trim_end().to_string(), None)
-        }
-        Assumption::Fifo => ("fifo, as in the program".to_string(), None),
-    }
+    spans.into_iter().map(|span| scope::on_one_line(sources, span)).collect()
 }
 
 /// Returns the names of the faults that a proof covers.

@@ -107,7 +107,6 @@ impl<'a> Proof<'a> {
 
     /// Returns what the proof assumes about an instance, except for the kinds of its EDB relations.
     pub fn assumptions(&self) -> Vec<String> {
-        let has_proof = self.found.theorem().is_some() || self.proofs().next().is_some();
-        if has_proof { super::grounds::caveats(self.program) } else { Vec::new() }
+        crate::view::scope::sentences(self.program, self.sources, &self.found.own.restrictions)
     }
 }

@@ -1,22 +1,20 @@
 //! Decides the goals of a program for all instances.
 //!
-//! Cheap things come first: theorems and short proofs, the program's own instance, and random instances. Then lemmas are
+//! Cheap things come first: theorems, the program's own instance, tiny instances and short proofs. Then lemmas are
 //! guessed, and further instances are searched.
 
-use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::Program;
-use logic::runs::{self, Story, Task};
+use logic::runs::{self, Story};
 use search::explore::Progress;
 use semantics::assumptions::is_excluded;
 use semantics::budget::{Bound, Budget};
 use verify::elsewhere::OtherInstances;
 use verify::family;
 use verify::knowledge::{Reason, Status};
+use verify::problem::Goals;
 use verify::read::Read;
-use verify::read::bare::Bare;
 use verify::read::open::Open;
-use verify::scheduler::{Context, decide_in};
+use verify::scheduler::{Context, SUDDEN_LIMITS, decide_in};
 use verify::valuations::{self, FamilyAnswer, NoAnswer};
 use verify::{Answer, Goal, GoalStatus, Plan, Problem, RuntimeFailure, Verdict, instance};
 
@@ -56,8 +54,10 @@ impl Found {
     }
 }
 
-/// Tries to prove the goals of a program for all instances, and searches for a counterexample. `bare` is the program
-/// without its own instance. If it is given, other instances are searched, too.
+/// Tries to prove the goals of a problem [for all instances](Problem::for_any_inputs), and searches for a counterexample.
+///
+/// `on_interim` gets the result so far whenever more is known. If that is inconclusive, it gets one version for each limit
+/// that could end the process.
 ///
 /// # Errors
 /// Returns an error if a rule fails with a runtime error in a reachable step of the program's own instance.
@@ -65,24 +65,37 @@ impl Found {
 /// # Panics
 /// Panics if a run does not replay with the reference evaluator. This is an internal error.
 pub fn prove(
-    program: &Program,
-    analysis: &Analysis,
-    bare: Option<&Bare>,
+    problem: &Problem<'_>,
     budget: &Budget,
     options: instance::Options,
     watch: &mut dyn FnMut(Progress),
+    on_interim: &mut dyn FnMut(&Found),
 ) -> Result<Found, Box<RuntimeFailure>> {
-    let problem = Problem { bare, ..Problem::new(program, analysis).for_any_inputs() };
+    let pass_on = &mut |own: &Answer| {
+        let mut found = Found { own: own.clone(), others: OtherInstances::default(), cause: None, cut: None };
+        if own.verdict != Verdict::Inconclusive {
+            return on_interim(&found);
+        }
+        for bound in SUDDEN_LIMITS {
+            found.cut = Some(bound);
+            on_interim(&found);
+        }
+    };
     let limited = Budget { max_states: budget.max_states.min(STATES), ..budget.clone() };
-    let (own, others) = decide_in(&problem, Plan::PROVE.searching(options), Context::new(&limited, watch))?;
+    let context = Context { on_interim: Some(pass_on), ..Context::new(&limited, watch) };
+    let (own, others) = decide_in(problem, Plan::PROVE.searching(options), context)?;
+
     let mut found = Found { own, others, cause: None, cut: None };
-    found.cut = budget.check().err().filter(|_| found.answer().verdict == Verdict::Inconclusive);
+    if found.answer().verdict == Verdict::Inconclusive {
+        found.cut = budget.check().err();
+        return Ok(found);
+    }
+    on_interim(&found);
 
     let fails = |goal| found.answer().goal_status(goal) == GoalStatus::Fails;
-    let properties: Vec<usize> = (0..program.properties.len()).filter(|&index| fails(Goal::Property(index))).collect();
-    let task =
-        Task { program, analysis, properties: &properties, outcome: fails(Goal::Outcome), theory: logic::theory::RUNS };
-    found.cause = runs::explain(task, budget);
+    let properties = problem.goals.properties.iter().copied().filter(|&index| fails(Goal::Property(index)));
+    let refuted = Goals { outcome: fails(Goal::Outcome), properties: properties.collect() };
+    found.cause = runs::explain(problem.proof_task(&refuted), budget);
     Ok(found)
 }
 
@@ -91,14 +104,13 @@ pub fn prove(
 ///
 /// # Errors
 /// Returns an error if a fact of a derived relation is unknown, or if no such values were found.
-pub fn choose_values(open: &Open, budget: &Budget) -> Result<(String, Read), Box<Diagnostic>> {
+pub fn choose_values(open: &Open, goals: Goals, budget: &Budget) -> Result<(String, Read), Box<Diagnostic>> {
     let refusal =
         |message: &str| Diagnostic::new(codes::VALUES_NEEDED, message).help("choose values with `--valuation`");
     if let Some(relation) = open.unknown_derived() {
         let message = format!("`prove` needs values for the facts of `{relation}`, because rules derive it too");
         return Err(Box::new(refusal(&message).help("or give the unknown facts to an input, and derive them from it")));
     }
-    let goals = Problem::new(&open.program, &open.analysis).for_any_inputs().goals;
     let brief = Budget { max_transitions: budget.max_transitions.min(BRIEF), ..budget.half() };
     let plan = Plan::PROVE.without_theorems();
     // Only the values are used, never the verdict of this search, so skipping a case cannot lead to a false proof.
@@ -108,6 +120,7 @@ pub fn choose_values(open: &Open, budget: &Budget) -> Result<(String, Read), Box
         }
         Err(NoAnswer::RuntimeError(_, _, text)) => Some(text),
         Err(NoAnswer::Contradictory) => None,
+        Err(NoAnswer::Assumption(finding)) => return Err(finding),
     };
     let read = text.as_ref().and_then(|text| open.valuation(text).ok()).map(|values| open.with(&values));
     text.zip(read)

@@ -30,6 +30,10 @@ pub struct Accepted {
     pub contents: Contents,
     /// The names of the solvers that have refuted all its queries.
     pub solvers: Vec<&'static str>,
+    /// How far the audit of its proofs got.
+    pub audit: audit::Audit,
+    /// The goals of the program that were not asked about.
+    pub skipped: Vec<String>,
 }
 
 /// Checks that a certificate proves all goals of `problem`, whose program was read from `sources`.
@@ -55,12 +59,16 @@ pub fn recheck(problem: &Problem<'_>, sources: &SourceMap, text: &str, budget: &
     let solvers = solve(&contents, budget)?;
     let properties: Vec<usize> = contents.properties.iter().copied().collect();
     let task = Task { properties: &properties, outcome: contents.outcome, ..task };
+    let mut audit = audit::Audit::default();
     if contents.outcome || !properties.is_empty() {
         let contradicted = |why| object(Flaw { line: None, message: format!("internal error: {why}") });
-        audit::cross_examine(task, true, budget).map_err(contradicted)?;
+        audit = audit::cross_examine(task, true, budget).map_err(contradicted)?;
     }
     budget.check().map_err(Objection::Inconclusive)?;
-    Ok(Accepted { contents, solvers })
+
+    let all = Problem::new(program, analysis).for_any_inputs().goals;
+    let skipped = all.iter().filter(|&goal| problem.goals.iter().all(|asked| asked != goal));
+    Ok(Accepted { contents, solvers, audit, skipped: skipped.map(|goal| goal_name(program, goal)).collect() })
 }
 
 /// Compares the rules that a certificate lists with those of the program. The axioms are compared anyway, but this also notices

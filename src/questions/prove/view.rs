@@ -9,7 +9,7 @@ use crate::prove::grounds;
 use crate::prove::proof::Proof;
 use crate::view;
 use crate::view::advice::meaning;
-use crate::view::{classification, labeled, runs};
+use crate::view::{classification, labeled, runs, scope};
 use dedalus::aggregate::AggregateFunction;
 use dedalus::program::{HeadTerm, Promise, Property, PropertyKind};
 use dedalus::source::Span;
@@ -20,7 +20,7 @@ use report::words::{conjoined, counted, listed};
 use semantics::budget::Bound;
 use std::collections::BTreeSet;
 use verify::knowledge::Reason;
-use verify::{Goal, GoalStatus, Verdict};
+use verify::{Goal, GoalStatus, Problem, Verdict};
 
 /// The maximum number of open goals that an answer explains.
 const MAX_STORIES: usize = 2;
@@ -79,9 +79,7 @@ fn proved(proof: &Proof<'_>) -> String {
         if program.choices.is_empty() && !program.compares_inputs() { "" } else { " with the same choices and inputs" };
     let same = found.own.goals.outcome.then(|| format!("all fair runs{apart} have the same outcome"));
     let claims: Vec<String> = holds.into_iter().chain(same).collect();
-    let allowed = if proof.assumed().is_empty() { "" } else { " that the assumptions allow" };
-    let claims = claims.join(", and ");
-    format!("for any number of nodes and any input{allowed}, {claims}")
+    format!("{}, {}", scope::all_instances(program, &found.own.restrictions), claims.join(", and "))
 }
 
 /// Returns the answer.
@@ -133,9 +131,8 @@ fn stories<'a>(proof: &Proof<'a>) -> impl Iterator<Item = (String, &'a Story)> {
         _ => None,
     });
     let goals = proof.stories().map(|(goal, story)| (quoted(proof, goal), story));
-    // Where an interrupt finds the prover says nothing about what it lacks.
-    let is_stuck = proof.verdict() == Verdict::Inconclusive && proof.found.cut != Some(Bound::Interrupt);
-    lemmas.chain(goals).filter(move |_| is_stuck).take(MAX_STORIES)
+    let count = if proof.verdict() == Verdict::Inconclusive { MAX_STORIES } else { 0 };
+    lemmas.chain(goals).take(count)
 }
 
 fn told<'a>(story: &Story, heading: String) -> Part<'a> {
@@ -187,7 +184,12 @@ fn rows(proof: &Proof<'_>) -> Vec<Row> {
         rows.push(Row::new("inputs", classification::inputs(program)));
         rows.extend(grounds(proof, is_refuted));
     }
+    let default_goals = Problem::new(program, proof.analysis).for_any_inputs().goals;
+    let is_asked_by_default = |goal| default_goals.iter().any(|other| other == goal);
     let state = |goal, fails| match (proof.goal_status(goal), found.own.goal_status(goal)) {
+        (GoalStatus::NotAsked, _) if is_asked_by_default(goal) => {
+            "not checked, because `--property` does not select it"
+        }
         (GoalStatus::NotAsked, _) => "assumed",
         (GoalStatus::Holds(Reason::Explored), _) if proof.valuation.is_some() => "holds for the values below",
         (GoalStatus::Holds(Reason::Explored), _) => "holds on the program's own network",
@@ -212,7 +214,7 @@ fn rows(proof: &Proof<'_>) -> Vec<Row> {
         };
         rows.push(Row::new("lemma", Text::place(sources, span).and(state)));
     }
-    if found.own.goals.outcome && !found.own.goals.properties.is_empty() {
+    if default_goals.outcome && !default_goals.properties.is_empty() {
         rows.push(Row::new("outcome", state(Goal::Outcome, "diffluent")));
     }
     let is_searched = found.own.goals.outcome && found.theorem().is_none() && !program.nodes.is_empty();
@@ -251,12 +253,9 @@ fn rows(proof: &Proof<'_>) -> Vec<Row> {
 
 /// Returns what the proofs from the axioms about runs rest on, and which faults they cover.
 fn grounds(proof: &Proof<'_>, is_brief: bool) -> Vec<Row> {
-    let place = |(text, span): (String, Option<Span>)| match span {
-        Some(span) => Text::from(format!("{text} (")).and(Text::place(proof.sources, span)).and(")"),
-        None => text.into(),
-    };
-    let caveats = proof.assumptions().into_iter().map(Text::from);
-    let mut rows: Vec<Row> = labeled("assumes", proof.assumed().into_iter().map(place).chain(caveats)).collect();
+    let own = &proof.found.own;
+    let mut rows = scope::rows(proof.program, proof.sources, &own.restrictions);
+    rows.extend(scope::audit_row(&scope::unexamined(proof.sources, &own.known.unexamined)));
     let all = |part: fn(&axioms::Proof) -> &Vec<String>| -> BTreeSet<&String> {
         proof.proofs().filter(|_| !is_brief).flat_map(|(_, one)| part(one)).collect()
     };
@@ -315,25 +314,11 @@ fn next_steps(proof: &Proof<'_>) -> Vec<String> {
     if proof.verdict() != Verdict::Inconclusive {
         return steps;
     }
-    if proof.program.nodes.is_empty() && !proof.program.premises.assumptions.is_empty() {
-        steps.push(
-            "add a network and facts, because a proof needs an instance that satisfies the assumptions".to_string(),
-        );
-    }
     if let Some(relation) = findings.and_then(|findings| findings.differing) {
         steps.push(format!(
             "the first relation on which runs may differ is `{}`",
             proof.program.relation(relation).name
         ));
-    }
-    if let Some(span) = findings.and_then(|findings| findings.endless) {
-        steps.push(format!(
-            "no proof was tried, because the recursion at {} may compute new values forever",
-            proof.sources.place(span)
-        ));
-    }
-    if let Some(&span) = findings.and_then(|findings| findings.unread.first()) {
-        steps.push(format!("the prover cannot reason about the values at {}", proof.sources.place(span)));
     }
     steps.extend(needed_sum(proof).map(|span| {
         format!(
@@ -353,16 +338,8 @@ fn next_steps(proof: &Proof<'_>) -> Vec<String> {
                 .to_string(),
         );
     }
-    if !axioms::covers_fair_runs(proof.program) && is_open(Goal::Outcome) {
-        steps.push(
-            "confluence can be proved only without faults, `timely` and `must`; `converge` allows all but crashes"
-                .to_string(),
-        );
-    }
-    let mut eventual =
-        (0..proof.program.properties.len()).filter(|&at| proof.program.properties[at].kind.is_eventual());
-    if proof.program.faults.crashes > 0 && eventual.any(|at| is_open(Goal::Property(at))) {
-        steps.push("with `--crashes`, only `never` can be proved".to_string());
+    if !proof.found.own.goals.iter().any(is_open) && proof.found.cut.is_none() {
+        steps.push("`reachable` is only about the program's own network, so use `watershed check` for it".to_string());
     }
     steps
 }

@@ -1,7 +1,7 @@
 //! What it means that a limit was reached, and what to try next.
 
 use analysis::Analysis;
-use analysis::infinite::{Counter, Extent};
+use analysis::infinite::{Counter, Extent, unlimited};
 use dedalus::program::Program;
 use semantics::budget::Bound;
 use verify::knowledge::StateProfile;
@@ -65,12 +65,16 @@ pub fn large_search(answer: &Answer) -> Option<&StateProfile> {
 }
 
 /// Returns the counters that may be the reason for a limit. The rules alone suggest many that do not grow.
-pub fn growing_counters(analysis: &Analysis, answer: &Answer, bound: Bound) -> Vec<Counter> {
+pub fn growing_counters(program: &Program, analysis: &Analysis, answer: &Answer, bound: Bound) -> Vec<Counter> {
     let is_blamed = |counter: &&Counter| match (bound, counter.extent) {
         (Bound::Facts | Bound::Integer | Bound::Value, _) | (Bound::Time | Bound::Memory, Extent::OneStep) => true,
-        _ => answer.known.profile.as_ref().is_some_and(|profile| profile.growing.contains(&counter.column)),
+        _ => answer
+            .known
+            .profile
+            .as_ref()
+            .is_some_and(|profile| counter.columns().any(|column| profile.growing.contains(&column))),
     };
-    analysis.counters.iter().filter(is_blamed).cloned().collect()
+    unlimited(program, &analysis.dependencies, &analysis.counters).iter().filter(is_blamed).cloned().collect()
 }
 
 /// Returns how to shrink what has the most variants.
@@ -87,7 +91,7 @@ fn fewer_variants(program: &Program, profile: &StateProfile) -> Option<String> {
 /// Returns what to try after a limit was reached, as imperative clauses with the most promising first.
 pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, answer: &Answer) -> Vec<String> {
     let mut advice = Vec::new();
-    for Counter { column: (relation, column), extent, .. } in growing_counters(analysis, answer, bound) {
+    for Counter { column: (relation, column), extent, .. } in growing_counters(program, analysis, answer, bound) {
         let column = program.show_column(relation, column);
         let extent = match extent {
             Extent::OneStep => "so one step may derive infinitely many facts",

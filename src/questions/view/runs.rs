@@ -31,7 +31,8 @@ pub fn violation<'a>(program: &Program, found: &'a ReplayedViolation) -> Recorde
     let Violation { records, stem, at, .. } = &found.violation;
     let verb = if found.property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
     let title = format!("Trace that {verb} `{}`", program.show_property(&found.property));
-    Recorded { title, property: Some((found.property, *at)), ..Recorded::new(records, *stem) }
+    let shows_idle_steps = !found.property.kind.is_eventual();
+    Recorded { title, property: Some((found.property, *at)), shows_idle_steps, ..Recorded::new(records, *stem) }
 }
 
 /// Returns the two runs of a witness.

@@ -66,6 +66,18 @@ impl<'t> Diagram<'t> {
         format!("{:.2}%", 100.0 * columns / self.trace.nodes.len() as f32)
     }
 
+    /// Returns a line that ends in a cross just short of the lifeline of its addressee.
+    fn lost_message(&self, sender: usize, addressee: usize) -> Markup {
+        let gap = if sender < addressee { -0.2 } else { 0.2 };
+        let end = self.x(addressee as f32 + 0.5 + gap);
+        html! {
+            g .lost {
+                line x1=(self.x(sender as f32 + 0.5)) y1=(STEP) x2=(end) y2=(STEP + 12) {}
+                svg x=(end) y=(STEP + 12) overflow="visible" { path d="M-4 -4 L4 4 M-4 4 L4 -4" {} }
+            }
+        }
+    }
+
     /// Returns the slice for a row. Without `is_step`, it is for a remark just above that row, through which all lines pass.
     pub fn slice(&self, here @ (section, at): (usize, usize), is_step: bool) -> Markup {
         let row = self.trace.sections[section].rows.get(at).filter(|_| is_step);
@@ -83,6 +95,7 @@ impl<'t> Diagram<'t> {
                     @if *sent == here { line class=(class) x1=(x) y1=(STEP) x2=(self.x(*lane)) y2="100%" {} }
                     @if *received == here { line class={ (class) " end" } x1=(self.x(*lane)) x2=(x) y2=(STEP) {} }
                 }
+                @for &addressee in &row.lost_to { (self.lost_message(row.node, addressee)) }
                 g .bead .cited[row.is_cited] .failing[row.effects.iter().any(|(effect, _)| *effect != Effect::Plain)] {
                     circle cx=(x) cy=(STEP) r="11" {}
                     text x=(x) y=(STEP + 4) { (row.label) }

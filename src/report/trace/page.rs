@@ -20,12 +20,16 @@ pub fn whole(trace: &Trace, sources: &SourceMap, number: usize) -> Markup {
         ul .conditions { @for condition in &trace.conditions { li { (visible(condition)) } } }
         @if !trace.race.is_empty() { p .rule { (visible(&trace.race.join("; "))) "." } }
         (steps(trace, number))
-        p .note .key { "Filled: cited below. Red: refused, or a fault. Dashed: delayed. " span .state { "Yellow: changed by this step." } }
+        p .note .key { "Filled: cited below. Red: refused, or a fault. Dashed: delayed. Cross: lost. " span .state { "Yellow: changed by this step." } }
         div .topics {
             @for topic in &trace.topics { div {
                 h3 { "Why " (visible(&topic.condition)) }
                 @for reason in &topic.reasons { div .reason {
-                    a .badge href={ "#" (anchor(number, &reason.label)) } { (reason.label) }
+                    @if reason.step.is_some() {
+                        a .badge href={ "#" (anchor(number, &reason.label)) } { (reason.label) }
+                    } @else {
+                        span .badge { "end" }
+                    }
                     div {
                         p { (visible(&reason.text)) @for rule in &reason.mentioned { " · " (link(rule)) } }
                         @for rule in &reason.quoted { (quote(rule)) }

@@ -325,7 +325,7 @@ impl Judge<'_> {
         };
         // If a column merges, the loop of a lasso may have a greater value for a cell than either model. So these runs
         // must have exactly the two models.
-        let merges = self.task.program.relation(fact.fact.relation).lattice.is_some();
+        let merges = self.task.program.relation(fact.fact.relation).outcome_lattice().is_some();
         let (holds, lacks) = if merges {
             (self.run_to(under, exact, holds)?, self.run_to(under, exact, lacks)?)
         } else {

@@ -8,7 +8,7 @@ use crate::instances::columns::{Class, Columns};
 use crate::instances::enumerate::permutations;
 use crate::instances::{Bounds, NotSearched};
 use dedalus::lattice::Lattice;
-use dedalus::program::{Constant, Kind, Premise, Program, Relation, RelationId, Spelling, When};
+use dedalus::program::{Constant, Kind, Premise, Program, Relation, RelationId, Spelling};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
@@ -71,7 +71,7 @@ pub fn universes(program: &Program, named: &BTreeSet<String>, bounds: Bounds) ->
         return Err(NotSearched::Observers);
     }
     if named.len() > bounds.nodes {
-        return Err(NotSearched::Nodes(named.len()));
+        return Err(NotSearched::Nodes);
     }
     let columns = Columns::of(program);
     let mut given: Vec<Given<'_>> = Vec::new();
@@ -85,40 +85,18 @@ pub fn universes(program: &Program, named: &BTreeSet<String>, bounds: Bounds) ->
         };
         given.push(Given { name: &relation.name, arity: relation.arity, steps, id });
     }
-    let is_plain = |relation: &&Given<'_>| {
+    let is_plain = |relation: &Given<'_>| {
         let lattice = &program.relation(relation.id).lattice;
         lattice.as_ref().is_none_or(|lattice| matches!(lattice, Lattice::Max | Lattice::Min))
             && (0..relation.arity).all(|column| columns.is_plain(relation.id, column))
     };
-    if let Some(relation) = given.iter().find(|relation| !is_plain(relation)) {
-        return Err(NotSearched::Compound(relation.name.to_string()));
+    if !given.iter().all(is_plain) {
+        return Err(NotSearched::Compound);
     }
     let mark = if program.spelling == Spelling::Hash { "#" } else { "" };
     (named.len().max(1)..=bounds.nodes)
         .map(|nodes| universe(&columns, &given, named, &program.constant_names, bounds, nodes, mark))
         .collect()
-}
-
-/// Returns the text of the program's own instance, if that is within the bounds.
-pub fn own_instance(program: &Program, bounds: Bounds) -> Option<String> {
-    let inputs = Vec::from_iter(program.facts.iter().filter(|given| program.relation(given.fact.relation).is_edb()));
-    let names: Vec<String> = program.nodes.iter().map(|&node| program.show_value(node)).collect();
-    let mut text = format!("nodes {};", names.join(", "));
-    let mut values: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-    for given in &inputs {
-        let step = match given.when {
-            When::Step(step) if step > bounds.steps as u64 => return None,
-            When::Step(step) => format!("@{step}"),
-            When::Always if program.relation(given.fact.relation).normalised => "@1".to_string(),
-            When::Always => String::new(),
-        };
-        text.push_str(&format!(" {}{step};", program.show_fact(given.node, &given.fact)));
-        for (column, value) in given.fact.values.iter().enumerate() {
-            values.entry((given.fact.relation, column)).or_default().insert(value);
-        }
-    }
-    let is_small = (1..=bounds.nodes).contains(&names.len()) && inputs.len() <= bounds.facts;
-    (is_small && values.values().all(|column| column.len() <= bounds.values)).then_some(text)
 }
 
 /// Returns whether a rule or a property reads a relation, or an assumption may need facts of it.
@@ -185,21 +163,6 @@ fn values_of(class: &Class, symbols: Vec<String>) -> Vec<String> {
     class.constants.iter().map(Constant::to_string).chain(new).collect()
 }
 
-/// Returns the values that small instances give to each input with columns, such as `put(a node, 0 | 1 | 2)`. An answer says
-/// nothing about other values, although rules may treat them differently.
-pub fn domains(program: &Program, bounds: Bounds) -> Vec<String> {
-    let columns = Columns::of(program);
-    let domain = |(number, class): (usize, &Class)| match number == columns.location().0 {
-        true => "a node".to_string(),
-        false => values_of(class, (1..=bounds.values).map(|i| format!("new symbol {i}")).collect()).join(" | "),
-    };
-    let shown = |(id, relation): (RelationId, &Relation)| {
-        let domains = Vec::from_iter((0..relation.arity).map(|column| domain(columns.class(id, column))));
-        format!("{}({})", relation.name, domains.join(", "))
-    };
-    inputs(program).filter(|(_, relation)| relation.arity > 0).map(shown).collect()
-}
-
 /// Iterates over the relations of which small instances have facts.
 fn inputs(program: &Program) -> impl Iterator<Item = (RelationId, &Relation)> {
     let all = (0..).map(RelationId).zip(&program.relations);
@@ -221,7 +184,7 @@ fn possible_facts(
             for column in 0..relation.arity {
                 let count = size(index, column);
                 if tuples.len() * count > MAX_FACTS {
-                    return Err(NotSearched::Facts(tuples.len() * count));
+                    return Err(NotSearched::Facts);
                 }
                 tuples = (tuples.iter())
                     .flat_map(|tuple: &Vec<usize>| (0..count).map(|value| [tuple.as_slice(), &[value]].concat()))
@@ -230,7 +193,7 @@ fn possible_facts(
             let steps = relation.steps.clone();
             facts.extend(steps.flat_map(|step| tuples.iter().map(move |tuple| (node, index, tuple.clone(), step))));
             if facts.len() > MAX_FACTS {
-                return Err(NotSearched::Facts(facts.len()));
+                return Err(NotSearched::Facts);
             }
         }
     }

@@ -1,8 +1,8 @@
-//! Looks for a counterexample in other instances: in random ones that satisfy the assumptions ([`Generator`]), and in all small ones.
+//! Looks for a counterexample in other instances: in tiny and random ones that satisfy the assumptions ([`Generator`]), and in all small ones.
 //!
 //! The instance is read again from its text, and decided like any other. So the generator cannot cause a wrong verdict.
 
-use super::run_axioms::provable;
+use super::run_axioms::unproved_goals;
 use crate::answer::Verdict;
 use crate::elsewhere::{Bounds, Counterexample, OtherInstances};
 use crate::family::{Family, OPEN};
@@ -37,7 +37,14 @@ pub const RANDOM_INSTANCES: Kind = Kind {
     name: "random instances",
     method: Method::Testing,
     supports: |_| true,
-    create: |_| Box::new(RandomInstances(None)),
+    create: |_| Box::new(RandomInstances { size: Size::Any, search: None }),
+};
+
+/// Most missing assumptions show with one node of each role, where a search takes a few milliseconds.
+pub const TINY_INSTANCES: Kind = Kind {
+    name: "tiny instances",
+    create: |_| Box::new(RandomInstances { size: Size::Tiny, search: None }),
+    ..RANDOM_INSTANCES
 };
 
 pub const SMALL_INSTANCES: Kind =
@@ -46,11 +53,22 @@ pub const SMALL_INSTANCES: Kind =
 /// Returns the problem with the goals that another instance could refute, if there are any, and the program without its instance.
 fn unproved<'d>(request: &Request<'_, 'd>) -> Option<(Problem<'d>, &'d Bare)> {
     let bare = request.problem.bare.filter(|_| request.budget.check().is_ok())?;
-    let goals = provable(request);
+    let goals = unproved_goals(request);
     (goals.count() > 0).then(|| (Problem { goals, ..request.problem.clone() }, bare))
 }
 
-struct RandomInstances<'d>(Option<RandomSearch<'d>>);
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Size {
+    /// One or two nodes of each role. Such an instance gets a short search, and no random runs.
+    Tiny,
+    /// Up to five nodes, or about as many as the program's own instance.
+    Any,
+}
+
+struct RandomInstances<'d> {
+    size: Size,
+    search: Option<RandomSearch<'d>>,
+}
 
 impl<'d> Job<'d> for RandomInstances<'d> {
     fn is_ready(&mut self, request: &Request<'_, 'd>) -> bool {
@@ -59,11 +77,14 @@ impl<'d> Job<'d> for RandomInstances<'d> {
 
     fn advance(&mut self, request: &Request<'_, 'd>, _: &mut Resources<'_>) -> Report {
         let Some((problem, bare)) = unproved(request) else { return Report::default() };
-        let search = self.0.get_or_insert_with(|| RandomSearch::new(&problem, bare, request.plan, request.budget));
+        let search = self
+            .search
+            .get_or_insert_with(|| RandomSearch::new(&problem, bare, self.size, request.plan, request.budget));
         search.problem.goals = problem.goals;
         let start = search.work;
+        let seen_before = search.seen.len();
         let counterexample = search.advance(request.work).map(Box::new);
-        let found = OtherInstances { counterexample, random: search.seen.len(), small: None };
+        let found = OtherInstances { counterexample, random: search.seen.len() - seen_before, small: None };
         Report { found: Found::Elsewhere(found), work: search.work - start, ..Report::default() }
     }
 }
@@ -92,6 +113,7 @@ impl Job<'_> for SmallInstances {
 struct RandomSearch<'s> {
     problem: Problem<'s>,
     bare: &'s Bare,
+    size: Size,
     plan: Plan,
     budget: Budget,
     generator: Generator,
@@ -103,14 +125,18 @@ struct RandomSearch<'s> {
 
 impl<'s> RandomSearch<'s> {
     /// Prepares a search for the goals of a problem.
-    fn new(problem: &Problem<'s>, bare: &'s Bare, plan: Plan, budget: &Budget) -> Self {
+    fn new(problem: &Problem<'s>, bare: &'s Bare, size: Size, plan: Plan, budget: &Budget) -> Self {
         let budget = Budget { max_transitions: budget.max_transitions.min(MAX_TRANSITIONS), ..budget.clone() };
         let generator = Generator::new(&problem.program);
         let problem = Problem { inputs: Inputs::Given, bare: None, ..problem.clone() };
         RandomSearch {
             problem,
             bare,
-            plan: plan.without_theorems(),
+            size,
+            plan: match size {
+                Size::Tiny => plan.searches_only(),
+                Size::Any => plan.without_theorems(),
+            },
             budget,
             generator,
             seed: 0,
@@ -125,7 +151,11 @@ impl<'s> RandomSearch<'s> {
         while self.work < end && self.budget.check().is_ok() {
             self.seed += 1;
             self.work += SETUP;
-            let Some(instance) = self.generator.instance(self.seed) else { continue };
+            let instance = match self.size {
+                Size::Tiny => self.generator.tiny(self.seed),
+                Size::Any => self.generator.instance(self.seed),
+            };
+            let Some(instance) = instance else { continue };
             if self.seen.insert(self.generator.text(&instance)) && self.refutes(&instance) {
                 let smallest = self.shrink(instance);
                 if let Some(found) = self.confirm(&smallest) {
@@ -140,9 +170,10 @@ impl<'s> RandomSearch<'s> {
         let analysis = analyse(program);
         let answer = decide(&self.problem.instance(program, &analysis), self.plan, &self.budget, &mut |_| ()).ok();
         let is_cut = answer.as_ref().is_none_or(|answer| answer.known.bound().is_some());
-        self.work += SETUP
-            + answer.as_ref().map_or(0, |answer| answer.known.statistics.transitions)
-            + usize::from(is_cut) * OPEN;
+        self.work += SETUP + answer.as_ref().map_or(0, |answer| answer.known.statistics.transitions);
+        if is_cut && self.size == Size::Any {
+            self.work += OPEN;
+        }
         answer.is_some_and(|answer| matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated))
     }
 

@@ -91,8 +91,9 @@ fn compare(program: &Program, sampler: &mut Sampler<'_>) -> Evidence {
     }
     // If a column merges, a fact also holds in a model with a greater value.
     let lacks = |outcome: &Outcome, fact: &LocatedFact| {
-        let is_above = |other: &LocatedFact| other.node == fact.node && program.is_below(&fact.fact, &other.fact);
-        let merges = program.relation(fact.fact.relation).lattice.is_some();
+        let is_above =
+            |other: &LocatedFact| other.node == fact.node && program.is_implied_output(&fact.fact, &other.fact);
+        let merges = program.relation(fact.fact.relation).outcome_lattice().is_some();
         !(outcome.crashed.contains(&fact.node)
             || outcome.model.contains(fact)
             || merges && outcome.model.iter().any(is_above))

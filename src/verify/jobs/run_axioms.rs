@@ -5,13 +5,14 @@
 
 use super::theorem::consequences;
 use crate::knowledge::{Evidence, Reason, Status};
-use crate::plan::{Job, Kind, Method, Report, Request, Resources};
+use crate::plan::{Found, Job, Kind, Method, Report, Request, Resources};
 use crate::problem::{Goal, Goals, Inputs, Problem};
 use crate::statistics::SearchStatistics;
 use crate::task::LARGE;
 use analysis::faultless::is_faultless;
 use dedalus::program::PropertyKind;
-use logic::runs::{self, Limits, THEOREM, Task};
+use logic::runs::audit::{Audit, cross_examine};
+use logic::runs::{self, Limits, THEOREM};
 use semantics::assumptions::is_excluded;
 
 /// A short attempt with the lemmas that the user wrote.
@@ -84,12 +85,42 @@ impl Job<'_> for Attempt {
             limits =
                 Limits { work, query, commuting: work, guesses: limits.guesses, certifies: false, ..Limits::FIRST };
         }
-        Report::new(attempt(request, &provable(request), limits), 0)
+
+        let goals = provable(request);
+        let audit = audit_in_advance(request, &goals);
+        let mut evidence = attempt(request, &goals, limits);
+        let Some(audit) = audit else { return Report::new(evidence, 0) };
+        if goals.iter().any(|goal| evidence.status(goal).holds()) {
+            evidence.unexamined = audit.unexamined;
+        }
+        Report { found: Found::Audited(evidence), ..Report::default() }
     }
 }
 
-/// Returns the goals that need a proof, and can have one. Among all inputs, a search of one instance is not enough.
-pub(super) fn provable(Request { problem, known, .. }: &Request<'_, '_>) -> Goals {
+/// Audits the proofs of several goals before they exist, which is possible because an audit does not read their queries.
+///
+/// If a timeout or an interrupt ends the attempt after some of the goals, there is no time left for an audit, and their proofs
+/// would be lost. A contradiction means nothing yet, because a goal may be false, so the proofs are then audited as usual.
+fn audit_in_advance(request: &Request<'_, '_>, goals: &Goals) -> Option<Audit> {
+    if goals.count() < 2 || request.problem.inputs != Inputs::Any {
+        return None;
+    }
+    let audit = cross_examine(request.problem.proof_task(goals), true, request.budget).ok()?;
+    request.budget.check().ok()?;
+    Some(audit)
+}
+
+/// Returns the [unproved](unproved_goals) goals that the prover can handle.
+fn provable(request: &Request<'_, '_>) -> Goals {
+    let mut goals = unproved_goals(request);
+    let can_handle = |goal| request.problem.obstacle(goal).is_none();
+    goals.outcome = goals.outcome && can_handle(Goal::Outcome);
+    goals.properties.retain(|&index| can_handle(Goal::Property(index)));
+    goals
+}
+
+/// Returns the goals about all runs that still need a proof. Among all inputs, a search of one instance is not enough.
+pub(super) fn unproved_goals(Request { problem, known, .. }: &Request<'_, '_>) -> Goals {
     let is_wanted =
         |status: &Status<()>| status.is_open() || problem.inputs == Inputs::Any && *status == Status::EXPLORED;
     let is_about_all_runs = |index: usize| problem.program.properties[index].kind != PropertyKind::Reachable;
@@ -102,10 +133,7 @@ pub(super) fn provable(Request { problem, known, .. }: &Request<'_, '_>) -> Goal
 
 fn attempt(request: &Request<'_, '_>, goals: &Goals, limits: Limits) -> Evidence {
     let program = &*request.problem.program;
-    let analysis = request.problem.analysis;
-    let task =
-        Task { program, analysis, properties: &goals.properties, outcome: goals.outcome, theory: logic::theory::RUNS };
-    let findings = runs::prove(task, limits, request.budget);
+    let findings = runs::prove(request.problem.proof_task(goals), limits, request.budget);
     let is_proved = |goal| findings.of(goal).is_some_and(|finding| finding.proof().is_some());
     let status = |index| if is_proved(Some(index)) { Status::Holds(Reason::Theorem(THEOREM)) } else { Status::Open };
     // With `choice` or inputs, there is no single ultimate model to compute.

@@ -90,24 +90,31 @@ impl Bare {
     pub(super) fn with_given(&self, text: &str) -> Read {
         let mut sources = self.sources.clone();
         let file = sources.add(NAME, text);
-        let (mut tree, _) = parser::parse(&sources, file);
+        let (mut tree, syntax_errors) = parser::parse(&sources, file);
+        if any_error(&syntax_errors) {
+            return Read { sources, program: None, diagnostics: syntax_errors, open: None };
+        }
+
         let definitions = Definitions::of(&self.trees);
         definitions.apply(&mut tree);
         let misplaced: Vec<Diagnostic> = tree.items.iter().filter_map(|item| self.misplaced(item)).collect();
         if any_error(&misplaced) {
             return Read { sources, program: None, diagnostics: misplaced, open: None };
         }
-        let (mut read, _) = self.read(text, &definitions);
+        let mut read = self.read(text, &definitions);
         if let Some(excluded) = read.program.as_ref().and_then(|(program, _)| assumptions::broken(program)) {
             read.diagnostics.push(excluded);
             read.program = None;
+        }
+        if let Some((program, _)) = &read.program {
+            read.diagnostics.extend(empty_roles(program));
         }
         Read { diagnostics: misplaced.into_iter().chain(read.diagnostics).collect(), ..read }
     }
 
     /// Returns the program with a generated instance: its network and the facts of EDB relations.
     pub fn with(&self, text: &str) -> Read {
-        self.trees_with(text).0
+        self.read(text, &Definitions::default())
     }
 
     /// Returns a diagnostic if an item cannot be part of an instance.
@@ -161,13 +168,8 @@ impl Bare {
         format!("an instance can have facts of {}", names.join(", "))
     }
 
-    /// Like [`Self::with`], but also returns the syntax trees.
-    pub fn trees_with(&self, text: &str) -> (Read, Vec<Ast>) {
-        self.read(text, &Definitions::default())
-    }
-
     /// Reads the program with an instance, in which the names of `definitions` stand for their values.
-    fn read(&self, text: &str, definitions: &Definitions) -> (Read, Vec<Ast>) {
+    fn read(&self, text: &str, definitions: &Definitions) -> Read {
         let mut sources = self.sources.clone();
         let file = sources.add(NAME, format!("{text}\n{}", self.kinds));
         let (mut tree, mut diagnostics) = parser::parse(&sources, file);
@@ -197,8 +199,24 @@ impl Bare {
             let analysis = analyse(&program);
             (program, analysis)
         });
-        (Read { sources, program, diagnostics, open: None }, trees)
+        Read { sources, program, diagnostics, open: None }
     }
+}
+
+/// Warns about each role that rules read, but to which the instance gives no node.
+fn empty_roles(program: &Program) -> Vec<Diagnostic> {
+    let mut warnings = Vec::new();
+    for &role in &program.premises.roles {
+        let mut rules = program.rules.iter().chain(&program.observers).chain(&program.premises.initial);
+        let is_read = rules.any(|rule| rule.reads().any(|read| read == role));
+        if is_read && program.facts.iter().all(|given| given.fact.relation != role) {
+            let name = &program.relation(role).name;
+            let message = format!("no node of the instance has the role `{name}`");
+            let help = format!("`--instance` replaces the facts of `{name}` too, so list them there");
+            warnings.push(Diagnostic::new(codes::EMPTY_ROLE, message).help(help));
+        }
+    }
+    warnings
 }
 
 /// Returns the error for unknown inputs in an instance that replaces another one.

@@ -4,6 +4,7 @@ use crate::read::Read;
 use crate::read::bare::declarations;
 use analysis::{Analysis, analyse};
 use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::premises::AppliedValuation;
 use dedalus::program::{Program, Spelling, resolve};
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{ItemKind, TermKind};
@@ -57,7 +58,11 @@ impl Open {
         let (program, mut diagnostics) = resolve::resolve(&sources, &trees, &options);
         // Warnings about the program were reported when it was read.
         diagnostics.retain(Diagnostic::is_error);
-        let program = program.map(|program| {
+        let program = program.map(|mut program| {
+            program.premises.valuation = Some(AppliedValuation {
+                text: self.unknowns.show(valuation),
+                fixes_derived_facts: self.unknown_derived().is_some(),
+            });
             let analysis = analyse(&program);
             (program, analysis)
         });

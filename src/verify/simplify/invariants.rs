@@ -8,8 +8,9 @@
 //! only the snapshots that recur. If the rules alone rule out errors, and no `never` is across nodes, one search is enough.
 
 use super::relevant::needed_for;
+use crate::knowledge::evaluated_observers;
 use crate::problem::Goals;
-use dedalus::program::{Feature, Program, Property, PropertyKind, Relation};
+use dedalus::program::{Feature, Program, Property, PropertyKind, Relation, Rule};
 use engine::fair::monotonicity::needs_every_snapshot;
 
 pub(crate) const NAME: &str = "invariants first";
@@ -46,7 +47,10 @@ pub fn among(goals: &Goals, program: &Program) -> Goals {
 pub fn for_snapshots(nevers: &Goals, program: &Program) -> Program {
     let mut first = nevers.program(program).into_owned();
     first.environment.timely = false;
-    if let Some(&Property { span, .. }) = program.properties.first().filter(|_| !first.has(Feature::GlobalNever)) {
+    first.observers = evaluated_observers(program).cloned().collect();
+    if !first.has(Feature::GlobalNever)
+        && let Some(&Rule { span, .. }) = first.observers.first()
+    {
         // A relation without rules makes the search evaluate the observers.
         let relation =
             first.add_relation(Relation { observer: true, ..Relation::derived("observed".to_string(), 0, span) });

@@ -1,9 +1,13 @@
 //! Enumerates the cases of unknown inputs. The runs of a program cannot distinguish the values of a case.
+//!
+//! For each choice of the `maybe` facts, the values of the constants are first split by the questions that the assumptions ask.
+//! Only the parts that the assumptions allow are then split by the questions that runs ask.
 
 use crate::family::readable;
 use crate::read::Read;
 use crate::read::open::Open;
 use analysis::Analysis;
+use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
 use dedalus::program::environment::Word;
 use dedalus::syntax::unknowns::{Unknowns, Valuation};
@@ -12,11 +16,17 @@ use logic::symbolic::oracle;
 use logic::symbolic::oracle::{Counts, Halt, Oracle};
 use logic::symbolic::possible::relevant;
 use logic::symbolic::values::values;
-use logic::symbolic::{possible, reach};
+use logic::symbolic::{assumptions, possible, reach};
+use semantics::assumptions::{Breach, first_breach};
+use semantics::eval::EvalError;
+
 use semantics::budget::{Bound, Budget};
 
 /// The maximum number of unsettled cases to search. In such a case, one valuation may not show what others do.
 const MAX_UNSETTLED: usize = 8;
+
+/// The maximum number of choices of `maybe` facts that [`Cases::are_none`] tries, since it delays the answer of a theorem.
+const MAX_PROBED: usize = 1 << 10;
 
 /// A case, and one valuation that decides it.
 #[derive(Debug, Clone)]
@@ -40,6 +50,14 @@ pub enum Next {
     Stop,
 }
 
+/// Which valuations of the oracle's current case satisfy the assumptions.
+enum Allowed {
+    /// All of them.
+    All,
+    /// This one. The limit left it open which others do.
+    Sample(Valuation, Bound),
+}
+
 /// The cases of a program.
 #[derive(Debug)]
 pub struct Cases<'a> {
@@ -52,6 +70,10 @@ pub struct Cases<'a> {
     pub counts: Counts,
     /// The first limit that left something undecided.
     pub bound: Option<Bound>,
+    /// The error for an assumption that fails with a runtime error under some valuation. No case follows it.
+    pub failure: Option<Diagnostic>,
+    /// The error to report if there is no case, which names the first valuation that an assumption about facts excluded.
+    pub contradiction: Option<Diagnostic>,
     unsettled: usize,
 }
 
@@ -60,16 +82,46 @@ impl<'a> Cases<'a> {
     pub fn of(open: &'a Open, budget: &'a Budget) -> Self {
         let unknowns = open.unknowns.distinct();
         let stand_ins = Valuation { given: vec![true; unknowns.facts.len()], ..open.stand_ins.clone() };
-        Cases { open, unknowns, stand_ins, budget, counts: Counts::default(), bound: None, unsettled: 0 }
+        Cases {
+            open,
+            unknowns,
+            stand_ins,
+            budget,
+            counts: Counts::default(),
+            bound: None,
+            failure: None,
+            contradiction: None,
+            unsettled: 0,
+        }
     }
 
-    /// Whether a solver has found out that no values satisfy the assumptions.
-    pub fn are_none(&self) -> bool {
-        if self.unknowns.assumptions.is_empty() {
+    /// Returns whether a short search shows that no valuation satisfies the assumptions.
+    pub fn are_none(&mut self) -> bool {
+        let open = self.open;
+        if !self.unknowns.assumptions.is_empty() {
+            let line = Line::new(&open.program, &self.unknowns, &self.stand_ins);
+            if Oracle::new(&line, self.budget).is_possible(&[]) == Ok(false) {
+                return true;
+            }
+        }
+        if open.program.premises.assumptions.is_empty() {
             return false;
         }
-        let line = Line::new(&self.open.program, &self.unknowns, &self.stand_ins);
-        Oracle::new(&line, self.budget).is_possible(&[]) == Ok(false)
+
+        let mut choices = Given::of(&open.program, &self.unknowns, &assumed(&open.program));
+        for given in choices.by_ref().take(MAX_PROBED) {
+            let facts = Valuation { given, ..self.stand_ins.clone() };
+            let read = self.with(&facts);
+            let (program, _) = readable(&read, &self.unknowns.show(&facts));
+            let line = Line::new(program, &self.unknowns, &facts);
+            let mut oracle = Oracle::new(&line, self.budget);
+            let mut pending = self.first_case(&mut oracle);
+            let is_allowed = self.next_allowed(&mut pending, &facts.given, program, &mut oracle).is_some();
+            if is_allowed || self.bound.is_some() || self.failure.is_some() {
+                return false;
+            }
+        }
+        choices.next().is_none()
     }
 
     /// Calls `decide` for one case after another. Returns whether there are any cases.
@@ -77,10 +129,19 @@ impl<'a> Cases<'a> {
     /// # Errors
     /// Returns the first error of `decide`.
     pub fn each<E>(&mut self, decide: &mut dyn FnMut(&Self, &Case) -> Result<Next, E>) -> Result<bool, E> {
+        let program = &self.open.program;
+        // A fact that no run notices can still be needed to satisfy an assumption.
+        let mut matters = relevant(program);
+        for (matters, is_assumed) in matters.iter_mut().zip(assumed(program)) {
+            *matters |= is_assumed;
+        }
+
         let mut any = false;
-        for given in Given::of(&self.open.program, &self.unknowns) {
-            let (some, next) = self.with_facts(&given, decide)?;
-            any |= some;
+        for given in Given::of(program, &self.unknowns, &matters) {
+            let next = self.with_facts(&given, &mut |cases, case| {
+                any = true;
+                decide(cases, case)
+            })?;
             if next == Next::Stop || self.is_over() {
                 break;
             }
@@ -89,7 +150,9 @@ impl<'a> Cases<'a> {
     }
 
     fn is_over(&self) -> bool {
-        self.unsettled >= MAX_UNSETTLED || self.bound.is_some() && self.budget.check().is_err()
+        self.failure.is_some()
+            || self.unsettled >= MAX_UNSETTLED
+            || self.bound.is_some() && self.budget.check().is_err()
     }
 
     /// Records that a limit was reached.
@@ -102,65 +165,144 @@ impl<'a> Cases<'a> {
         self.open.with(&self.open.unknowns.repeated(&self.unknowns, valuation))
     }
 
-    /// Decides the cases in which exactly these facts are given. Returns whether there are any cases, and whether to
-    /// continue.
+    /// Decides the cases in which exactly these facts are given. Returns whether to continue.
     fn with_facts<E>(
         &mut self,
         given: &[bool],
         decide: &mut dyn FnMut(&Self, &Case) -> Result<Next, E>,
-    ) -> Result<(bool, Next), E> {
+    ) -> Result<Next, E> {
         let facts = Valuation { given: given.to_vec(), ..self.stand_ins.clone() };
         let read = self.with(&facts);
         let (program, _) = readable(&read, &self.unknowns.show(&facts));
         let line = Line::new(program, &self.unknowns, &facts);
         let mut oracle = Oracle::new(&line, self.budget);
-        match oracle.is_possible(&[]) {
-            Ok(true) => {}
-            Ok(false) => return Ok((false, Next::Go)),
-            Err(halt) => {
-                self.stopped(bound_of(halt));
-                return Ok((true, Next::Go));
-            }
-        }
+
+        let mut pending = self.first_case(&mut oracle);
+        let mut allowed = Vec::new();
+        let ask = |cases: &Self, oracle: &mut Oracle<'_>| cases.decide_conditions(program, oracle);
         let mut next = Next::Go;
-        let mut cases = vec![oracle::Case::default()];
-        while let Some(case) = cases.pop() {
-            if let Err(bound) = self.budget.check() {
-                self.stopped(Some(bound));
-                break;
-            }
-            oracle.case = case;
-            let settled = self.decide_conditions(program, &mut oracle);
-            if let Err(Halt::Open(question)) = settled {
-                oracle.counts.split += 1;
-                cases.extend([false, true].map(|answer| oracle.case.with(question, answer)));
-                continue;
-            }
+        while next == Next::Go && !self.is_over() {
+            let (valuation, unsettled) = match self.next_sample(&mut allowed, given, program, &mut oracle, ask) {
+                Some(settled) => settled,
+                None => match self.next_allowed(&mut pending, given, program, &mut oracle) {
+                    Some(Allowed::All) => {
+                        allowed.push(oracle.case.clone());
+                        continue;
+                    }
+                    Some(Allowed::Sample(valuation, bound)) => (valuation, Some(bound)),
+                    None => break,
+                },
+            };
+
             // If the case is not settled, its valuation still decides this one instance. A divergence proves the
             // program diffluent. If there is none, other valuations may have one.
-            let unsettled = settled.err().and_then(bound_of);
             self.unsettled += usize::from(unsettled.is_some());
             if self.unsettled >= MAX_UNSETTLED {
                 self.stopped(unsettled);
             }
-            let places = match oracle.places() {
-                Ok(places) => places,
-                Err(halt) => {
-                    self.stopped(unsettled.or(bound_of(halt)));
+            let conditions = self.conditions(given, &oracle, program);
+            next = decide(self, &Case { conditions, valuation, unsettled })?;
+        }
+        self.counts.add(oracle.counts);
+        Ok(next)
+    }
+
+    /// Returns a stack with the case of all values, which is empty if the comparisons after `assume` allow none.
+    fn first_case(&mut self, oracle: &mut Oracle<'_>) -> Vec<oracle::Case> {
+        match oracle.is_possible(&[]) {
+            Ok(true) => return vec![oracle::Case::default()],
+            Ok(false) => {}
+            Err(halt) => self.stopped(bound_of(halt)),
+        }
+        Vec::new()
+    }
+
+    /// Splits the cases on a stack until `ask` has no open question about one, which becomes the oracle's case. Returns a
+    /// valuation of it, and the limit that stopped `ask`, if any. Returns `None` if the stack or the budget is used up.
+    fn next_sample(
+        &mut self,
+        stack: &mut Vec<oracle::Case>,
+        given: &[bool],
+        program: &Program,
+        oracle: &mut Oracle<'_>,
+        ask: impl Fn(&Self, &mut Oracle<'_>) -> Result<(), Halt>,
+    ) -> Option<(Valuation, Option<Bound>)> {
+        while let Some(case) = stack.pop() {
+            if let Err(bound) = self.budget.check() {
+                self.stopped(Some(bound));
+                break;
+            }
+
+            oracle.case = case;
+            let unsettled = match ask(self, oracle) {
+                Ok(()) => None,
+                Err(Halt::Stopped(bound)) => Some(bound),
+                Err(Halt::Open(question)) => {
+                    oracle.counts.split += 1;
+                    stack.extend([false, true].map(|answer| oracle.case.with(question, answer)));
                     continue;
                 }
             };
-            let names = line.names.iter().cloned();
-            let constants = names.zip(values(program, &line, &places)).collect();
-            let valuation = Valuation { constants, given: given.to_vec() };
-            let conditions = self.conditions(given, &oracle, program);
-            next = decide(self, &Case { conditions, valuation, unsettled })?;
-            if next == Next::Stop || self.is_over() {
-                break;
+
+            match oracle.places() {
+                Ok(places) => {
+                    let line = oracle.line();
+                    let constants = line.names.iter().cloned().zip(values(program, line, &places)).collect();
+                    return Some((Valuation { constants, given: given.to_vec() }, unsettled));
+                }
+                Err(halt) => self.stopped(unsettled.or(bound_of(halt))),
             }
         }
-        self.counts.add(oracle.counts);
-        Ok((true, next))
+        None
+    }
+
+    /// Moves the oracle to the next part of the `pending` cases that the assumptions about facts allow.
+    fn next_allowed(
+        &mut self,
+        pending: &mut Vec<oracle::Case>,
+        given: &[bool],
+        program: &Program,
+        oracle: &mut Oracle<'_>,
+    ) -> Option<Allowed> {
+        if program.premises.assumptions.is_empty() {
+            oracle.case = pending.pop()?;
+            return Some(Allowed::All);
+        }
+
+        let ask = |_: &Self, oracle: &mut Oracle<'_>| assumptions::decide_conditions(program, oracle);
+        while self.failure.is_none() {
+            let (valuation, unsettled) = self.next_sample(pending, given, program, oracle, ask)?;
+            if self.check_assumptions(&valuation) {
+                return Some(unsettled.map_or(Allowed::All, |bound| Allowed::Sample(valuation, bound)));
+            }
+            // If the case is not settled, the assumptions may allow other valuations of it.
+            self.stopped(unsettled);
+        }
+        None
+    }
+
+    /// Returns whether a valuation satisfies the assumptions about facts, and otherwise records why not.
+    fn check_assumptions(&mut self, valuation: &Valuation) -> bool {
+        let text = self.unknowns.show(valuation);
+        let read = self.with(valuation);
+        let Some((span, breach)) = first_breach(&readable(&read, &text).0) else { return true };
+
+        match breach {
+            Breach::False(why) => {
+                let message = "no values of the unknown inputs satisfy all assumptions";
+                let finding = Diagnostic::at(codes::CONTRADICTORY, span, message, "one of the assumptions")
+                    .help(format!("for example, it excludes the instance with `{text}`, because {why}"))
+                    .help("change the facts, or the assumptions");
+                self.contradiction.get_or_insert(finding);
+            }
+            Breach::Undefined(failure @ EvalError::RuntimeError { error, .. }) if failure.bound().is_none() => {
+                let message = format!("an assumption, or a rule that it reads, {error}");
+                let finding = Diagnostic::at(codes::ASSUMPTION_BROKEN, span, message, "cannot be evaluated");
+                self.failure = Some(finding.help(format!("it fails for `{text}`; exclude such values with `assume`")));
+            }
+            Breach::Undefined(limit) => self.stopped(limit.bound()),
+        }
+        false
     }
 
     /// Settles the oracle's case.
@@ -187,7 +329,9 @@ type Way = fn(&Program, &mut Oracle<'_>) -> Result<(), Halt>;
 /// Settles the oracle's case with one of two methods, and tries the other if the first reaches a limit. If a program
 /// has counters, the method that takes steps comes first, because the other one would not end.
 fn settle(analysis: &Analysis, program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
-    if program.environment.words.iter().any(|(word, _)| *word != Word::Reachable) {
+    // `check` refuses these programs, but `prove` only needs some values for them.
+    let has_other_words = program.environment.words.iter().any(|(word, _)| *word != Word::Reachable);
+    if has_other_words || program.first_compound().is_some() {
         return Err(Halt::Stopped(Bound::Solver));
     }
     // The method that takes steps takes no restarts, and doubles no message. Its runs cover those with losses and crashes.
@@ -205,6 +349,11 @@ fn settle(analysis: &Analysis, program: &Program, oracle: &mut Oracle<'_>) -> Re
     }
 }
 
+/// Returns for each relation whether an assumption depends on it.
+fn assumed(program: &Program) -> Vec<bool> {
+    program.cone_of_influence(program.premises.assumptions.iter().flat_map(|(premise, _)| premise.reads()))
+}
+
 /// Enumerates which of the `maybe` facts are given. Facts that cannot matter are never given. The others are counted up
 /// like a binary number.
 struct Given {
@@ -213,8 +362,8 @@ struct Given {
 }
 
 impl Given {
-    fn of(program: &Program, unknowns: &Unknowns) -> Self {
-        let relevant = relevant(program);
+    /// Starts with no fact given. `relevant` marks the relations whose facts can matter.
+    fn of(program: &Program, unknowns: &Unknowns, relevant: &[bool]) -> Self {
         let named = |name: &str| program.relation_named(name).is_none_or(|relation| relevant[relation.0 as usize]);
         let facts = unknowns.facts.iter().enumerate();
         let matters = facts.filter(|(_, fact)| named(&fact.name.text)).map(|(i, _)| i).collect();

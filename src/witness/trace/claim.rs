@@ -1,6 +1,6 @@
 //! States what the runs show, and asks the first question about each of its conditions.
 
-use super::clauses::{Action, Clause, Literal, matching};
+use super::clauses::{Action, Literal, matching};
 use super::reasons::{Explanation, Question, Search};
 use super::support::{Derivation, Scope};
 use super::words::distinct;
@@ -18,10 +18,17 @@ pub struct Claim {
     pub nodes: Vec<Value>,
     /// The relations of the conditions, and the stored ones behind them.
     pub watched: Vec<RelationId>,
-    /// Of two runs, the one that is of little interest because only the other has a fault.
+    /// Of two runs, the one that needs no reasons because only the other has a fault.
     pub faultless: Option<usize>,
     /// Whether the conditions hold forever, or again and again.
     is_lasting: bool,
+    /// Whether a `finally` or `converge` property is violated.
+    pub is_liveness: bool,
+    /// For such a property, the facts that should not hold and those that should, each with the index of its topic.
+    pub unwanted: Vec<(usize, Fact)>,
+    pub wanted: Vec<(usize, Pattern)>,
+    /// The values that the tests of the property compare.
+    pub compared: Vec<Value>,
 }
 
 impl Claim {
@@ -79,7 +86,8 @@ impl Claim {
 
     fn violation(&mut self, explanation: &mut Explanation<'_>, property: Property) {
         let Explanation { clauses, runs, .. } = *explanation;
-        self.is_lasting = property.kind.is_eventual();
+        self.is_liveness = property.kind.is_eventual();
+        self.is_lasting = self.is_liveness;
         let any = clauses.any(property.relation, None);
         let Some(fact) = matching(&runs[0].last, &any).next() else {
             return self.absent(explanation, 0, any.clone());
@@ -117,6 +125,8 @@ impl Claim {
             let text = clauses.quote(literal.span()).text;
             let is_written = literal.span().start > clause.span.start;
             let Some(pattern) = literal.pattern(&bindings[0]) else {
+                self.compared
+                    .extend(literal.variables().iter().filter_map(|variable| bindings[0][variable.0 as usize]));
                 let operands = clauses.operands(clause, literal, &bindings[0]);
                 // A test that `converge` generates has the position of a name.
                 let is_shown = is_written && !operands.is_empty() && text.contains(char::is_uppercase);
@@ -145,7 +155,13 @@ impl Claim {
                 }
                 (Some(fact), false) => self.present(explanation, 0, scope, &Fact { relation, ..fact.clone() }),
                 (None, true) => {
-                    self.conditions.extend(is_written.then_some(text));
+                    if is_written {
+                        if self.is_liveness {
+                            self.wanted.push((explanation.topics.len(), pattern.clone()));
+                            explanation.start_topic(0, &text, true);
+                        }
+                        self.conditions.push(text);
+                    }
                     self.patterns.push(pattern.clone());
                 }
                 (None, false) => self.absent(explanation, 0, Pattern { relation, ..pattern.clone() }),
@@ -186,18 +202,16 @@ impl Claim {
         if let Some(values) = pattern.values.iter().copied().collect() {
             let fact = Fact { relation: pattern.relation, values };
             let group = explanation.clauses.group(&fact);
-            let is_aggregate = group.is_some();
             let slot = group.unwrap_or_else(|| explanation.clauses.slot(&fact));
             let rival = matching(&explanation.runs[run].last, &slot).find(|other| !pattern.matches(other));
-            if let (Some(rival), Some(peer), Some(condition)) = (rival, peer, self.conditions.last_mut()) {
+            if let (Some(rival), Some(_), Some(condition)) = (rival, peer, self.conditions.last_mut()) {
                 let node = explanation.clauses.program.show_value(rival.values[0]);
                 *condition = format!("{node} has {} instead", explanation.clauses.fact(rival));
-                if is_aggregate && self.is_lasting && ask_about_rows(explanation, run, rival, peer) {
-                    return;
-                }
             }
         }
-        if self.is_lasting || !explanation.clauses.program.relation(pattern.relation).observer {
+        if self.is_liveness {
+            self.wanted.push((explanation.topics.len() - 1, pattern));
+        } else if self.is_lasting || !explanation.clauses.program.relation(pattern.relation).observer {
             let search = Search { begin: 0, end: explanation.runs[run].steps.len(), is_deep: self.is_lasting };
             explanation.ask(Question::Lacks(pattern, search));
         }
@@ -210,6 +224,10 @@ impl Claim {
         let end = run.steps.len();
         let is_current = scope.facts.contains(fact);
         self.add(explanation, number, &Pattern::of(fact), if is_current { "has" } else { "had" });
+        if self.is_liveness {
+            return self.unwanted.push((explanation.topics.len() - 1, fact.clone()));
+        }
+
         let support = clauses.behind(scope, fact);
         let is_passing = clauses.events.contains(&fact.relation) && (!self.is_lasting || support.facts.is_empty());
         let is_gone = !clauses.stored.contains(&fact.relation) && (!is_current || !support.reads_state());
@@ -237,31 +255,4 @@ impl Claim {
             explanation.ask(Question::Lacks(missing, Search { begin: 0, end, is_deep: false }));
         }
     }
-}
-
-/// If an aggregate reads a single table, of which `peer` has as many rows, asks why their values differ. Returns whether any do.
-fn ask_about_rows(explanation: &mut Explanation<'_>, run: usize, aggregate: &Fact, peer: Value) -> bool {
-    let Explanation { clauses, runs, .. } = *explanation;
-    let run = &runs[run];
-    let members = clauses.behind(run.snapshot(), aggregate).facts;
-    let mut read = clauses.of(aggregate.relation).flat_map(Clause::reads).filter(|read| clauses.varying.contains(read));
-    let size = |table, node| matching(&run.last, &clauses.any(table, Some(node))).count();
-    let is_as_large = |table| size(table, peer) == size(table, aggregate.values[0]);
-    if !read.all(|table| is_as_large(table) && members.iter().all(|row| row.relation == table)) {
-        return false;
-    }
-    let mut differs = false;
-    for row in &members {
-        let mut slot = clauses.slot(row);
-        slot.values[0] = Some(peer);
-        for theirs in matching(&run.last, &slot).filter(|theirs| theirs.values[1..] != row.values[1..]) {
-            let search = Search { begin: 0, end: run.steps.len(), is_deep: true };
-            let mut wanted = Pattern::of(theirs);
-            wanted.values[0] = Some(row.values[0]);
-            explanation.ask(Question::Lacks(wanted, search));
-            explanation.ask(Question::Has(row.clone(), search.end));
-            differs = true;
-        }
-    }
-    differs
 }

@@ -63,6 +63,8 @@ pub struct Clauses<'a> {
     pub all: Vec<Clause>,
     /// The `may` and `must` rules, whose targets are the inputs.
     pub offers: Vec<Clause>,
+    /// The `delete` rules of timers.
+    pub cancellations: Vec<Clause>,
     /// Tables, kept relations, history, and the heads of `@next` rules.
     pub stored: Relations,
     /// Messages, timers and inputs.
@@ -169,7 +171,8 @@ impl Literal {
         Some(Pattern { relation: self.relation()?, values, equal })
     }
 
-    fn extend(&self, binding: &Binding, facts: &Facts) -> Vec<Binding> {
+    /// Returns the extensions of a binding with which it holds.
+    pub fn extend(&self, binding: &Binding, facts: &Facts) -> Vec<Binding> {
         match self {
             Literal::Positive(atom) => {
                 of_relation(facts, atom.relation).filter_map(|fact| match_atom(atom, fact, binding)).collect()
@@ -321,6 +324,30 @@ impl Clause {
         row(rule, &[], &members).is_ok_and(|values| values.iter().all(|value| open().any(|(_, own)| own == value)))
     }
 
+    /// Whether it reads a snapshot of all nodes, instead of the facts of one step.
+    pub fn observes(&self) -> bool {
+        self.place.is_none()
+    }
+
+    /// Whether it copies a fact to the next step, as in `p(X)@next :- p(X), notin gone(X)`.
+    pub fn is_carrying(&self) -> bool {
+        let is_copied = |(term, column): (&Term, &Option<Expr>)| match column {
+            Some(Expr::Variable(variable)) => *term == Term::Variable(*variable),
+            Some(Expr::Constant(value)) => *term == Term::Constant(*value),
+            _ => false,
+        };
+        let is_head = |literal: &Literal| match literal {
+            Literal::Positive(atom) => atom.relation == self.target && atom.terms.iter().zip(&self.head).all(is_copied),
+            _ => false,
+        };
+        self.action == Action::Write && self.body.iter().any(is_head)
+    }
+
+    /// Whether it has a comparison or a negation.
+    pub fn has_test(&self) -> bool {
+        !self.body.iter().all(Literal::is_positive)
+    }
+
     pub fn reads(&self) -> impl Iterator<Item = RelationId> {
         self.body.iter().filter_map(Literal::relation)
     }
@@ -349,6 +376,7 @@ impl<'a> Clauses<'a> {
             sources,
             all: Vec::new(),
             offers: Vec::new(),
+            cancellations: Vec::new(),
             stored: heads(RuleKind::Inductive).collect(),
             arriving: heads(RuleKind::Async).chain(inputs).chain(given).collect(),
             events: Relations::new(),
@@ -364,6 +392,19 @@ impl<'a> Clauses<'a> {
             if let Some(input) = program.input_rule(head) {
                 let target = program.environment.inputs[input].relation;
                 clauses.offers.push(Clause { target, ..Clause::new(program, rule, false) });
+            } else if let Some(cancellation) = program.cancellation(head) {
+                let clause = Clause::new(program, rule, false);
+                let mut head = vec![None; 1 + program.relation(cancellation.timer).arity];
+                head[0] = clause.head[0].clone();
+                for (column, value) in cancellation.columns.iter().zip(&clause.head[1..]) {
+                    head[1 + column] = value.clone();
+                }
+                clauses.cancellations.push(Clause {
+                    action: Action::Delete,
+                    target: cancellation.timer,
+                    head,
+                    ..clause
+                });
             } else if !is_generated && !rule.is_exact_persistence() {
                 let mut clause = Clause::new(program, rule, at >= program.rules.len());
                 if !is_own(&head) {
@@ -378,13 +419,26 @@ impl<'a> Clauses<'a> {
         clauses.events = clauses.closure(&clauses.arriving - &clauses.stored, &is_triggered);
         clauses.varying = &clauses.with_views(&clauses.stored | &clauses.arriving) - &clauses.events;
         clauses.all.sort_by_key(|clause| clause.target);
-        clauses.all.iter_mut().for_each(|clause| clause.sort_body(&clauses.events));
+        for clause in clauses.all.iter_mut().chain(&mut clauses.offers).chain(&mut clauses.cancellations) {
+            clause.sort_body(&clauses.events);
+        }
         clauses
     }
 
     /// Adds the relations that are derived from some others within a step.
     pub fn with_views(&self, relations: Relations) -> Relations {
         self.closure(relations, &|view, relations| view.reads().any(|read| relations.contains(&read)))
+    }
+
+    /// Adds the relations from which some others are derived within a step.
+    pub fn with_sources(&self, mut relations: Relations) -> Relations {
+        let mut open = Vec::from_iter(relations.clone());
+        while let Some(relation) = open.pop() {
+            for clause in self.of(relation).filter(|clause| clause.action == Action::Derive) {
+                open.extend(clause.reads().filter(|&read| relations.insert(read)));
+            }
+        }
+        relations
     }
 
     fn closure(&self, mut relations: Relations, follows: &dyn Fn(&Clause, &Relations) -> bool) -> Relations {
@@ -408,6 +462,11 @@ impl<'a> Clauses<'a> {
     pub fn of(&self, relation: RelationId) -> impl Iterator<Item = &Clause> {
         let first = self.all.partition_point(|clause| clause.target < relation);
         self.all[first..].iter().take_while(move |clause| clause.target == relation)
+    }
+
+    /// Returns a clause that can copy a fact to the next step.
+    pub fn carrying(&self, fact: &Fact) -> Option<&Clause> {
+        self.of(fact.relation).find(|clause| clause.is_carrying() && clause.start(&Pattern::of(fact), None).is_some())
     }
 
     /// Returns a relation and what its clauses read through helpers, the nearest first.
@@ -452,6 +511,21 @@ impl<'a> Clauses<'a> {
     /// Returns the pattern of all facts of a relation, at one node or at any.
     pub fn any(&self, relation: RelationId, node: Option<Value>) -> Pattern {
         Pattern { relation, values: vec![None; self.program.relation(relation).arity], equal: Vec::new() }.located(node)
+    }
+
+    pub fn is_constant(&self, relation: RelationId) -> bool {
+        !self.varying.contains(&relation) && !self.events.contains(&relation)
+    }
+
+    /// Whether a clause is a `may` or `must` rule.
+    pub fn is_offer(&self, clause: &Clause) -> bool {
+        self.offers.iter().any(|offer| std::ptr::eq(offer, clause))
+    }
+
+    /// Whether only `may` rules offer a relation, so that a fair run can do without it.
+    pub fn is_optional(&self, relation: RelationId) -> bool {
+        let mut rules = self.program.environment.inputs.iter().filter(|rule| rule.relation == relation).peekable();
+        rules.peek().is_some() && rules.all(|rule| !rule.is_fair)
     }
 
     pub fn is_generated(&self, relation: RelationId) -> bool {

@@ -1,19 +1,19 @@
-//! Chooses the reasons, breadth first from all conditions at once. The answer to a question is at most a few steps, each with the
+//! Chooses the reasons for an invariant or a divergence, breadth first from all conditions at once. The answer to a question is at most a few steps, each with the
 //! rule that acted or refused there, and it raises further questions.
 
 mod absence;
 
 use super::Topic;
-use super::clauses::{Action, Clause, Clauses, Literal, matching};
+use super::clauses::{Action, Clause, Clauses, matching};
 use super::steps::{Run, Step};
-use super::support::{Derivation, Refusal, Support};
+use super::support::{Refusal, Support};
 use super::words::distinct;
 use crate::provenance::Pattern;
-use dedalus::program::{Fact, Fault, RelationId};
+use dedalus::program::{Fact, RelationId};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The number of reasons in a short explanation.
-const MAX_REASONS: usize = 6;
+pub const MAX_REASONS: usize = 6;
 
 /// No more questions than these are answered, even for `--why`.
 const MAX_QUESTIONS: usize = 2_000;
@@ -54,13 +54,15 @@ pub enum Question {
 }
 
 /// A reason, before its step has a label.
+#[derive(Clone)]
 pub struct Citation<'a> {
     pub topic: usize,
-    pub step: usize,
+    /// `None` if it is about how the run ends.
+    pub step: Option<usize>,
     pub text: String,
     /// The clause to quote, followed by the others between the trigger and the effect.
     pub clauses: Vec<&'a Clause>,
-    is_fault: bool,
+    pub is_fault: bool,
 }
 
 pub struct Explanation<'a> {
@@ -149,9 +151,7 @@ impl<'a> Explanation<'a> {
                 match fact {
                     Some(fact) => self.cite_loss(step, fact),
                     None if step.record.crashes() => self.cite(step, "crashes".to_string(), Vec::new()),
-                    None if step.record.faults.contains(&Fault::Restart) => {
-                        self.cite(step, "restarts".to_string(), Vec::new())
-                    }
+                    None if step.restarts() => self.cite(step, self.clauses.restart(step), Vec::new()),
                     None => {
                         for (message, _) in step.sent.iter().filter(|(_, copies)| *copies > 1) {
                             self.cite(
@@ -171,13 +171,10 @@ impl<'a> Explanation<'a> {
         let clauses = self.clauses;
         let known = self.citations.len();
         if fact.values[0] == step.node {
-            let names = distinct(step.forgotten().map(|fact| clauses.name(fact.relation)));
-            self.cite(step, format!("restarts and loses what is not durable: {}", names.join(", ")), Vec::new());
+            self.cite(step, clauses.restart(step), Vec::new());
         } else {
-            let to = clauses.program.show_value(fact.values[0]);
             let chain = self.support(step, fact, &[Action::Send]).unwrap_or_default().chain;
-            let fate = if step.record.crashes() { "but crashes, so" } else { "and" };
-            self.cite(step, format!("sends {} to {to}, {fate} it is lost", clauses.fact(fact)), chain);
+            self.cite(step, clauses.loss(step, fact), chain);
         }
         self.citations[known..].iter_mut().for_each(|citation| citation.is_fault = true);
     }
@@ -185,7 +182,7 @@ impl<'a> Explanation<'a> {
     fn cite(&mut self, step: &Step<'_>, text: String, clauses: Vec<&'a Clause>) {
         let rule = |clauses: &[&Clause]| clauses.first().map(|clause| clause.span);
         let is_same = |known: &Citation<'_>| {
-            let is_here = self.topics[known.topic].run == self.topics[self.topic].run && known.step == step.index;
+            let is_here = self.topics[known.topic].run == self.topics[self.topic].run && known.step == Some(step.index);
             let are_two_facts =
                 known.topic != self.topic && self.topics[known.topic].holds && self.topics[self.topic].holds;
             is_here
@@ -193,20 +190,20 @@ impl<'a> Explanation<'a> {
                 && (known.text == text || !clauses.is_empty() && !are_two_facts)
         };
         if !self.is_full() && !self.citations.iter().any(is_same) {
-            self.citations.push(Citation { topic: self.topic, step: step.index, text, clauses, is_fault: false });
+            self.citations.push(Citation { topic: self.topic, step: Some(step.index), text, clauses, is_fault: false });
         }
     }
 
     /// Cites an effect with the nearest clause that tests something, and asks what led to it.
     fn cite_effect(&mut self, step: &Step<'_>, text: &str, support: &Support<'a>) {
         let mut chain = support.chain.clone();
-        chain.sort_by_key(|clause| clause.body.iter().all(Literal::is_positive));
+        chain.sort_by_key(|clause| !clause.has_test());
         // Members of a quorum that all do the same would crowd out the step that made them do it.
         let on = self.clauses.on(&support.triggers);
         let is_peer = |known: &Citation<'_>| {
             let is_alike =
                 known.topic == self.topic && known.clauses.first().is_some_and(|own| own.span == chain[0].span);
-            is_alike && known.text.ends_with(&on) && self.run().steps[known.step].node != step.node
+            is_alike && known.text.ends_with(&on) && known.step.is_some_and(|at| self.run().steps[at].node != step.node)
         };
         if self.in_depth || on.is_empty() || !self.citations.iter().any(is_peer) {
             self.cite(step, format!("{text}{on}"), chain);
@@ -257,26 +254,14 @@ impl<'a> Explanation<'a> {
             let again = steps.iter().filter(|other| step.in_loop && other.in_loop);
             if let Some(sender) = again.chain([&steps[*sender]]).find(sends) {
                 self.ask(Question::Sends(sender.index, message.clone()));
-            } else if steps[*sender].sets_timer && message.values.len() > 1 {
+            } else if steps[*sender].sets_timer() && message.values.len() > 1 {
                 self.ask(Question::Sends(*sender, message.clone()));
             }
         }
     }
 
-    /// Returns the support of an effect. Of several derivations, it prefers one that brings something new, then one
-    /// that brings the whole value of a lattice, and then a triggered one.
     fn support(&self, step: &Step<'_>, fact: &Fact, actions: &[Action]) -> Option<Support<'a>> {
-        let clauses = self.clauses;
-        let scope = self.run().scope(step.index);
-        let is_old = |(clause, bindings): &Derivation<'_>| {
-            bindings.iter().all(|binding| matching(&step.before, &clause.head(binding)).next().is_some())
-        };
-        let is_part =
-            |(clause, bindings): &Derivation<'_>| !bindings.iter().any(|binding| clause.head(binding).matches(fact));
-        let all = clauses
-            .derivations(scope, fact, actions)
-            .map(|one| ([is_old(&one), is_part(&one)], clauses.support(scope, &one)));
-        all.min_by_key(|(rank, support)| (*rank, support.triggers.is_empty())).map(|(_, support)| support)
+        self.clauses.support_of_effect(self.run(), step, fact, actions)
     }
 
     fn has(&mut self, fact: &Fact, end: usize) {
@@ -327,12 +312,7 @@ impl<'a> Explanation<'a> {
             self.remote.push_back((self.topic, question));
             self.ask_about(step, &support);
         } else if self.in_depth || is_telling {
-            let text = if clauses.program.is_timer(message.relation) {
-                format!("sets the timer {}", clauses.fact(message))
-            } else {
-                format!("sends {} to {}", clauses.fact(message), clauses.program.show_value(message.values[0]))
-            };
-            self.cite_effect(step, &text, &support);
+            self.cite_effect(step, &clauses.sending(message), &support);
         } else {
             self.ask_about(step, &support);
         }

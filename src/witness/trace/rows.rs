@@ -1,14 +1,14 @@
 //! Writes the selected steps, the final state and the reasons as a [`Trace`].
 
 use super::claim::Claim;
-use super::clauses::{Clauses, Facts, matching};
+use super::clauses::{Action, Clauses, Facts, matching};
 use super::reasons::Explanation;
 use super::selection::{Selection, Status};
 use super::steps::{Run, Step};
 use super::words::distinct;
 use super::{Cell, Effect, Reason, Row, Section, Topic, Trace};
 use crate::provenance::Pattern;
-use dedalus::program::{Fact, Fault, NodeId, RelationId};
+use dedalus::program::{Fact, NodeId, RelationId};
 use std::collections::BTreeSet;
 
 /// The table of state has at most this many characters in a row, and only relations with at most this many facts at a node.
@@ -162,6 +162,7 @@ impl<'w> Writer<'w> {
                 at == node && step.before.symmetric_difference(&step.after).any(|fact| fact.relation == relation)
             };
             let messages = step.received.iter().filter(|(message, sender)| !self.is_timer(run, message, *sender));
+            let lost_to = step.lost().filter_map(|message| self.clauses.program.node_of(message.values[0]));
             rows.push(Row {
                 label: label.clone(),
                 node: node.0 as usize,
@@ -170,7 +171,8 @@ impl<'w> Writer<'w> {
                     step,
                     if step.record.step == 1 && !step.in_loop { "starts" } else { "no message" },
                 ),
-                senders: distinct(messages.filter_map(|&(_, sender)| self.origin(run, sender).cloned())),
+                senders: distinct(messages.filter_map(|&(_, sender)| self.selection.labels[run].get(&sender).cloned())),
+                lost_to: distinct(lost_to.map(|node| node.0 as usize)),
                 effects: self.effects(run, step),
                 is_cited: self.selection.status[run][step.index] == Status::Cited,
                 starts_loop: step.in_loop && !in_loop,
@@ -193,30 +195,24 @@ impl<'w> Writer<'w> {
         self.columns.iter().map(cell).collect()
     }
 
-    /// Returns the label of the step that sends a message, or of the one whose message it forwards.
-    fn origin(&self, run: usize, mut sender: usize) -> Option<&String> {
-        while self.selection.status[run][sender] == Status::Relay {
-            sender = self.runs[run].steps[sender].received[0].1;
-        }
-        self.selection.labels[run].get(&sender)
-    }
-
     fn is_timer(&self, run: usize, message: &Fact, sender: usize) -> bool {
         self.runs[run].steps[sender].node == message.values[0] && self.clauses.is_tick(message.relation)
     }
 
     fn trigger(&self, run: usize, step: &Step<'_>, otherwise: &str) -> String {
         let program = self.clauses.program;
+        let is_must = step.record.input.as_ref().is_some_and(|offer| program.is_obligation(offer.relation));
         let text = |(at, fact): (usize, &Fact)| {
             let what = self.clauses.fact(fact);
             match step.received.get(at) {
                 None if Some(fact.relation) == program.environment.restarted => "recovers".to_string(),
+                None if is_must && at == step.received.len() => format!("must {what}"),
                 None => format!("input {what}"),
                 Some(&(_, sender)) if self.is_timer(run, fact, sender) => format!("timer {what}"),
                 Some(&(_, sender)) => {
-                    let word = if self.selection.status[run][sender] == Status::Relay { "via" } else { "from" };
-                    let label = self.origin(run, sender).map(|label| format!(" [{label}]")).unwrap_or_default();
-                    format!("{what} {word} {}{label}", program.show_value(self.runs[run].steps[sender].node))
+                    let label =
+                        self.selection.labels[run].get(&sender).map(|label| format!(" [{label}]")).unwrap_or_default();
+                    format!("{what} from {}{label}", program.show_value(self.runs[run].steps[sender].node))
                 }
             }
         };
@@ -226,7 +222,6 @@ impl<'w> Writer<'w> {
 
     fn effects(&self, run: usize, step: &Step<'_>) -> Vec<(Effect, String)> {
         let clauses = self.clauses;
-        let restarts = step.record.faults.contains(&Fault::Restart);
         let mut effects: Vec<_> =
             clauses.changes(&step.before, &step.written).into_iter().map(|text| (Effect::Plain, text)).collect();
         let copies = step
@@ -241,10 +236,13 @@ impl<'w> Writer<'w> {
                 [copies.min(2) as usize];
             effects.push((effect, format!("sends {} to {}{fate}", messages.join(", "), addressees.join(", "))));
         }
-        for timer in step.record.cancelled.iter().filter(|_| !restarts) {
-            effects.push((Effect::Plain, format!("cancels {}", clauses.pattern(&Pattern::of(timer).located(None)))));
+        if step.sets_timer() {
+            effects.push((Effect::Plain, format!("sets timer {}", clauses.facts(step.new_timers()))));
         }
-        effects.extend((effects.is_empty() && step.sets_timer).then(|| (Effect::Plain, "sets a timer".to_string())));
+        if !step.cancelled.is_empty() {
+            effects.push((Effect::Plain, format!("cancels {}", clauses.facts(&step.cancelled))));
+        }
+
         if let Some(refusal) = self.explanation.refusals.get(&(run, step.index)) {
             let is_violation =
                 !step.in_loop && self.runs[run].recorded.property.is_some_and(|(_, at)| at == step.index);
@@ -258,18 +256,55 @@ impl<'w> Writer<'w> {
             };
             effects.push((Effect::Refusal, format!("{lead}: {}", clauses.unmet(refusal))));
         }
-        if restarts {
-            let lost = clauses.changes(&(&step.written - &step.record.recorded), &step.after).join(", ");
-            effects.push((
-                Effect::Fault,
-                if lost.is_empty() { "RESTARTS".to_string() } else { format!("RESTARTS: {lost}") },
-            ));
+
+        if step.restarts() {
+            let mut erased = clauses.changes(&(&step.written - &step.record.recorded), &step.after);
+            erased.extend(step.erased.iter().map(|timer| format!("−timer {}", clauses.fact(timer))));
+            let text =
+                if erased.is_empty() { "RESTARTS".to_string() } else { format!("RESTARTS: {}", erased.join(", ")) };
+            effects.push((Effect::Fault, text));
         }
-        effects.extend(step.record.crashes().then(|| (Effect::Fault, "CRASHES".to_string())));
-        let is_setup = step.record.step == 1 && step.triggers.is_empty() && !step.before.is_empty();
-        let nothing = if is_setup { "has its initial state" } else { "no change" };
-        effects.extend(effects.is_empty().then(|| (Effect::Plain, nothing.to_string())));
+        if step.record.crashes() {
+            effects.push((Effect::Fault, "CRASHES".to_string()));
+        }
+        if effects.is_empty() {
+            effects.push((Effect::Plain, self.without_effect(&self.runs[run], step)));
+        }
         effects
+    }
+
+    /// Describes a step that neither has an effect nor fails a guard.
+    fn without_effect(&self, run: &Run<'_>, step: &Step<'_>) -> String {
+        let clauses = self.clauses;
+        if step.triggers.is_empty() {
+            // An invariant of one node sees a write only in the next step, which is why that step is part of the run.
+            if let Some((property, at)) = run.recorded.property
+                && at == step.index
+                && !step.in_loop
+                && property.promise.is_none()
+                && !clauses.is_generated(property.relation)
+                && let Some(fact) =
+                    matching(run.scope(at).facts, &clauses.any(property.relation, Some(step.node))).next()
+            {
+                return format!("has {}", clauses.fact(fact));
+            }
+            let is_setup = step.record.step == 1 && !step.before.is_empty();
+            return if is_setup { "has its initial state" } else { "no change" }.to_string();
+        }
+
+        let deletions = clauses.all.iter().filter(|clause| clause.action == Action::Delete);
+        for clause in deletions.filter(|clause| clause.body.iter().any(|literal| literal.needs(&clauses.events))) {
+            if let Some(row) = clauses.heads(run.scope(step.index), clause).first()
+                && matching(&step.before, row).next().is_none()
+            {
+                return format!(
+                    "no change: {} finds no {} to delete",
+                    clauses.quote(clause.span).place,
+                    clauses.pattern(row)
+                );
+            }
+        }
+        "no change".to_string()
     }
 
     /// Counts some steps, and names their triggers: `8 steps (digest, tick)`.
@@ -282,9 +317,7 @@ impl<'w> Writer<'w> {
 
     fn ending(&self, run: usize) -> Vec<String> {
         let steps = &self.runs[run].steps;
-        if self.selection.folded == Some(run) {
-            return vec!["It has no fault, and is shown only with `-v`.".to_string()];
-        } else if steps.is_empty() {
+        if steps.is_empty() {
             return vec!["This is the initial state, before any node takes a step.".to_string()];
         }
         let cycle = &steps[self.runs[run].recorded.stem.min(steps.len())..];
@@ -324,7 +357,7 @@ impl<'w> Writer<'w> {
                     claim.watched.iter().map(|&relation| clauses.any(relation, Some(node))).collect();
                 let facts: Vec<String> =
                     patterns.iter().flat_map(|any| matching(&run.last, any)).map(|fact| clauses.fact(fact)).collect();
-                if run.steps.iter().any(|step| step.node == node && step.record.crashes()) {
+                if run.has_crashed(node) {
                     crashed.push(([vec!["crashed".to_string()], facts].concat(), name));
                 } else if !facts.is_empty() || claim.nodes.contains(&node) && !patterns.is_empty() {
                     states.push((facts, name));
@@ -365,18 +398,23 @@ impl<'w> Writer<'w> {
         let mut told = BTreeSet::new();
         for (number, topic) in topics.iter_mut().enumerate() {
             for citation in self.explanation.citations.iter().filter(|citation| citation.topic == number) {
-                let label = self.selection.labels[topic.run][&citation.step].clone();
+                let label = citation.step.map_or("-", |step| &self.selection.labels[topic.run][&step]).to_string();
                 if !told.insert((label.clone(), &citation.text)) {
                     continue;
                 }
-                let node = self.clauses.program.show_value(self.runs[topic.run].steps[citation.step].node);
-                let text = format!("{node} {}", citation.text);
+                let text = match citation.step.map(|step| self.runs[topic.run].steps[step].node) {
+                    Some(node) => format!("{} {}", self.clauses.program.show_value(node), citation.text),
+                    None => citation.text.clone(),
+                };
                 let mut reason = Reason { step: citation.step, label, text, quoted: Vec::new(), mentioned: Vec::new() };
                 for span in distinct(citation.clauses.iter().map(|clause| clause.span)) {
                     // Beside a rule that is quoted above, one that only passes a fact on is not worth a line.
                     let says_more = citation.clauses.iter().any(|clause| clause.span == span && clause.body.len() > 1);
                     let is_wanted = reason.quoted.is_empty() && (reason.mentioned.is_empty() || says_more);
-                    let is_quoted = (is_wanted || self.explanation.in_depth) && rules.insert(span);
+                    // The decision to fire may lie with a helper.
+                    let decides = self.claim.is_liveness
+                        && matches!(citation.clauses[..], [_, helper, ..] if helper.span == span && helper.has_test() && !self.clauses.is_offer(helper));
+                    let is_quoted = (is_wanted || decides || self.explanation.in_depth) && rules.insert(span);
                     if is_quoted { &mut reason.quoted } else { &mut reason.mentioned }.push(self.clauses.quote(span));
                 }
                 reason.mentioned.sort_by_key(|rule| rule.span);

@@ -1,17 +1,19 @@
-//! Decides which steps get a row: the cited ones, the faults, those that touch what the claim reads, and the causes of all these.
+//! Decides which steps get a row. In a short run, all do unless they are idle. A long run keeps the cited steps, the faults,
+//! the steps that touch what the claim reads, and the causes of all these.
 
 use super::claim::Claim;
-use super::clauses::Action;
+use super::clauses::{Action, Clauses, Relations};
 use super::reasons::Explanation;
 use super::steps::{Run, Step};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+/// A run is short if at most this many of its steps are not idle.
+const MAX_SHORT_RUN: usize = 40;
 
 /// How a step appears in a trace. A step that two runs share gets the greater of its two.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Status {
     Hidden,
-    /// It only forwards a message, so the row of the receiver mentions it.
-    Relay,
     Shown,
     Cited,
 }
@@ -22,8 +24,6 @@ pub struct Selection {
     pub labels: Vec<BTreeMap<usize, String>>,
     /// The steps that two runs share, by their index in the first and in the second.
     pub shared: BTreeMap<usize, usize>,
-    /// The run that gets no rows.
-    pub folded: Option<usize>,
     /// The step of each run at which the two part.
     pub race: Option<[usize; 2]>,
 }
@@ -31,11 +31,12 @@ pub struct Selection {
 impl Selection {
     pub fn new(explanation: &mut Explanation<'_>, claim: &Claim, all_steps: bool) -> Selection {
         let runs = explanation.runs;
-        let folded = claim.faultless.filter(|_| !all_steps);
         let mut status: Vec<Vec<Status>> =
             (0..runs.len()).map(|run| relevant(explanation, run, claim, all_steps)).collect();
         let (shared, race) = match runs {
-            [one, other] if folded.is_none() => {
+            // These runs part because of a fault, and not in a race.
+            [one, other] if claim.faultless.is_some() => (compare([one, other], false).0, None),
+            [one, other] => {
                 let busy = compare([one, other], false);
                 // The runs may differ only in whether a node takes an idle step before a message arrives.
                 if busy.1.is_some() { busy } else { compare([one, other], true) }
@@ -53,7 +54,7 @@ impl Selection {
                     status[step] = status[step].max(Status::Shown);
                 }
             }
-            add_causes(explanation, &runs[run], status);
+            add_causes(&runs[run], status);
         }
         let mut labels = vec![BTreeMap::new(); runs.len()];
         // With idle steps among the rows, each run is shown on its own.
@@ -67,14 +68,14 @@ impl Selection {
                 labels[1].insert(other, label);
             }
         }
-        for (run, labels) in labels.iter_mut().enumerate().filter(|(run, _)| folded != Some(*run)) {
-            let suffix = if runs.len() == 2 && folded.is_none() { ["a", "b"][run] } else { "" };
+        for (run, labels) in labels.iter_mut().enumerate() {
+            let suffix = if runs.len() == 2 { ["a", "b"][run] } else { "" };
             for step in (0..status[run].len()).filter(|&step| status[run][step] >= Status::Shown) {
                 let number = labels.len() + 1;
                 labels.entry(step).or_insert_with(|| format!("{number}{suffix}"));
             }
         }
-        Selection { status, labels, shared, folded, race }
+        Selection { status, labels, shared, race }
     }
 }
 
@@ -83,7 +84,7 @@ fn relevant(explanation: &mut Explanation<'_>, number: usize, claim: &Claim, all
     let Explanation { clauses, runs, .. } = *explanation;
     let run = &runs[number];
     let citations = explanation.citations.iter().filter(|citation| explanation.topics[citation.topic].run == number);
-    let cited: BTreeSet<usize> = citations.map(|citation| citation.step).collect();
+    let cited: BTreeSet<usize> = citations.filter_map(|citation| citation.step).collect();
     let mut handlers: Vec<_> = clauses
         .all
         .iter()
@@ -91,7 +92,14 @@ fn relevant(explanation: &mut Explanation<'_>, number: usize, claim: &Claim, all
         .collect();
     handlers.retain(|clause| !clauses.is_tick(clause.target) && !clauses.program.is_history(clause.target));
     handlers.sort_by_key(|clause| !claim.watched.contains(&clause.target));
-    let mut seen = BTreeSet::new();
+
+    let is_short = run.steps.iter().filter(|step| !step.is_idle()).count() <= MAX_SHORT_RUN;
+    // Without reasons, nothing says which steps matter.
+    let can_fold = !is_short && !cited.is_empty();
+    let read = read_by_claim(clauses, claim, run);
+    let triggers: Relations = read.iter().flat_map(|&relation| clauses.reads(relation)).collect();
+    let triggers = clauses.with_sources(triggers);
+
     let mut status = Vec::new();
     for step in &run.steps {
         let effects = handlers.iter().map(|&clause| (clause, clauses.any(clause.target, None)));
@@ -102,60 +110,49 @@ fn relevant(explanation: &mut Explanation<'_>, number: usize, claim: &Claim, all
         {
             explanation.refusals.entry((number, step.index)).or_insert(refusal);
         }
-        // A guard that turns many messages away gets one row for each node.
-        let refused = explanation.refusals.get(&(number, step.index));
-        let refused = refused.filter(|refusal| seen.insert((step.node, refusal.guard().span())) && !step.in_loop);
-        let mut touched =
-            step.changes().map(|fact| fact.relation).chain(refused.map(|refusal| refusal.effect.0.target));
-        let is_involved = claim.nodes.is_empty() || claim.nodes.contains(&step.node);
-        let matters = is_involved && touched.any(|relation| claim.watched.contains(&relation));
-        // Without reasons, nothing says which steps matter.
-        let is_unexplained = cited.is_empty() && !step.is_idle();
+
+        let touches_claim = step.changes().any(|fact| read.contains(&fact.relation))
+            || step.triggers.iter().any(|fact| triggers.contains(&fact.relation));
         let is_last = !step.in_loop && step.index + 1 == run.steps.len();
-        status.push(match cited.contains(&step.index) {
-            true => Status::Cited,
-            false if all_steps || matters || is_unexplained || is_last || step.has_fault() => Status::Shown,
-            false => Status::Hidden,
+        let matters = if can_fold { touches_claim || step.has_fault() } else { !step.is_idle() };
+        status.push(if cited.contains(&step.index) {
+            Status::Cited
+        } else if matters || is_last || all_steps || run.recorded.shows_idle_steps {
+            Status::Shown
+        } else {
+            Status::Hidden
         });
     }
     status
 }
 
+/// Returns the relations that any rule of the property reads, or those behind the contested fact.
+fn read_by_claim(clauses: &Clauses<'_>, claim: &Claim, run: &Run<'_>) -> Relations {
+    let property = run.recorded.property.map(|(property, _)| property.relation);
+    clauses.with_sources(claim.watched.iter().copied().chain(property).collect())
+}
+
 /// Adds the senders of the messages that shown steps receive, and all earlier writes of their nodes.
-fn add_causes(explanation: &Explanation<'_>, run: &Run<'_>, status: &mut [Status]) {
-    let clauses = explanation.clauses;
+fn add_causes(run: &Run<'_>, status: &mut [Status]) {
     let mut nodes = BTreeSet::new();
     let mut senders = BTreeSet::new();
     for step in run.steps.iter().rev() {
         let writes = step.before != step.written;
-        if status[step.index] == Status::Hidden {
-            if !(senders.contains(&step.index) || writes && nodes.contains(&step.node)) {
-                continue;
-            }
-            let scope = run.scope(step.index);
-            // A node that replies without looking at its state may be the bug, so it keeps its row.
-            let forwards = |from| {
-                from != step.node
-                    && step.sent.iter().all(|(message, _)| {
-                        let mut derivations = clauses.derivations(scope, message, &[Action::Send]);
-                        (step.after.is_empty() || message.values[0] != from)
-                            && message.values[0] != step.node
-                            && step.triggers[0].values[1..].iter().all(|value| message.values.contains(value))
-                            && derivations.any(|one| !clauses.support(scope, &one).reads_state())
-                    })
-            };
-            let is_relay = !writes
-                && !step.sets_timer
-                && step.triggers.len() == 1
-                && matches!(step.received[..], [(_, sender)] if forwards(run.steps[sender].node));
-            status[step.index] = if is_relay { Status::Relay } else { Status::Shown };
+        if senders.contains(&step.index) || writes && nodes.contains(&step.node) {
+            status[step.index] = status[step.index].max(Status::Shown);
         }
+        if status[step.index] == Status::Hidden {
+            continue;
+        }
+
         nodes.insert(step.node);
-        let messages = step.received.iter().filter(|(message, sender)| {
-            run.steps[*sender].sets_timer && !run.steps[*sender].triggers.is_empty()
-                || run.steps[*sender].sent.iter().any(|sent| sent.0 == *message)
-        });
-        senders.extend(messages.map(|(_, sender)| *sender));
+        for (message, sender) in &step.received {
+            let sender = &run.steps[*sender];
+            let is_periodic = sender.timers.contains(message) && (!sender.sets_timer() || sender.triggers.is_empty());
+            if !is_periodic {
+                senders.insert(sender.index);
+            }
+        }
     }
 }
 

@@ -26,8 +26,11 @@ pub struct Step<'a> {
     pub after: Facts,
     /// The messages, without timers, each with the number of copies that its faults leave.
     pub sent: Vec<(Fact, u64)>,
-    /// Whether it sets a timer other than the one that triggers it.
-    pub sets_timer: bool,
+    /// The timers that it sets, even if a restart erases them at once.
+    pub timers: Vec<Fact>,
+    /// The timers that a `delete` rule cancels, and those that a restart erases.
+    pub cancelled: Vec<Fact>,
+    pub erased: Vec<Fact>,
     facts: OnceCell<Facts>,
 }
 
@@ -42,6 +45,24 @@ impl Step<'_> {
 
     pub fn has_fault(&self) -> bool {
         !self.record.faults.is_empty()
+    }
+
+    pub fn restarts(&self) -> bool {
+        self.record.faults.contains(&Fault::Restart)
+    }
+
+    /// Iterates over the timers that it sets, apart from one that triggers it.
+    pub fn new_timers(&self) -> impl Iterator<Item = &Fact> {
+        self.timers.iter().filter(|timer| !self.triggers.contains(timer))
+    }
+
+    pub fn sets_timer(&self) -> bool {
+        self.new_timers().next().is_some()
+    }
+
+    /// Iterates over the messages that it sends and the timers that it sets.
+    pub fn outgoing(&self) -> impl Iterator<Item = &Fact> {
+        self.sent.iter().map(|(message, _)| message).chain(&self.timers)
     }
 
     pub fn is_idle(&self) -> bool {
@@ -95,7 +116,11 @@ impl<'a> Run<'a> {
                 .sent
                 .iter()
                 .partition(|message| message.node != record.node || !clauses.is_tick(message.fact.relation));
-            let sets_timer = timers.iter().any(|timer| !triggers.contains(&here(&timer.fact)));
+            let mut timers: Vec<Fact> = timers.iter().map(|timer| here(&timer.fact)).collect();
+            timers.extend(record.cancelled.difference(&record.waiting).map(here));
+            let (erased, cancelled) =
+                record.cancelled.iter().map(here).partition(|timer| is_erased(clauses, record, timer));
+
             let [mut written, mut after] = stored_after(clauses, record);
             // A fact that no rule carries is not gone if the program gives it or derives it again.
             let dropped = &states[record.node.0 as usize] - &after;
@@ -121,7 +146,9 @@ impl<'a> Run<'a> {
                 before: std::mem::replace(&mut states[record.node.0 as usize], after.clone()),
                 written: &written | &record.recorded,
                 after,
-                sets_timer,
+                timers,
+                cancelled,
+                erased,
                 sent: posted
                     .into_iter()
                     .map(|message| (located(program, message.node, &message.fact), record.copies(message)))
@@ -144,6 +171,11 @@ impl<'a> Run<'a> {
         Scope { facts: &self.last, triggers: &[], node: None, old: &self.last }
     }
 
+    /// Returns what the rules see in a step, or the snapshot if `moment` is the number of steps.
+    pub fn scope_at(&self, moment: usize) -> Scope<'_> {
+        if moment < self.steps.len() { self.scope(moment) } else { self.snapshot() }
+    }
+
     /// Returns the index of the last step in which a node has a fact.
     pub fn latest_with(&self, fact: &Fact) -> Option<usize> {
         let local = Fact { relation: fact.relation, values: fact.values[1..].into() };
@@ -152,6 +184,10 @@ impl<'a> Run<'a> {
 
     pub fn loop_changes_state(&self) -> bool {
         self.steps.iter().any(|step| step.in_loop && step.before != step.written)
+    }
+
+    pub fn has_crashed(&self, node: Value) -> bool {
+        self.steps.iter().any(|step| step.node == node && step.record.crashes())
     }
 
     pub fn has_faults(&self) -> bool {
@@ -165,6 +201,16 @@ impl<'a> Run<'a> {
         };
         self.steps[..end].iter().rfind(writes)
     }
+}
+
+/// Whether a timer that a step cancels goes with a restart, as opposed to a `delete` rule.
+fn is_erased(clauses: &Clauses<'_>, record: &StepRecord, timer: &Fact) -> bool {
+    if !record.faults.contains(&Fault::Restart) {
+        return false;
+    }
+    let facts = &record.derived.iter().map(|fact| located(clauses.program, record.node, fact)).collect();
+    let scope = Scope { facts, triggers: &[], node: Some(timer.values[0]), old: facts };
+    clauses.cancelling(scope, timer).is_none()
 }
 
 fn stored<'f>(clauses: &Clauses<'_>, node: NodeId, facts: impl IntoIterator<Item = &'f Fact>) -> Facts {

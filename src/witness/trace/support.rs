@@ -1,6 +1,7 @@
 //! Follows a derivation through helpers down to stored facts, and a message through helpers to the guard that stops it.
 
 use super::clauses::{Action, Clause, Clauses, Facts, Literal, matching};
+use super::steps::{Run, Step};
 use crate::provenance::Pattern;
 use crate::provenance::rules::of_negated;
 use dedalus::program::{Fact, RelationId, Value};
@@ -35,7 +36,11 @@ pub struct Support<'c> {
     visited: Facts,
 }
 
-impl Support<'_> {
+impl<'c> Support<'c> {
+    pub fn of_triggers(triggers: &[Fact], chain: Vec<&'c Clause>) -> Self {
+        Support { triggers: triggers.to_vec(), chain, ..Support::default() }
+    }
+
     pub fn reads_state(&self) -> bool {
         !self.facts.is_empty() || !self.absent.is_empty()
     }
@@ -82,6 +87,18 @@ impl Clauses<'_> {
         })
     }
 
+    /// Returns the heads with which a clause fires.
+    pub fn heads(&self, scope: Scope<'_>, clause: &Clause) -> Vec<Pattern> {
+        let Some(start) = clause.start(&self.any(clause.target, None), scope.node) else { return Vec::new() };
+        let bindings = self.solve(clause, start, scope.facts).unwrap_or_default();
+        bindings.iter().map(|binding| clause.head(binding)).collect()
+    }
+
+    /// Returns a `delete` rule that fires for a timer.
+    pub fn cancelling(&self, scope: Scope<'_>, timer: &Fact) -> Option<&Clause> {
+        self.cancellations.iter().find(|clause| self.heads(scope, clause).iter().any(|head| head.matches(timer)))
+    }
+
     pub fn support<'c>(&'c self, scope: Scope<'_>, (clause, bindings): &Derivation<'c>) -> Support<'c> {
         let mut support = Support::default();
         for binding in bindings {
@@ -89,6 +106,27 @@ impl Clauses<'_> {
         }
         support.chain.extend(support.chain.is_empty().then_some(clause));
         support
+    }
+
+    /// Returns the support of an effect. Of several derivations, it prefers one that brings something new, then one
+    /// that brings the whole value of a lattice, and then a triggered one.
+    pub fn support_of_effect(
+        &self,
+        run: &Run<'_>,
+        step: &Step<'_>,
+        fact: &Fact,
+        actions: &[Action],
+    ) -> Option<Support<'_>> {
+        let scope = run.scope(step.index);
+        let is_old = |(clause, bindings): &Derivation<'_>| {
+            bindings.iter().all(|binding| matching(&step.before, &clause.head(binding)).next().is_some())
+        };
+        let is_part =
+            |(clause, bindings): &Derivation<'_>| !bindings.iter().any(|binding| clause.head(binding).matches(fact));
+        let all = self
+            .derivations(scope, fact, actions)
+            .map(|one| ([is_old(&one), is_part(&one)], self.support(scope, &one)));
+        all.min_by_key(|(rank, support)| (*rank, support.triggers.is_empty())).map(|(_, support)| support)
     }
 
     /// Returns the support of a fact that holds.
@@ -149,7 +187,7 @@ impl Clauses<'_> {
     }
 
     /// Returns what enables an input from a `may` or `must` rule.
-    fn guard_of(&self, scope: Scope<'_>, input: &Fact) -> Option<Support<'_>> {
+    pub fn guard_of(&self, scope: Scope<'_>, input: &Fact) -> Option<Support<'_>> {
         self.offers.iter().filter(|clause| clause.target == input.relation).find_map(|clause| {
             let bindings = self.solve(clause, clause.start(&Pattern::of(input), scope.node)?, scope.facts).ok()?;
             let binding = bindings.into_iter().find(|binding| clause.head(binding).matches(input))?;

@@ -126,6 +126,31 @@ impl Clauses<'_> {
         texts.collect::<Vec<_>>().join(", ")
     }
 
+    /// Returns `sends ask(1) to b`, or `sets the timer retry`.
+    pub fn sending(&self, message: &Fact) -> String {
+        if self.program.is_timer(message.relation) {
+            format!("sets the timer {}", self.fact(message))
+        } else {
+            format!("sends {} to {}", self.fact(message), self.program.show_value(message.values[0]))
+        }
+    }
+
+    /// Returns the reason for a lost message.
+    pub fn loss(&self, step: &Step<'_>, message: &Fact) -> String {
+        let fate = if step.record.crashes() { "but crashes, so" } else { "and" };
+        format!("{}, {fate} it is lost", self.sending(message))
+    }
+
+    /// Returns the reason for a restart, with the relations and the timers that it erases.
+    pub fn restart(&self, step: &Step<'_>) -> String {
+        let mut erased = distinct(step.forgotten().map(|fact| self.name(fact.relation).to_string()));
+        erased.extend(step.erased.iter().map(|timer| format!("the timer {}", self.fact(timer))));
+        if erased.is_empty() {
+            return "restarts".to_string();
+        }
+        format!("restarts and loses what is not durable: {}", erased.join(", "))
+    }
+
     /// Returns what a step fails to do, such as `sends no put`.
     pub fn omission(&self, step: &Step<'_>, Refusal { effect: (clause, wanted), .. }: &Refusal<'_>) -> String {
         let derived = step.record.derived.iter().filter(|_| clause.action == Action::Derive);
@@ -139,8 +164,23 @@ impl Clauses<'_> {
             (Action::Derive, _) => format!("derives no {what}"),
             (Action::Write, _) => format!("writes no {what}"),
             (Action::Delete, _) => format!("does not delete {what}"),
+            (Action::Send, _) if self.program.is_timer(clause.target) => format!("sets no {what}"),
             (Action::Send, Some(to)) if is_partial => format!("sends no {what} to {}", self.program.show_value(to)),
             (Action::Send, _) => format!("sends no {what}"),
+        }
+    }
+
+    /// Says that a clause does not have an effect, such as `sends no put(1) to b`.
+    pub fn missing_effect(&self, clause: &Clause, effect: &Pattern) -> String {
+        let what = self.pattern(effect);
+        match (clause.action, effect.values[0]) {
+            _ if self.is_offer(clause) => format!("cannot take {what}"),
+            (Action::Derive, _) => format!("derives no {what}"),
+            (Action::Write, _) => format!("writes no {what}"),
+            (Action::Delete, _) => format!("does not delete {what}"),
+            (Action::Send, _) if self.program.is_timer(clause.target) => format!("sets no timer {what}"),
+            (Action::Send, Some(to)) => format!("sends no {what} to {}", self.program.show_value(to)),
+            (Action::Send, None) => format!("sends no {what}"),
         }
     }
 

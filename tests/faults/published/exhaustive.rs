@@ -17,7 +17,7 @@ use semantics::budget::Budget;
 use semantics::eval::scalar;
 use std::collections::BTreeSet;
 
-/// The maximum number of fault sets for each row and crash mode. With `WATERSHED_RANDOM`, the second number applies,
+/// The maximum number of fault sets for each row and crash mode. In a long `make test-all`, the second number applies,
 /// and the test takes one or two minutes.
 const MOST: u64 = 1 << 20;
 const MAX_AT_LEISURE: u64 = 1 << 27;
@@ -240,7 +240,7 @@ fn exhaust(program: &Program, specification: Specification, row: &Row) -> [Tried
 
 #[test]
 fn every_fault_set_of_the_rows_is_judged() {
-    let most = if std::env::var_os("WATERSHED_RANDOM").is_some() { MAX_AT_LEISURE } else { MOST };
+    let most = if seeds::is_long() { MAX_AT_LEISURE } else { MOST };
     let (mut whole, mut lossy, mut all) = (0, 0, 0);
     for (row, crash_modes) in enumerated() {
         let program = checked(row.program);

@@ -11,7 +11,7 @@ use rounds::global::Global;
 use rounds::{FaultSet, Judgement, MAX_LINEAGE_RUNS, Question, Specification, VerdictRule, investigate, run};
 use semantics::budget::Budget;
 
-/// The maximum number of fault sets for each row. With `WATERSHED_RANDOM`, the second number applies.
+/// The maximum number of fault sets for each row. In a long `make test-all`, the second number applies.
 const MOST: u64 = 1_300;
 const MAX_AT_LEISURE: u64 = 70_000;
 
@@ -26,7 +26,7 @@ fn within(row: &Row, nodes: usize, most: u64) -> Option<Specification> {
 
 #[test]
 fn rows_have_the_counterexamples_that_all_fault_sets_have() {
-    let most = if std::env::var_os("WATERSHED_RANDOM").is_some() { MAX_AT_LEISURE } else { MOST };
+    let most = if seeds::is_long() { MAX_AT_LEISURE } else { MOST };
     let (mut whole, mut bad) = (0, 0);
     for (row, crash_modes) in enumerated() {
         let program = checked(row.program);

@@ -31,7 +31,7 @@ impl Explored {
     pub fn with_values(mut self, program: &Program, values: &BTreeSet<LocatedFact>) -> Self {
         for edge in &mut self.transitions {
             let own = values.iter().filter(|value| value.node.0 as usize == edge.node).map(|value| &value.fact);
-            let is_below = |fact: &&Fact| edge.outputs.iter().any(|output| program.is_below(fact, output));
+            let is_below = |fact: &&Fact| edge.outputs.iter().any(|output| program.is_implied_output(fact, output));
             edge.outputs = own.filter(is_below).cloned().collect();
         }
         self

@@ -10,12 +10,10 @@ use crate::session::console::Verbosity;
 use crate::session::format::Format;
 use crate::session::options::ProgramOptions;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::escape;
-use dedalus::program::gap;
 use dedalus::source::SourceMap;
 use questions::answer::{self, CheckObject, DiagnosticObject, Statistics};
 use questions::check::environment::needs_timely;
-use questions::check::points::{first_race, points, unsearched};
+use questions::check::race::first_race;
 use questions::check::vacuous::{doubtful, examine, unreached};
 use questions::check::warnings::warnings;
 use questions::check::{Case, view};
@@ -27,6 +25,7 @@ use report::terminal;
 use serde::Serialize;
 use verify::probe::SMALL;
 use verify::read::Model;
+use verify::scheduler::SUDDEN_LIMITS;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Verdict, valuations};
 use witness::file::WitnessFile;
@@ -34,9 +33,6 @@ use witness::file::WitnessFile;
 /// Returns the options that name the instance of the answer.
 fn instance_options(decided: &Decided<'_>, program: &ProgramOptions) -> ProgramOptions {
     let mut options = program.clone();
-    if let Some((_, instance)) = &decided.instances {
-        options.reading.instance.clone_from(instance);
-    }
     if let Some(searched) = &decided.valuations {
         options.reading.valuation = searched.valuation().map(str::to_string);
     }
@@ -44,43 +40,33 @@ fn instance_options(decided: &Decided<'_>, program: &ProgramOptions) -> ProgramO
 }
 
 /// Adds the explanations to an answer, and prints it. They use the rest of the time limit, not a new one.
-pub fn show(asking: &Asking<'_>, mut decided: Decided<'_>, session: &mut Session) -> Result<Exit, Error> {
+pub fn show(asking: &Asking<'_>, decided: Decided<'_>, session: &mut Session) -> Result<Exit, Error> {
     let Asking { command, question, ref budget, .. } = *asking;
     let names = [asking.program.names(), instance_options(&decided, &asking.program).shell_words()];
     let is_refuted = matches!(decided.answer.verdict, Verdict::Diffluent | Verdict::Violated);
     if is_refuted {
         // The verdict stands, even if a limit ends the command while it looks for the race.
-        let headline = decided.case(command, &names).headline();
+        let headline = Case { sizes: asking.sizes.as_ref(), ..decided.case(command, &names) }.headline();
         session.output().headline = Some((terminal::headline(&headline, session.style()), Exit::No));
     }
-    let is_single = decided.instances.is_none() && decided.valuations.is_none();
+    let is_single = decided.valuations.is_none();
     let Model { program, analysis, .. } = &*decided.model;
     let is_verbose = session.verbosity == Verbosity::Verbose;
     let examines = is_single && (is_verbose || !doubtful(program, &decided.answer).is_empty())
         || !unreached(program, &decided.answer).is_empty();
     // Beside a small search, preparing the answer for the watchdog would cost more than the examination.
     let may_be_ended = budget.deadline.is_some() || decided.answer.known.statistics.transitions > SMALL;
-    if examines && may_be_ended || is_refuted && question.points {
+    if examines && may_be_ended {
         secure(asking, &decided.case(command, &names), session);
     }
-    // Without a counterexample, an answer about many instances has no instance to run.
-    let points = question.points.then(|| {
-        if is_single || is_refuted {
-            points(program, analysis, &mut decided.answer, budget)
-        } else {
-            unsearched(program, analysis)
-        }
-    });
     let answer = &decided.answer;
     let is_read = matches!(question.page.format, Format::Text | Format::Html) && session.verbosity > Verbosity::Quiet;
-    let race = (is_single && is_read && points.is_none() && gap::POINTS.refusal(program).is_none())
-        .then(|| first_race(program, analysis, answer, budget))
-        .flatten();
+    let race = if is_single && is_read { first_race(program, analysis, answer, budget) } else { None };
     let reductions = asking.checker.limits.reductions;
     let vacuity = examines.then(|| examine(&decided.case(command, &names), reductions, is_verbose, budget));
     let case = Case {
         in_depth: question.why,
-        points: points.as_ref(),
+        sizes: asking.sizes.as_ref(),
         race: race.as_ref(),
         vacuity: vacuity.as_ref(),
         needs_timely: is_read && needs_timely(&decided.case(command, &names), budget),
@@ -91,23 +77,25 @@ pub fn show(asking: &Asking<'_>, mut decided: Decided<'_>, session: &mut Session
 
 /// Hands an answer to the watchdog, which prints it if it has to end the command.
 pub fn secure(asking: &Asking<'_>, case: &Case<'_>, session: &Session) {
-    let is_printed = session.request.output_file.is_none() && !asking.question.is_served;
-    let fallback = match session.request.format {
-        Format::Text if is_printed => session.render(case).ok().map(|text| escape::terminal(&text).to_string()),
-        Format::Json | Format::Sarif if is_printed => session.render(case).ok(),
-        _ => None,
-    };
-    let mut output = session.output();
-    output.headline = Some((terminal::headline(&case.headline(), session.style()), case.exit()));
-    output.fallback = fallback;
+    let case = &Case { sizes: asking.sizes.as_ref(), ..*case };
+    if case.answer.verdict != Verdict::Inconclusive {
+        return session.secure(case);
+    }
+    let mut answer = case.answer.clone();
+    for bound in SUDDEN_LIMITS {
+        answer.basis = Basis::Bound(bound);
+        session.secure_partial(&Case { answer: &answer, ..*case }, bound);
+    }
 }
 
 /// Prints the answer and writes the witness.
 fn conclude(asking: &Asking<'_>, case: &Case<'_>, session: &mut Session) -> Result<Exit, Error> {
-    // One warning must not hide another that is denied.
-    let reported = session.diagnostics().into_iter().filter(|_| session.request.denied.is_empty());
-    let reported: Vec<_> = reported.map(|finding| codes::Code(finding.code)).collect();
-    session.report(case.sources, &warnings(case, &reported));
+    // One warning must not hide another that is denied, or that is about another size.
+    let mut reported = Vec::new();
+    if session.request.denied.is_empty() && case.sizes.is_none() {
+        reported.extend(session.diagnostics().iter().map(|finding| codes::Code(finding.code)));
+    }
+    asking.warn(case.sources, warnings(case, &reported), session);
     session.report_without_span(missing_run(case, asking.question.why || asking.question.witness.is_some()).as_slice());
     let witness = asking.question.witness.as_ref().and_then(|path| Some((path, witness_file(case)?)));
     let is_written = witness.is_none_or(|(path, file)| session.write_file(path, &file.to_json()));
@@ -118,6 +106,11 @@ fn conclude(asking: &Asking<'_>, case: &Case<'_>, session: &mut Session) -> Resu
         let page = session.render(case)?;
         let text = crate::commands::serve::answer::verdict(case, &statistics, &page, session);
         return Ok(session.print_exactly(&text, exit));
+    }
+    let prints_picture = matches!(session.request.format, Format::Runs(_)) && session.request.output_file.is_none();
+    if case.sizes.is_some() && prints_picture && !runs::of_case(case).is_empty() {
+        // A picture does not say which size it shows.
+        session.print_aside(&terminal::headline(&case.headline(), session.style()));
     }
     Ok(session.answer(case))
 }

@@ -164,7 +164,7 @@ impl<'b> Checked<'b> {
         let decided = if subject.model.program.nodes.is_empty() {
             Err(Error::from(no_nodes()))
         } else {
-            self.checker.decide(subject, PLAN, self.budget, &mut Silent::default())
+            self.checker.decide(subject, PLAN, self.budget, &mut Silent)
         };
         match decided {
             Ok(decided) if subject.open.is_some() => {
@@ -198,7 +198,7 @@ impl<'b> Checked<'b> {
 
     /// Asks a further question. Returns `None` if it ends with an error.
     fn ask(&self, checker: &Checker, plan: Plan) -> Option<Decided<'_>> {
-        checker.decide(self.subject.as_ref()?, plan, self.budget, &mut Silent::default()).ok()
+        checker.decide(self.subject.as_ref()?, plan, self.budget, &mut Silent).ok()
     }
 
     /// Returns why an expectation fails, or `None` if it is met.

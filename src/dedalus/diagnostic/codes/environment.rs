@@ -85,4 +85,9 @@ table! {
          the runs that it was meant to test. To include crashed nodes, declare `history had;` with\n\
          `had(N) :- proposed(#N);` and read that. To skip them, write `node(N), notin crashed(#N)`. If this `forall` has the\n\
          rule's only `#`, it already skips crashed nodes.";
+    NO_EFFECT = "W2140", "a `choice`, `fifo` or `durable` declaration without an effect",
+        "`choice` applies only if the program asks for confluence, `fifo` only to messages, and `durable` only to timers and\n\
+         to what a node keeps for its next step. The answer is the same as without the declaration.\n\n\
+         wrong: durable got; go(#a)@1; got() :- go();\n\
+         right: durable got; go(#a)@1; got() :- go(); keep got;";
 }

@@ -54,7 +54,7 @@ table! {
          right: watershed check --property two p.ded";
     PROPERTIES_UNCHECKED = "W0641", "properties that this command does not check",
         "Properties are about the steps of runs. The stratified model is not a run, so `run --semantics stratified`\n\
-         says nothing about them.\n\n\
+         says nothing about them. Neither does `faults`, whose specification is `pre` and `post`.\n\n\
          wrong: watershed run --semantics stratified p.ded   to test `never two;`\n\
          right: watershed check p.ded";
 }

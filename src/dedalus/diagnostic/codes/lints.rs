@@ -8,11 +8,18 @@ table! {
          symbol is misspelled, or it is meant as a variable but starts with a lower-case letter.\n\n\
          wrong:  st(#a, running);   up(#N) :- st(#N, runnning);\n\
          right:  st(#a, running);   up(#N) :- st(#N, running);";
-    UNREAD_HEAD = "W0213", "a head that looks misspelled",
-        "No rule, property or output reads this relation, and its name is one typo away from a relation that is\n\
-         read. If that one was meant, it lacks these facts, which can hide a bug.\n\n\
-         wrong:  output state;   go(#a);   state(up) :- go();   stat(done) :- go();\n\
-         right:  output state;   go(#a);   state(up) :- go();   state(done) :- go();";
+    UNREAD_HEAD = "W0213", "a derived relation that nothing reads",
+        "No property, output or rule for another relation reads this relation. Usually, a declaration such as\n\
+         `never` is missing, or the head is misspelled, and either can hide a bug. If the relation is only there to\n\
+         be seen in traces, write `// allow: W0213` at the rule.\n\n\
+         wrong:  never low;         n(#a, 1);   low() :- n(N), N < 0;   high() :- n(N), N > 9;\n\
+         right:  never low, high;   n(#a, 1);   low() :- n(N), N < 0;   high() :- n(N), N > 9;";
+    SINGLETON_VARIABLE = "W0214", "a variable that occurs only once",
+        "A variable that occurs once constrains nothing, so it is often misspelled, or a comparison with it is\n\
+         missing. If any value will do, write `_`, or a name that starts with `_`. Locations such as `#N` are exempt,\n\
+         and so are programs without `#`, such as those for Molly.\n\n\
+         wrong:  put(#a, 1);   fence(#a, 2);   accept(T) :- put(T), fence(F);\n\
+         right:  put(#a, 1);   fence(#a, 2);   accept(T) :- put(T), fence(F), T >= F;";
     SEES_ONE_NODE = "W0207", "an invariant that compares facts of one node",
         "The body has two atoms of one relation and names no location, so both atoms are at the same node. The\n\
          invariant never compares the facts of two nodes.\n\n\
@@ -91,6 +98,13 @@ table! {
          facts of it. If they are meant to agree, `converge` checks that and shows a counterexample.\n\n\
          unsure: output value;\n\
          sure:   converge value among replica;";
+    VACUOUS_GOAL = "W0711", "a property about facts that are not there",
+        "Either a property reads a relation at a node that never has it, although another node does, or `converge`\n\
+         compares a relation that nothing keeps, so that idle replicas have no facts to disagree on. Correct the\n\
+         location, or keep the relation. If the point of the property is that this node never gets such a fact,\n\
+         write `// allow: W0711` at its rule.\n\n\
+         unsure: paid(#ledger, 0)@1;   twice() :- paid(#shop, N), N > 1;\n\
+         sure:   paid(#ledger, 0)@1;   twice() :- paid(#ledger, N), N > 1;";
     ORDERS_SETS = "W0211", "a comparison that sorts sets, and does not test inclusion",
         "`>=` tests inclusion only on a lattice column. Other sets and maps sort lexicographically: `{c} >= {a, b}`.\n\n\
          wrong:  got(#n, {c});   all() :- got(S), S >= {a, b};\n\

@@ -17,9 +17,6 @@ table! {
     LEMMA_NOT_TESTED = "W2203", "a lemma that is not tested with crashes",
         "`notin` in a lemma means \"in no step of the run\", so a search tests the lemma at the end of fair runs,\n\
          where it cannot see the facts of crashed nodes. With `--crashes`, such a lemma is neither tested nor used.";
-    ASSUMPTION_NOT_USED = "W2204", "an assumption that a search of unknown inputs does not use",
-        "`check` answers for all values of the unknown inputs, including those that violate `assume never`,\n\
-         `assume shared`, `assume once` or `assume ring`. To exclude such values, compare them: `assume ?v != ?w;`.";
     PROOF_WITHDRAWN = "W2205", "internal error: a proof that a run contradicts",
         "Before Watershed reports a proof for every network, it runs small instances, and checks that everything the proof\n\
          took for granted is true of these runs. Here something was not, so the proof was withdrawn and the answer comes from\n\
@@ -31,4 +28,11 @@ table! {
          location and only variables or constants, and a comparison may also use `X + 1` or `X % 2`.\n\n\
          wrong: go(#a)@1; got()@next :- go(); lemma never kept got(#N), notin go(#N);\n\
          right: go(#a)@1; got()@next :- go(); lemma never kept got(#N), notin happened go(#N);";
+    CANNOT_PROVE = "W2207", "a goal that the prover cannot handle",
+        "Some goals are beyond the prover, whatever lemmas you add: for example, confluence under faults, or liveness if nodes\n\
+         can crash. `prove` says so before it starts, and then only looks for a counterexample to such a goal. Use `check` to\n\
+         decide it for one network, and `prove --property` to select the other goals.";
+    NOT_TRANSLATED = "W2208", "a rule that the prover leaves out",
+        "The prover has no formula for this rule, fact or assumption. It lets the relation in the head have any facts instead, or\n\
+         does without the assumption. A proof that succeeds anyway is valid, but one that needs this item cannot succeed.";
 }

@@ -18,7 +18,9 @@ table! {
          `const n = 3; nodes replica[n];`, and change it with `--const n=5`.";
     BAD_CONSTANT = "E2123", "an invalid `--const`",
         "`--const n=5` replaces the value that `const n = 3;` declares. The program must declare the name. The value is\n\
-         an integer or a symbol, as in a program. Repeat the option for several names.";
+         an integer or a symbol, as in a program. Repeat the option for several names.\n\n\
+         Only `check` also takes a range of integers, such as `--const n=2..5`, which includes both ends. A range\n\
+         cannot be combined with `--checkpoint`, `--workers` or `--processes`, which work on a single search.";
     NOT_STATIC = "E2124", "a fact whose body is not static",
         "A fact with `@1` can have a body, which is evaluated once before any run, at the node of the head, and can read\n\
          only comparisons, `node`, roles, and relations that have known facts without `@` and no rules. For example,\n\
@@ -32,7 +34,10 @@ table! {
         "A fact with a body stands for one fact for each way in which the body is true at the node of the head. This one\n\
          stands for none. Check the names in the body, and that the location of the head is a node.";
     FACTS_DEPEND_ON_INSTANCE = "E2128", "a question about all instances, with facts that depend on the instance",
-        "`flow` and `--up-to` take the facts of derived relations as fixed, but a fact with a body varies with the\n\
+        "`flow` takes the facts of derived relations as fixed, but a fact with a body varies with the\n\
          instance. Use `prove`, try other sizes with `--const`, or derive the initial state:\n\
          `start()@1; term(0) :- start();`. After a restart, this rule needs a twin that reads `restarted()`.";
+    EMPTY_ROLE = "W2141", "an instance in which a role has no nodes",
+        "The members of a role are input facts, which `--instance` replaces. Without them, rules that need the role never\n\
+         apply, and `converge` among it compares nothing. List them in the instance: `nodes a, b; replica(a); replica(b);`.";
 }

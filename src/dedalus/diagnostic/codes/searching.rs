@@ -15,7 +15,7 @@ table! {
         "The body of an `@async` rule may be true in infinitely many steps, and the rule sends the message again\n\
          in each of them. The message relation is not persisted, so it is true only in the steps in which a copy\n\
          arrives: in every step of one run, and in every second step of another. Persist the message relation, or\n\
-         send the message from an event fact.\n\n\
+         send the message in response to an event, a timer or an input.\n\n\
          unstable: on(#a);   ping(#S)@async :- on(#C), server(#C, S);\n\
          stable: the same with ping()@next :- ping();";
     INFINITE_STEP = "W0703", "one local step may derive infinitely many facts",

@@ -4,9 +4,9 @@ use super::{
     ENTRIES as PROGRAMS, artifacts::ENTRIES as ARTIFACTS, coordination::ENTRIES as COORDINATION,
     environment::ENTRIES as ENVIRONMENT, faults::ENTRIES as FAULTS, files::ENTRIES as FILES, flow::ENTRIES as GRAPHS,
     large_searches::ENTRIES as LARGE_SEARCHES, lattices::ENTRIES as LATTICES, lints::ENTRIES as LINTS,
-    logs::ENTRIES as LOGS, pictures::ENTRIES as PICTURES, points::ENTRIES as POINTS, premises::ENTRIES as PREMISES,
-    roles::ENTRIES as ROLES, searching::ENTRIES as SEARCHING, serving::ENTRIES as SERVING,
-    shorthands::ENTRIES as SHORTHANDS, unknowns::ENTRIES as UNKNOWNS,
+    logs::ENTRIES as LOGS, pictures::ENTRIES as PICTURES, premises::ENTRIES as PREMISES, roles::ENTRIES as ROLES,
+    searching::ENTRIES as SEARCHING, serving::ENTRIES as SERVING, shorthands::ENTRIES as SHORTHANDS,
+    unknowns::ENTRIES as UNKNOWNS,
 };
 
 /// A code, its title and its explanation.
@@ -21,7 +21,6 @@ const FAMILIES: &[&[Entry]] = &[
     FAULTS,
     GRAPHS,
     UNKNOWNS,
-    POINTS,
     COORDINATION,
     ARTIFACTS,
     PICTURES,

@@ -12,8 +12,8 @@ table! {
     VALUES_NEEDED = "E1202", "unknown inputs where values are needed",
         "This command needs one instance, but the program has unknown constants, or facts that may or may not be\n\
          given. `check` and `explore` answer for all values. For most other commands, choose the values:\n\
-         `--valuation '?v == 1, p(#a), notin q(#a)'`. For `faults`, `coordinate`, `reclaim`, `--instance` and\n\
-         `--up-to`, write them into the program.";
+         `--valuation '?v == 1, p(#a), notin q(#a)'`. For `faults`, `coordinate`, `reclaim` and\n\
+         `--instance`, write them into the program.";
     BAD_VALUATION = "E1203", "a valuation that does not fit the program",
         "A valuation gives each unknown constant one value, and says for each `maybe` fact whether it is given. It\n\
          is written like the body of a rule: `?v == 1, ?t == paper, p(#a), notin q(#a)`. The values must satisfy\n\
@@ -22,11 +22,11 @@ table! {
         "Answers for all values of unknown inputs need the solver Z3, but this program was built without the\n\
          feature `z3`. Run `make setup` and build with default features, or choose values with `--valuation`.";
     NOT_SYMBOLIC = "E1205", "an option that does not support unknown inputs",
-        "Unknown inputs are supported for the instance in the program itself, but not with `--up-to`,\n\
+        "Unknown inputs are supported for the instance in the program itself, but not with\n\
          `--instance`, checkpoints or several processes. Checkpoints and several processes work once you choose\n\
-         values with `--valuation`. For `--up-to` and `--instance`, write the values into the program.";
+         values with `--valuation`. For `--instance`, write the values into the program.";
     CONTRADICTORY = "E1206", "contradictory assumptions",
-        "No values of the unknown constants satisfy all assumptions of the program, so there is nothing to check.\n\n\
+        "No values of the unknown inputs satisfy all assumptions of the program, so there is nothing to check.\n\n\
          wrong: assume ?a < ?b, ?b < ?a;\n\
          right: assume ?a < ?b;";
     NOT_COMPARABLE = "E1207", "programs that cannot be compared",

@@ -11,7 +11,9 @@ use super::constants::Constants;
 use super::network::location;
 use super::relations::Drafts;
 use crate::program::scalar::{compare, evaluate};
-use crate::program::{Comparator, Condition, Destination, Expr, HeadTerm, RelationId, Rule, Term, Value, VariableId};
+use crate::program::{
+    Comparator, Condition, Destination, Expr, HeadTerm, RelationId, Rule, RuleKind, Term, Value, VariableId,
+};
 use crate::source::Span;
 use crate::syntax::ast::Argument;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -34,6 +36,8 @@ pub struct Address {
     pub sender: Span,
     /// The position of the fact or rule that contains the address.
     pub origin: Span,
+    /// Whether it may mean "no node", like `none`: it is no input, and nodes store it in a column that also holds real nodes.
+    pub is_placeholder: bool,
 }
 
 /// The result of the search.
@@ -104,6 +108,43 @@ pub fn addresses<'r>(
     search.find_carriers();
     search.collect_facts(drafts, constants);
     search.run(grows)
+}
+
+/// Returns the rules that have no guard which [`addresses`] overlooks because it treats each column on its own. Such a guard
+/// is a negation, a test of something other than the address, or a second atom about the state of the node. For example,
+/// `revoke(#O)@async :- lock(held, O);` never sends to the `none` in `lock(free, none)`.
+pub fn unguarded(rules: &[Rule]) -> Vec<Rule> {
+    // The state consists of the stored relations and their views.
+    let mut state: FxHashSet<RelationId> = FxHashSet::default();
+    let mut open: Vec<&Rule> = rules.iter().filter(|rule| rule.kind == RuleKind::Inductive).collect();
+    while let Some(rule) = open.pop() {
+        if state.insert(rule.head.relation) {
+            let is_view =
+                |view: &&Rule| view.kind == RuleKind::Deductive && view.reads().any(|read| read == rule.head.relation);
+            open.extend(rules.iter().filter(is_view));
+        }
+    }
+
+    let is_guarded = |rule: &Rule| {
+        let is_address =
+            |variable| matches!(rule.head.destination, Destination::At(Expr::Variable(to)) if to == variable);
+        let tests_other_value = |condition: &Condition| match condition {
+            Condition::Compare { left, right, .. } => !left.variables().chain(right.variables()).any(is_address),
+            Condition::Member { .. } => true,
+            Condition::Bind { .. } => false,
+        };
+        let selects_rows = |term: &Term| match term {
+            Term::Constant(_) => true,
+            Term::Variable(_) => rule.positive.iter().filter(|atom| atom.terms.contains(term)).count() > 1,
+            Term::Anonymous => false,
+        };
+        let of_state: Vec<_> = rule.positive.iter().filter(|atom| state.contains(&atom.relation)).collect();
+        !rule.negative.is_empty()
+            || rule.conditions.iter().any(tests_other_value)
+            || of_state.len() > 1
+            || of_state.iter().any(|atom| atom.terms.iter().any(selects_rows))
+    };
+    rules.iter().filter(|rule| !is_guarded(rule)).cloned().collect()
 }
 
 impl<'r> AddressSearch<'r> {
@@ -202,7 +243,7 @@ impl<'r> AddressSearch<'r> {
                 };
                 for (value, origin) in values {
                     if known.insert(value) {
-                        found.outside.push(Address { value, sender: head.span, origin });
+                        found.outside.push(Address { value, sender: head.span, origin, is_placeholder: false });
                         if grows {
                             self.nodes.insert(value, origin);
                             changed = true;
@@ -211,7 +252,26 @@ impl<'r> AddressSearch<'r> {
                 }
             }
         }
+        if !grows {
+            for address in &mut found.outside {
+                address.is_placeholder = self.is_placeholder(address);
+            }
+        }
         found
+    }
+
+    fn is_placeholder(&self, address: &Address) -> bool {
+        let is_stored = |relation| {
+            self.rules.iter().any(|one| one.rule.kind == RuleKind::Inductive && one.rule.head.relation == relation)
+        };
+        let is_among_nodes = |values: &Values| {
+            values.contains_key(&address.value) && self.nodes.keys().any(|node| values.contains_key(node))
+        };
+        let mut inputs = self.given.iter().filter(|(relation, _)| !self.derived.contains(relation));
+        self.columns
+            .iter()
+            .any(|(&(relation, _), values)| values.as_ref().is_some_and(is_among_nodes) && is_stored(relation))
+            && !inputs.any(|(_, facts)| facts.iter().any(|fact| fact.span == address.origin))
     }
 
     /// Returns the possible values of each variable of a rule, or `None` if the rule cannot fire.

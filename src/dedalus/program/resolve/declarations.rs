@@ -102,8 +102,8 @@ pub fn read(
         }
     }
     check_not_derived(drafts, relations, diagnostics);
-    observed(&mut outputs, relations, "an output", diagnostics);
-    observed(&mut choices, relations, "a choice", diagnostics);
+    refuse_observers(&outputs, relations, "an output", diagnostics);
+    refuse_observers(&choices, relations, "a choice", diagnostics);
     let mut known = FxHashSet::default();
     properties.retain(|property: &Property| known.insert((property.kind, property.relation)));
     super::derivable::warnings(drafts, &outputs, &properties, diagnostics);
@@ -203,29 +203,29 @@ fn derived(relation: &Relation, word: &str, at: Span, rule: Option<Span>) -> Dia
     diagnostic.help("only a relation that no rule with a body derives can be an input")
 }
 
-/// Removes observer relations from the outputs or choices, because they hold in global snapshots and not at a node. A
-/// declaration gets a warning, and `--compare` an error. `role` is `an output` or `a choice`.
-fn observed(
-    outputs: &mut Vec<(RelationId, Option<Span>)>,
+/// Reports the observer relations among the outputs or choices, which hold in global snapshots and not at a node. `role` is
+/// `an output` or `a choice`.
+fn refuse_observers(
+    declared: &[(RelationId, Option<Span>)],
     relations: &[Relation],
     role: &str,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
-    let mut told = FxHashSet::default();
-    outputs.retain(|(id, span)| {
+    let mut reported = FxHashSet::default();
+    for &(id, span) in declared {
         let relation = &relations[id.0 as usize];
-        if relation.observer && told.insert(*id) {
-            let message = format!("observer rules derive `{}`, so it cannot be {role}", relation.name);
-            let diagnostic = match span {
-                Some(span) => Diagnostic::at(codes::OBSERVED_OUTPUT, *span, message, "left out"),
-                None => Diagnostic::new(codes::OBSERVER_LOCATION, message)
-                    .help("give `--compare` the relations that its rules read instead"),
-            };
-            diagnostics.push(
-                diagnostic
-                    .help(format!("{role} describes a single node, but observer rules describe the whole network")),
-            );
+        if !relation.observer || !reported.insert(id) {
+            continue;
         }
-        !relation.observer
-    });
+
+        let message = format!("observer rules derive `{}`, so it cannot be {role}", relation.name);
+        let diagnostic = match span {
+            Some(span) => Diagnostic::at(codes::OBSERVED_OUTPUT, span, message, "expected a relation of a node")
+                .help("name the relations that its rules read instead"),
+            None => Diagnostic::new(codes::OBSERVED_OUTPUT, message)
+                .help("give `--compare` the relations that its rules read instead"),
+        };
+        let reason = format!("{role} describes a single node, but observer rules describe the whole network");
+        diagnostics.push(diagnostic.help(reason));
+    }
 }

@@ -6,7 +6,6 @@
 
 mod bottom;
 
-use super::declarations::Declared;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::{Function, OwnFunction, Role};
 use crate::lattice::Lattice;
@@ -528,23 +527,6 @@ pub fn without_sets(program: &Program) -> Option<Diagnostic> {
     let message = "this rule reads the elements of a set, but the program has no set";
     let finding = Diagnostic::at(codes::OTHER_TYPE, rule.span, message, "needs a set");
     Some(finding.help("write a set as `{X}`; aggregates use angle brackets: `total(sum<X>) :- p(X)`"))
-}
-
-/// Removes relations from the outputs if their type has no greatest lower bounds. Then it is not defined which value
-/// becomes permanently true.
-pub fn outputs(relations: &[Relation], declared: &mut Declared, diagnostics: &mut Vec<Diagnostic>) {
-    let is_known = |relation: &Relation| relation.lattice.as_ref().is_none_or(Lattice::has_meets);
-    declared.outputs.retain(|id| {
-        let relation = &relations[id.0 as usize];
-        if !is_known(relation) && declared.outputs_declared {
-            let name = &relation.name;
-            let message =
-                format!("`{name}` cannot be an output, because values of its type can have nothing in common");
-            let finding = Diagnostic::at(codes::MALFORMED_LATTICE, relation.span, message, "not allowed as an output");
-            diagnostics.push(finding.help(format!("derive a plain relation from it: `value(V) :- exact {name}(V);`")));
-        }
-        is_known(relation)
-    });
 }
 
 /// The error for a value of another type than its column.

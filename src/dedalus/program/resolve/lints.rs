@@ -2,14 +2,14 @@
 //! constants, messages that never leave their node, and invariants that see only one node.
 
 use super::derivable::no_zero;
-use super::suggest::{is_one_typo_apart, nearest};
+use super::suggest::nearest;
 use crate::aggregate::AggregateFunction;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::Function;
 use crate::lattice::Lattice;
 use crate::program::{
-    Atom, Comparator, Condition, Destination, Expr, HeadTerm, InitialFact, NegatedTerm, Program, Relation, RelationId,
-    Rule, RuleKind, SymbolId, Term, Value, When,
+    Atom, Comparator, Condition, Destination, Expr, HeadTerm, InitialFact, NegatedTerm, Program, RelationId, Rule,
+    RuleKind, SymbolId, Term, Value, When,
 };
 use crate::source::Span;
 use crate::value::Shape;
@@ -18,10 +18,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 /// Maximum number of warnings about constants.
 const MAX_FINDINGS: usize = 8;
 
-/// Maximum number of unused relations whose names are compared with all others.
-const MAX_UNUSED: usize = 64;
-
-/// Reports the warnings of this module, except for [`misspelled_heads`]. The program must have no errors.
+/// Reports the warnings of this module. The program must have no errors.
 pub fn warnings(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     if program.first_compound().is_some() {
         diagnostics.extend(orders_sets(program));
@@ -95,37 +92,6 @@ fn constants(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
         }
     }
     diagnostics.extend(if causes.is_empty() { consequences } else { causes });
-}
-
-/// Warns about heads that nothing reads, if their name resembles that of another derived relation with as many columns.
-/// Such a rule fires as usual, so no search notices that it has lost its effect.
-pub fn misspelled_heads(program: &Program) -> Vec<Diagnostic> {
-    let rules = || program.rules.iter().chain(&program.observers).chain(&program.synchronous);
-    let mut used: FxHashSet<RelationId> = rules().flat_map(Rule::reads).collect();
-    used.extend(program.properties.iter().map(|property| property.relation));
-    used.extend(program.outputs.iter().filter(|_| program.asks_for_outcome()).chain(&program.choices));
-    used.extend(program.premises.reads());
-    let mut seen: FxHashSet<RelationId> = program.helpers.iter().copied().collect();
-    let unused = rules().filter(|rule| !used.contains(&rule.head.relation) && seen.insert(rule.head.relation));
-    let warning = |rule: &Rule| {
-        let Relation { name, arity, .. } = program.relation(rule.head.relation);
-        // Short and numbered names resemble each other by design, and `faults` reads `post` without a declaration.
-        if name.ends_with(|c: char| c.is_ascii_digit()) || ["pre", "post"].contains(&name.as_str()) {
-            return None;
-        }
-        // A view or a reply is often named after what it reads, as `votes` is after `vote`.
-        let is_source = |id| rule.kind != RuleKind::Inductive && rule.reads().any(|read| read == id);
-        let others = used.iter().filter(|&&id| !is_source(id)).map(|&id| program.relation(id));
-        let others =
-            others.filter(|other| !other.is_edb() && other.arity == *arity && name.len().max(other.name.len()) > 3);
-        let near = others.map(|other| &other.name).filter(|other| is_one_typo_apart(name, other)).min()?;
-        let message = format!("nothing reads `{name}`");
-        Some(
-            Diagnostic::at(codes::UNREAD_HEAD, rule.head.span, message, "never read")
-                .help(format!("did you mean `{near}`?")),
-        )
-    };
-    unused.take(MAX_UNUSED).filter_map(warning).collect()
 }
 
 /// Returns the symbols in the positive atoms of a rule.

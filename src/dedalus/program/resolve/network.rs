@@ -5,7 +5,7 @@
 //! sent.
 
 use super::Options;
-use super::addresses::{Address, addresses};
+use super::addresses::{Address, addresses, unguarded};
 use super::constants::Constants;
 use super::relations::{Drafts, FactDraft, LocationTerm};
 use super::suggest::nearest;
@@ -121,7 +121,18 @@ pub fn network(
             diagnostics.extend(found.endless.map(endless));
             diagnostics.extend(surprise(drafts, &nodes, constants));
         } else if !is_misspelt {
-            diagnostics.extend(found.outside.iter().map(|address| lost(address, &nodes, constants)));
+            let is_placeholder =
+                |address: &Address| address.is_placeholder && similar_node(address, &nodes, constants).is_none();
+            let (placeholders, mut outside): (Vec<_>, Vec<_>) = found.outside.into_iter().partition(is_placeholder);
+            if !placeholders.is_empty() {
+                // A value such as `none` is a mistake only if nothing guards against sending to it.
+                let rules = unguarded(senders.operational);
+                let reached = addresses(drafts, constants, &rules, senders.synchronous, &nodes, false).outside;
+                outside.extend(
+                    reached.into_iter().filter(|one| placeholders.iter().any(|other| other.value == one.value)),
+                );
+            }
+            diagnostics.extend(outside.iter().map(|address| lost(address, &nodes, constants)));
         }
         unreachable_places(&nodes, senders, constants, diagnostics);
     } else if !replaced {
@@ -182,11 +193,15 @@ fn lost(address: &Address, nodes: &[Value], constants: &Constants<'_>) -> Diagno
     } else {
         diagnostic.with(address.origin, "the address comes from here")
     };
-    let name_of = |value: &Value| Some(constants.symbols.name(value.symbol()?));
-    let near =
-        name_of(&address.value).and_then(|own| nearest(own, nodes.iter().take(MAX_COMPARED).filter_map(name_of)));
+    let near = similar_node(address, nodes, constants);
     let typo = near.map(|near| format!("did you mean `{near}`? ")).unwrap_or_default();
     diagnostic.help(format!("{typo}if {name} is a node, add it to the `nodes` declaration or to `--nodes`"))
+}
+
+/// Returns the name of the node that an address may be a misspelling of.
+fn similar_node<'c>(address: &Address, nodes: &[Value], constants: &'c Constants<'_>) -> Option<&'c str> {
+    let name_of = |value: &Value| Some(constants.symbols.name(value.symbol()?));
+    nearest(name_of(&address.value)?, nodes.iter().take(MAX_COMPARED).filter_map(name_of))
 }
 
 fn endless(sender: Span) -> Diagnostic {

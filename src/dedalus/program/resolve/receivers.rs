@@ -4,7 +4,7 @@
 //! larger networks get no warning.
 
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Destination, Expr, Feature, Program, RelationId, Rule, RuleKind, Term, Value};
+use crate::program::{Destination, Expr, Feature, NodeId, Program, RelationId, Rule, RuleKind, Term, Value};
 use std::collections::BTreeMap;
 
 /// A set of nodes, with one bit for each.
@@ -79,6 +79,15 @@ pub fn undeclared_timers(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
         let finding = Diagnostic::at(codes::UNDECLARED_TIMER, rules[0].head.span, message, "looks like a timer");
         diagnostics.push(finding.help(format!("if it is a timer, declare it: `timer {name};`")));
     }
+}
+
+/// Returns the nodes at which the rules may derive a relation, or the instance gives it. No run has it at any other node.
+pub fn possible_locations(program: &Program, relation: RelationId) -> Vec<NodeId> {
+    if program.nodes.len() > Nodes::BITS as usize || !program.synchronous.is_empty() {
+        return program.node_ids().collect();
+    }
+    let nodes = Locations::of(program).holds[index(relation)];
+    program.node_ids().filter(|node| nodes >> node.0 & 1 == 1).collect()
 }
 
 /// Where the relations of a program may have facts.

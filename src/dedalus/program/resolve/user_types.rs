@@ -46,6 +46,11 @@ impl<'a> UserTypes<'a> {
             let ItemKind::Declaration(declaration) = &item.kind else { continue };
             match declaration {
                 Declaration::Order(name, _) | Declaration::Record(name, _) => {
+                    if Lattice::NAMES.contains(&name.text.as_str()) {
+                        let message = format!("`{name}` is a built-in type");
+                        let finding = Diagnostic::at(codes::UNKNOWN_LATTICE, name.span, message, "expected a new name");
+                        diagnostics.push(finding.help("rename your type"));
+                    }
                     let before = own.declared.insert(&name.text, declaration);
                     if before.is_some() {
                         let message = format!("the type `{}` is declared twice", name.text);
@@ -67,6 +72,7 @@ impl<'a> UserTypes<'a> {
         for (&(is_join, name), clauses) in &own.clauses.clone() {
             if !is_join {
                 own.function(name, clauses[0], constants, diagnostics);
+                diagnostics.extend(clauses[1..].iter().filter_map(|later| other_signature(clauses[0], later)));
             } else if !matches!(own.declared.get(name), Some(Declaration::Record(..))) {
                 let message = format!("`join` names `{name}`, but the program has no such tuple type");
                 let finding = Diagnostic::at(codes::MISSING_JOIN, clauses[0].name.span, message, "no such type");
@@ -318,4 +324,20 @@ fn no_order(name: &Name, wrong: &NoOrder, constants: &Constants<'_>) -> Box<Diag
         }
     };
     Box::new(Diagnostic::at(codes::LAW_VIOLATED, name.span, message, label))
+}
+
+/// Returns an error if a later clause of a function has a promise or a type that its first clause lacks, because only the
+/// first one declares these.
+fn other_signature(first: &Clause, later: &Clause) -> Option<Diagnostic> {
+    let text = |merge: &Option<MergeType>| merge.as_ref().map(MergeType::to_string);
+    let mut types = first.types.iter().zip(&later.types).chain([(&first.result, &later.result)]);
+    let has_other_type = types.any(|(declared, written)| written.is_some() && text(written) != text(declared));
+    let has_other_promise = later.kind != ClauseKind::Function && later.kind != first.kind;
+    if !has_other_type && !has_other_promise {
+        return None;
+    }
+
+    let message = format!("the clauses of `{}` have different signatures", later.name);
+    let finding = Diagnostic::at(codes::MALFORMED_LATTICE, later.name.span, message, "differs from the first clause");
+    Some(finding.with(first.name.span, "the first clause").help("write the same keyword and types in each clause"))
 }

@@ -6,7 +6,8 @@ use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{Ast, Declaration, ItemKind, TermKind, Time};
 use crate::syntax::parser;
 use crate::syntax::visit::change::{Part, parts};
-use std::collections::BTreeMap;
+use crate::syntax::visit::read;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The names that stand for values or for nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -15,6 +16,8 @@ pub struct Definitions {
     values: BTreeMap<String, TermKind>,
     /// The values from `--const`, such as `n=5`, in order of their names.
     pub given: Vec<String>,
+    /// The names that rules or assumptions use, with their values, such as `quorum = 2`.
+    pub used: Vec<String>,
     /// The roles, in order of declaration.
     pub roles: Vec<Role>,
 }
@@ -60,7 +63,7 @@ impl Definitions {
             }
         }
         let given = given.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        Definitions { values, given, roles: Vec::new() }
+        Definitions { used: used(trees, &values), values, given, roles: Vec::new() }
     }
 
     /// Returns the definitions of a program whose shorthands are written out.
@@ -103,11 +106,40 @@ impl Definitions {
     }
 }
 
+/// Returns [`Definitions::used`]. The size of a role and the limit of a `may` rule do not count, because proofs vary them.
+fn used(trees: &[Ast], values: &BTreeMap<String, TermKind>) -> Vec<String> {
+    let mut used = BTreeSet::new();
+    let mut note = |part: read::Part<'_>| {
+        if let read::Part::Term(term, _) = part
+            && let Some((name, value)) = term.symbol().and_then(|name| values.get_key_value(name))
+        {
+            used.insert(format!("{name} = {value}"));
+        }
+    };
+    for item in trees.iter().flat_map(|tree| &tree.items) {
+        match &item.kind {
+            ItemKind::Rule(rule) => {
+                read::Visitor(&mut note).atom(&rule.head);
+                read::Visitor(&mut note).literals(&rule.body);
+            }
+            ItemKind::Fact(_)
+            | ItemKind::Declaration(Declaration::Const(_) | Declaration::Nodes(_) | Declaration::Roles(_)) => {}
+            _ => read::parts([item], &mut note),
+        }
+    }
+    used.into_iter().collect()
+}
+
 /// Reads the texts after `--const`. Each must give a value to one of the `declared` names.
 fn given_values(texts: &[&str], declared: &[&str], diagnostics: &mut Vec<Diagnostic>) -> BTreeMap<String, TermKind> {
     let mut values = BTreeMap::new();
     for text in texts {
         let (message, help) = match given_value(text) {
+            None if text.contains("..") => (
+                format!("expected a name and a single value after `--const`, found `{text}`"),
+                "give one value, as in `--const n=5`; only `watershed check` takes a range such as `n=2..5`"
+                    .to_string(),
+            ),
             None => (
                 format!("expected a name and a value after `--const`, found `{text}`"),
                 "write an integer or a symbol, and repeat the option for each name: `--const n=5`".to_string(),

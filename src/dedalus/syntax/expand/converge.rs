@@ -42,9 +42,11 @@ pub fn items(
     }
     let mut items = Vec::new();
     let at = relations.location_mark();
+    // A role named `node` has all nodes, and its facts are those of the built-in `node/1`, which has no location.
+    let is_built_in = |role: &str| role == "node" && !relations.first_column;
     let replicas = match &role {
-        Some(role) => format!("{role}({at}A, A), {role}({at}B, B)"),
-        None => format!("{}({at}B)", relations.running(name.span, &mut items)),
+        Some(role) if !is_built_in(role) => format!("{role}({at}A, A), {role}({at}B, B)"),
+        Some(_) | None => format!("{}({at}B)", relations.running(name.span, &mut items)),
     };
     let columns = numbered(", X", count.saturating_sub(usize::from(relations.first_column)));
     let row = columns.concat();

@@ -107,7 +107,7 @@ impl Outcomes for Asynchronous<'_> {
         }
         let (node, fact) = self.outputs.get(output);
         let (at, greater) = self.outputs.get(other);
-        node == at && self.program.is_below(self.steps.fact(fact), self.steps.fact(greater))
+        node == at && self.program.is_implied_output(self.steps.fact(fact), self.steps.fact(greater))
     }
 
     fn output_node(&self, output: Output) -> NodeId {

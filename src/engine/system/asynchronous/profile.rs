@@ -17,6 +17,9 @@ const MAX_FACTS: usize = 1 << 19;
 /// A column with fewer values has not grown, unless the search has hardly more states than that.
 const MANY_VALUES: usize = 12;
 
+/// A column has settled if the search went on to this many times as many states without finding a new extreme.
+const SETTLED_AFTER: usize = 32;
+
 /// The numbers of variants in a sample of states. Each list starts with the greatest number, and has none below 2.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StateProfile {
@@ -31,6 +34,9 @@ pub struct StateProfile {
     /// The relations and columns that have many values, and had not reached their extremes in the first quarter of the
     /// search.
     pub growing: BTreeSet<(RelationId, usize)>,
+    /// The columns that may still be growing, each with its number of values. A wide search is too shallow for a counter to
+    /// get far, so it is enough that a column has changed twice, and did not reach its extremes at the very start.
+    pub unsettled: BTreeMap<(RelationId, usize), usize>,
 }
 
 /// A fact in a local state or in flight.
@@ -122,16 +128,26 @@ impl Asynchronous<'_> {
             let most = most.entry(relation).or_default();
             *most = variants(contents, locals[node].len()).max(*most);
         }
-        let grows = |values: &BTreeMap<Value, usize>| {
-            let mut extremes = values.first_key_value().into_iter().chain(values.last_key_value());
-            values.len() >= MANY_VALUES.min(states / 2).max(2) && extremes.any(|(_, &first)| first > states / 4)
-        };
+
+        let mut growing = BTreeSet::new();
+        let mut unsettled = BTreeMap::new();
+        for (&column, values) in &columns {
+            let extremes = values.first_key_value().into_iter().chain(values.last_key_value());
+            let latest_extreme = extremes.map(|(_, &sample)| sample).max().unwrap_or(0);
+            if values.len() >= MANY_VALUES.min(states / 2).max(2) && latest_extreme > states / 4 {
+                growing.insert(column);
+            }
+            if values.len() > 2 && latest_extreme > states / SETTLED_AFTER {
+                unsettled.insert(column, values.len());
+            }
+        }
         StateProfile {
             states,
             nodes: ranked(program.node_ids().zip(locals.iter().map(BTreeSet::len))),
             relations: ranked(most.into_iter()),
             messages: ranked(messages.iter().map(|(&relation, contents)| (relation, variants(contents, states)))),
-            growing: columns.iter().filter(|(_, values)| grows(values)).map(|(&column, _)| column).insert_all(),
+            growing,
+            unsettled,
         }
     }
 

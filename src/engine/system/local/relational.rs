@@ -21,7 +21,7 @@ pub struct RelationalSteps {
     engine: SemiNaive,
     nodes: Vec<Node>,
     watched: Watched,
-    /// For each relation, how its last column merges. Empty if none does.
+    /// For each relation, the lattice in which outcomes compare its values. Empty if no column merges.
     lattices: Vec<Option<Lattice>>,
     input: Vec<FactId>,
     numbers: Vec<u32>,
@@ -83,7 +83,7 @@ impl RelationalSteps {
             table.boot = boot_facts(program, node).iter().map(|fact| engine.facts_mut().intern(fact)).collect();
             table.last_event = table.last_event.max(u64::from(!table.boot.is_empty()));
         }
-        let lattices = program.relations.iter().map(|relation| relation.lattice.clone());
+        let lattices = program.relations.iter().map(|relation| relation.outcome_lattice().cloned());
         let lattices = if program.merges() { lattices.collect() } else { Vec::new() };
         let input = Vec::new();
         let numbers = Vec::new();

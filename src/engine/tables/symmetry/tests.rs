@@ -16,7 +16,7 @@ const BASE: &str = "nodes hub, worker[2]; item(u)@1; item(v)@1; me(#N, N) :- wor
 fn program(text: &str) -> Program {
     let loaded = load(&[Input::Text { name: "test.ded".into(), text: text.into() }]);
     let (program, diagnostics) = resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
-    assert_eq!(loaded.diagnostics, [], "{text}");
+    assert!(!dedalus::diagnostic::any_error(&loaded.diagnostics), "{text}");
     program.unwrap_or_else(|| panic!("{text}\n{diagnostics:?}"))
 }
 

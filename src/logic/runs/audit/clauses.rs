@@ -5,45 +5,43 @@
 //! of each relation must give the facts of the run. Terms are evaluated as the solver reads them. What cannot be evaluated,
 //! such as a predicate about which the axioms know nothing, is `None`, and whatever reads it is not compared.
 
-use crate::runs::claims::Prover;
-use crate::runs::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Structure, Summary, Time};
+use super::evaluate::{Binding, Evaluator, Rows};
+use crate::runs::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Structure, Time};
 use crate::runs::snapshots::ReadAt;
 use crate::runs::trace::{Trace, facts_of};
-use crate::terms::{Head, Operator, Term};
-use dedalus::function::members;
 use dedalus::program::{Fact, Fault, NodeId, Program, RelationId, RuleKind, Value};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// Only this many steps of a run are compared.
 const MAX_STEPS: usize = 24;
 
-/// A body with more matches is not evaluated.
-const MAX_BINDINGS: usize = 1 << 10;
-
-type Rows = BTreeSet<Vec<Value>>;
-type Binding = Vec<(Term, Value)>;
-
 /// Returns the name of what the translation describes wrongly, if the run shows such a mistake.
-pub fn mistranslated(program: &Program, prover: &Prover<'_>, trace: &Trace) -> Option<String> {
-    let rules = &prover.rules;
+pub fn mistranslated(program: &Program, rules: &Rules, structure: &Structure, trace: &Trace) -> Option<String> {
     let mut model = Model { program, rules, trace, known: BTreeMap::new() };
     for at in 0..trace.steps.len().min(MAX_STEPS) {
         let is_wrong = |&predicate: &usize| {
             model.has_right_facts(predicate, at) == Some(false)
                 || model.sends_right_facts(predicate, at) == Some(false)
-                || model.shows_right_facts(&prover.structure, predicate, at) == Some(false)
+                || model.shows_right_facts(structure, predicate, at) == Some(false)
         };
         if let Some(predicate) = (0..program.relations.len()).find(is_wrong) {
             return Some(format!("`{}`", program.relations[predicate].name));
         }
     }
-    let is_false = |(_, statement): &(_, Statement)| match statement {
-        Statement::Never(body) => model.matches(body, Time::Static, 0).is_some_and(|found| !found.is_empty()),
-        Statement::Some(body) => model.matches(body, Time::Static, 0).is_some_and(|found| found.is_empty()),
-        _ => false,
-    };
+    let is_false = |(_, statement): &(_, Statement)| model.satisfies(statement) == Some(false);
     rules.assumptions.iter().any(is_false).then(|| "the assumptions".to_string())
+}
+
+/// Returns an input whose clause reads something that taking an input can change.
+///
+/// The axioms evaluate this clause in the step that takes the input, whereas its rule is about the idle step.
+pub fn unstable_offer(rules: &Rules, structure: &Structure) -> Option<RelationId> {
+    let is_offer = |predicate: usize| rules.predicates[predicate].arrival == Some(Arrival::Offer);
+    let is_unstable = |atom: &Atom| structure.disturbances(rules, atom.predicate, false).into_iter().any(is_offer);
+    let mut offering = rules.clauses.iter().filter(|clause| is_offer(clause.head.predicate));
+    let clause = offering.find(|clause| clause.body.iter().filter_map(Literal::atom).any(is_unstable))?;
+    Some(RelationId(clause.head.predicate as u32))
 }
 
 struct Model<'m> {
@@ -54,7 +52,11 @@ struct Model<'m> {
     known: BTreeMap<(usize, usize), Option<Rc<Rows>>>,
 }
 
-impl Model<'_> {
+impl<'m> Model<'m> {
+    fn evaluator(&self) -> Evaluator<'m> {
+        Evaluator { program: self.program, rules: self.rules }
+    }
+
     /// Whether runs list the facts of a predicate. They do not for helpers, including those of `delete` rules.
     fn is_listed(&self, predicate: usize) -> bool {
         let relation = self.program.relations.get(predicate);
@@ -62,6 +64,49 @@ impl Model<'_> {
             && self.program.cancellation(RelationId(predicate as u32)).is_none()
             && self.rules.lemmas.iter().all(|(lemma, _)| lemma.0 as usize != predicate)
             && !matches!(self.rules.predicates[predicate].role, Role::BuiltIn(_))
+    }
+
+    /// Whether the run satisfies what the translation has made of an assumption.
+    fn satisfies(&mut self, statement: &Statement) -> Option<bool> {
+        let steps = &self.trace.steps[..self.trace.steps.len().min(MAX_STEPS)];
+        match statement {
+            Statement::Never(body) => Some(self.matches(body, Time::Static, 0)?.is_empty()),
+            Statement::Some(body) => Some(!self.matches(body, Time::Static, 0)?.is_empty()),
+            Statement::Once(predicate) => {
+                let mut seen = Rows::new();
+                let mut rows = (0..steps.len()).filter_map(|at| self.listed(*predicate, at)).flatten();
+                Some(rows.all(|row| seen.insert(row)))
+            }
+            Statement::Key(predicate, columns) => {
+                let mut by_key = BTreeMap::new();
+                for (at, record) in steps.iter().enumerate() {
+                    for row in self.listed(*predicate, at)? {
+                        let key: Vec<Value> = columns.iter().map(|&column| row[column]).collect();
+                        if *by_key.entry((record.step, key)).or_insert(row.clone()) != row {
+                            return Some(false);
+                        }
+                    }
+                }
+                Some(true)
+            }
+            Statement::OneInput(offer) => {
+                let inputs = steps.iter().filter_map(|record| record.input.as_ref());
+                Some(inputs.filter(|input| input.relation.0 as usize == *offer).count() <= 1)
+            }
+            Statement::Serial(None) => Some(steps.iter().all(|record| record.delivered.len() <= 1)),
+            Statement::Serial(Some((roles, nodes))) => {
+                let mut serial = self.evaluator().values(nodes, &Binding::new())?;
+                for &role in roles {
+                    serial.extend(self.rows(role, 0)?.iter().flatten());
+                }
+                let mut batches = steps.iter().filter(|record| record.delivered.len() > 1);
+                Some(batches.all(|record| !serial.contains(&self.program.node_value(record.node))))
+            }
+            // These are compared with the facts of each step, and as constraints of the transition system.
+            Statement::Shared(_) | Statement::Fifo => None,
+            // This only selects schemas of the theory.
+            Statement::Ring(_) => None,
+        }
     }
 
     fn has_right_facts(&mut self, predicate: usize, at: usize) -> Option<bool> {
@@ -74,15 +119,14 @@ impl Model<'_> {
     }
 
     fn sends_right_facts(&mut self, relation: usize, at: usize) -> Option<bool> {
-        let role = self.rules.predicates[relation].role;
-        let written = if let Role::Aggregate(_, parts) = role { parts } else { relation };
+        let written = self.rules.written(relation);
         let arrival = self.rules.predicates[written].arrival?;
         let mut derived = Rows::new();
         for clause in self.rules.clauses_of(written).filter(|clause| clause.kind == RuleKind::Async) {
             derived.extend(self.derived(clause, Time::Local, at)?);
         }
         derived.retain(|row| self.program.node_of(row[0]).is_some());
-        let derived = self.summarized(relation, derived)?;
+        let derived = self.evaluator().summarized(relation, &derived)?;
         let record = &self.trace.steps[at];
         let sent = record.sent.iter().map(|message| (message.node, &message.fact));
         let sent = sent.chain(record.input.iter().map(|fact| (record.node, fact)));
@@ -167,13 +211,10 @@ impl Model<'_> {
         match own.role {
             Role::BuiltIn("node") => Some(self.program.nodes.iter().map(|&node| vec![node]).collect()),
             Role::BuiltIn("step") => Some(Rows::from([here])),
-            Role::Aggregate(_, members) => {
-                let members = Rows::clone(&*self.rows(members, at)?);
-                self.summarized(predicate, members)
-            }
+            Role::Aggregate(_, members) => self.evaluator().summarized(predicate, &*self.rows(members, at)?),
             Role::Input if own.is_part => {
-                let whole = self.rows(self.whole(predicate), at)?;
-                self.parts(predicate, Rows::clone(&whole))
+                let whole = self.rows(self.evaluator().relation(predicate)?.0 as usize, at)?;
+                self.evaluator().parts(predicate, Rows::clone(&whole))
             }
             Role::Input if own.time == Time::Static => self.rows(predicate, at).as_deref().cloned(),
             Role::Arbitrary if self.rules.restarts == Some(predicate) => {
@@ -192,8 +233,9 @@ impl Model<'_> {
         let mut rows = Rows::new();
         if own.arrival.is_some() {
             let arriving = record.delivered.iter().map(|message| &message.fact).chain(&record.input);
-            let arriving = arriving.filter(|fact| fact.relation.0 as usize == self.whole(predicate));
-            rows = self.parts(predicate, arriving.map(|fact| self.row(record.node, fact)).collect())?;
+            let relation = self.evaluator().relation(predicate)?;
+            let arriving = arriving.filter(|fact| fact.relation == relation);
+            rows = self.evaluator().parts(predicate, arriving.map(|fact| self.row(record.node, fact)).collect())?;
         }
         if let Some(before) = before.filter(|_| own.is_kept) {
             rows.extend(self.rows(predicate, before)?.iter().cloned());
@@ -212,61 +254,13 @@ impl Model<'_> {
         Some(rows)
     }
 
-    /// Returns the relation that merges these parts, or else the predicate itself.
-    fn whole(&self, predicate: usize) -> usize {
-        let merges =
-            |at: &usize| matches!(self.rules.predicates[*at].role, Role::Aggregate(_, parts) if parts == predicate);
-        (0..self.program.relations.len()).find(merges).unwrap_or(predicate)
-    }
-
-    /// Turns rows of [`Self::whole`] into rows of the predicate: the parts of a set are its elements.
-    fn parts(&self, predicate: usize, rows: Rows) -> Option<Rows> {
-        if self.rules.predicates[self.whole(predicate)].role != Role::Aggregate(Summary::Collection, predicate) {
-            return Some(rows);
-        }
-        let mut parts = Rows::new();
-        for row in &rows {
-            let (set, key) = row.split_last()?;
-            parts.extend(set.elements()?.iter().map(|&element| [key, &[element]].concat()));
-        }
-        Some(parts)
-    }
-
-    /// Returns the rows of an aggregate for these members. Other predicates have the rows themselves.
-    fn summarized(&self, predicate: usize, members: Rows) -> Option<Rows> {
-        let own = &self.rules.predicates[predicate];
-        let Role::Aggregate(summary, _) = own.role else { return Some(members) };
-        let width = own.sorts.len() - 1;
-        let mut groups: BTreeMap<&[Value], Vec<Value>> = BTreeMap::new();
-        for member in &members {
-            groups.entry(&member[..width]).or_default().push(member[width]);
-        }
-        let row = |(key, values): (&[Value], Vec<Value>)| {
-            let result = match summary {
-                Summary::Least => *values.first()?,
-                Summary::Greatest => *values.last()?,
-                Summary::Count => Value::Int(values.len() as i64),
-                Summary::Sum => Value::Int(values.iter().try_fold(0i64, |sum, one| sum.checked_add(one.integer()?))?),
-                Summary::Join(of) => {
-                    let lattice = self.program.relations[of].lattice.as_ref()?;
-                    let mut admitted = values.into_iter().map(|value| lattice.admit(value).ok()?);
-                    let first = admitted.next()??;
-                    admitted.try_fold(first, |all, one| lattice.join(all, one?).ok())?
-                }
-                Summary::Collection => Value::set(values).ok()?,
-            };
-            Some([key, &[result]].concat())
-        };
-        groups.into_iter().map(row).collect()
-    }
-
     fn derived(&mut self, clause: &Clause, context: Time, at: usize) -> Option<Rows> {
         let predicate = if context == Time::Local { self.rules.step } else { self.rules.node };
         let place =
             clause.place.iter().map(|place| Literal::Positive(Atom { predicate, arguments: vec![place.clone()] }));
         let body: Vec<Literal> = place.chain(clause.body.iter().cloned()).collect();
         let bindings = self.matches(&body, context, at)?;
-        bindings.iter().map(|binding| self.values(&clause.head.arguments, binding)).collect()
+        bindings.iter().map(|binding| self.evaluator().values(&clause.head.arguments, binding)).collect()
     }
 
     /// Returns the rows that an atom reads in a body whose time is `context`.
@@ -283,101 +277,6 @@ impl Model<'_> {
     }
 
     fn matches(&mut self, body: &[Literal], context: Time, at: usize) -> Option<Vec<Binding>> {
-        let is_positive = |literal: &&Literal| matches!(literal, Literal::Positive(_));
-        let mut bindings = vec![Binding::new()];
-        for literal in body.iter().filter(is_positive).chain(body.iter().filter(|literal| !is_positive(literal))) {
-            let rows = match literal.atom() {
-                Some(atom) => self.read(atom.predicate, context, at)?,
-                None => Rc::default(),
-            };
-            for binding in std::mem::take(&mut bindings) {
-                bindings.extend(self.extensions(literal, &rows, binding)?);
-            }
-            (bindings.len() <= MAX_BINDINGS).then_some(())?;
-            if bindings.is_empty() {
-                break;
-            }
-        }
-        Some(bindings)
+        self.evaluator().matches(body, Binding::new(), &mut |predicate| self.read(predicate, context, at))
     }
-
-    /// Returns the extensions of a binding that make a literal true. `rows` are those of its atom.
-    fn extensions(&self, literal: &Literal, rows: &Rows, binding: Binding) -> Option<Vec<Binding>> {
-        let is_true = match literal {
-            Literal::Positive(atom) => return self.unifiers(&atom.arguments, rows.iter().map(Vec::as_slice), &binding),
-            Literal::Match(formula, pattern) if matches!(formula.head(), Head::Operator(Operator::Equal)) => {
-                let fields = self.value(&formula.parts()[0], &binding)?.fields();
-                return self.unifiers(pattern.parts(), fields.into_iter(), &binding);
-            }
-            Literal::Match(_, membership) => {
-                let elements: Vec<Value> = members(self.value(&membership.parts()[1], &binding)?).ok()?.collect();
-                return self.unifiers(&membership.parts()[..1], elements.chunks(1), &binding);
-            }
-            Literal::Negative(atom) => !rows.contains(&self.values(&atom.arguments, &binding)?),
-            Literal::Test(formula) => self.value(formula, &binding)? == truth(true),
-        };
-        Some(Vec::from_iter(is_true.then_some(binding)))
-    }
-
-    /// Returns the extensions of a binding under which the terms are equal to one of the rows.
-    fn unifiers<'r>(
-        &self,
-        terms: &[Term],
-        rows: impl Iterator<Item = &'r [Value]>,
-        binding: &Binding,
-    ) -> Option<Vec<Binding>> {
-        let mut unifiers = Vec::new();
-        'rows: for row in rows.filter(|row| row.len() == terms.len()) {
-            let mut binding = binding.clone();
-            for (term, &value) in terms.iter().zip(row) {
-                match self.value(term, &binding) {
-                    None if term.is_variable() => binding.push((term.clone(), value)),
-                    known if known? != value => continue 'rows,
-                    _ => {}
-                }
-            }
-            unifiers.push(binding);
-        }
-        Some(unifiers)
-    }
-
-    fn values(&self, terms: &[Term], binding: &Binding) -> Option<Vec<Value>> {
-        terms.iter().map(|term| self.value(term, binding)).collect()
-    }
-
-    /// Evaluates a term. The sort `Int` stands for all values in their order ([`crate::runs::sorts`]).
-    fn value(&self, term: &Term, binding: &Binding) -> Option<Value> {
-        let parts = self.values(term.parts(), binding)?;
-        let integers = |operation: fn(i64, i64) -> Option<i64>| {
-            operation(parts[0].integer()?, parts[1].integer()?).map(Value::Int)
-        };
-        match term.head() {
-            Head::Variable(..) => binding.iter().find(|(variable, _)| variable == term).map(|(_, value)| *value),
-            Head::Integer(integer) => Some(Value::Int(*integer)),
-            Head::Operator(Operator::And) => Some(truth(!parts.contains(&truth(false)))),
-            Head::Operator(Operator::Or) => Some(truth(parts.contains(&truth(true)))),
-            Head::Operator(Operator::Not) => Some(truth(parts[0] == truth(false))),
-            Head::Operator(Operator::Equal) => Some(truth(parts[0] == parts[1])),
-            Head::Operator(Operator::AtMost) => Some(truth(parts[0] <= parts[1])),
-            Head::Operator(Operator::Add) => integers(i64::checked_add),
-            Head::Operator(Operator::Subtract) => integers(i64::checked_sub),
-            Head::Operator(Operator::Multiply) => integers(i64::checked_mul),
-            Head::Operator(Operator::Divide) => integers(i64::checked_div_euclid),
-            Head::Operator(Operator::IfThenElse) => Some(if parts[0] == truth(true) { parts[1] } else { parts[2] }),
-            Head::Function(function) => match function.name.split('/').next()? {
-                "tuple" => Value::tuple(parts).ok(),
-                "set" | "bottom" => Value::set(parts).ok(),
-                "size" => Some(Value::Int(members(parts[0]).ok()?.len() as i64)),
-                "product" => integers(i64::checked_mul),
-                "quotient" => integers(i64::checked_div),
-                "remainder" => integers(i64::checked_rem),
-                _ => self.rules.constants.iter().find(|constant| constant.term == *term).map(|constant| constant.value),
-            },
-            Head::Operator(Operator::Ask(_)) | Head::Exists => None,
-        }
-    }
-}
-
-fn truth(is_true: bool) -> Value {
-    Value::Int(is_true.into())
 }

@@ -92,7 +92,7 @@ pub fn brief(rules: &Rules) -> BTreeSet<usize> {
 /// many of the values that it reads.
 pub fn are_finite(rules: &Rules, predicates: &BTreeSet<usize>, brief: &BTreeSet<usize>) -> bool {
     let mut cone = rules.needed(predicates.clone(), brief, true).into_iter().map(|at| &rules.predicates[at]);
-    !cone.any(|own| own.is_endless || matches!(own.arrival, Some(Arrival::Offer(_))) && own.enabled.is_none())
+    !cone.any(|own| own.is_endless || matches!(own.arrival, Some(Arrival::Offer)) && own.enabled.is_none())
 }
 
 /// Whether a predicate is a static input whose only column is a node.

@@ -442,7 +442,7 @@ impl Attempt<'_, '_, '_> {
         let mut declare = |&at: &usize| (at, encoding.declare(at, Role::Derived, &encoding.row(at)));
         let holds: State = self.plan.cone.iter().filter(|at| changes(at)).map(&mut declare).collect();
         let is_delivered = |at: &&usize| match rules.predicates[**at].arrival {
-            Some(Arrival::Offer(_)) => {
+            Some(Arrival::Offer) => {
                 self.skips("must")
                     || program.environment.inputs.iter().any(|rule| rule.offer.0 as usize == **at && rule.is_fair)
             }
@@ -474,7 +474,7 @@ impl Attempt<'_, '_, '_> {
                 .iter()
                 .filter(|literal| literal.atom().is_some_and(|atom| changes(&atom.predicate)))
                 .collect();
-            let is_offer = matches!(rules.predicates[head].arrival, Some(Arrival::Offer(_)));
+            let is_offer = matches!(rules.predicates[head].arrival, Some(Arrival::Offer));
             let is_sure = matches!(changing[..], [] | [Literal::Positive(_)]) || self.skips("one event");
             if let Some(&copy) = if clause.kind == RuleKind::Async { &arrives } else { &holds }
                 .get(&head)

@@ -2,6 +2,7 @@
 
 use super::Translator;
 use super::operations::{arithmetic, bottom, choice, compare, membership};
+use crate::runs::obstacle::Unsupported;
 use crate::runs::rules::{Atom, Clause, Constant, Literal, Role, Summary, Time, escaped};
 use crate::runs::sorts::{Classes, NODES};
 use crate::terms::{Head, Operator, Sort, Term};
@@ -14,9 +15,6 @@ use dedalus::program::{
 };
 use dedalus::value::Shape;
 use std::collections::BTreeSet;
-
-/// The rule uses a value that the axioms do not describe: for example, the result of a function whose laws are not proved.
-pub struct Unread;
 
 /// Returns a fact as a rule without a body, at one node or at all.
 pub fn fact_as_rule(given: &WrittenFact) -> Rule {
@@ -84,7 +82,7 @@ impl<'b, 'p> Body<'b, 'p> {
         }
     }
 
-    fn expression(&mut self, expr: &Expr, class: usize) -> Result<Term, Unread> {
+    fn expression(&mut self, expr: &Expr, class: usize) -> Result<Term, Unsupported> {
         let sort = Classes::pending(class);
         if expr.is_arithmetic() || matches!(expr, Expr::Apply(Function::Size, _)) {
             self.translator.classes.order(class, true);
@@ -127,7 +125,7 @@ impl<'b, 'p> Body<'b, 'p> {
             ) => {
                 self.translator.classes.order(class, false);
                 let is_least = matches!(function, Function::Min | Function::Join(Lattice::Min));
-                let [one, other] = &parts[..] else { return Err(Unread) };
+                let [one, other] = &parts[..] else { return Err(Unsupported::JoinOfMany) };
                 let (one, other) = (self.expression(one, class)?, self.expression(other, class)?);
                 let [less, more] = if is_least { [&one, &other] } else { [&other, &one] }.map(Term::clone);
                 let best = choice(one.clone().at_most(other.clone()), less, more);
@@ -143,10 +141,10 @@ impl<'b, 'p> Body<'b, 'p> {
     }
 
     /// Applies a function of which the axioms know only that equal arguments give equal results.
-    fn opaque(&mut self, function: &Function, parts: &[Expr], class: usize) -> Result<Term, Unread> {
+    fn opaque(&mut self, function: &Function, parts: &[Expr], class: usize) -> Result<Term, Unsupported> {
         // If a promise of monotonicity is false, a step depends on the early values of a cell, which no clause reads.
         if function.has_unproved_law() {
-            return Err(Unread);
+            return Err(Unsupported::UnprovedLaw);
         }
         let Translator { functions, classes, .. } = self.translator;
         let key = (function.clone(), parts.len());
@@ -253,19 +251,21 @@ impl<'b, 'p> Body<'b, 'p> {
     }
 
     /// Reads the body, without the atoms of some relations.
-    pub fn read(&mut self, left_out: &BTreeSet<RelationId>) -> Result<(), Unread> {
+    pub fn read(&mut self, left_out: &BTreeSet<RelationId>) -> Result<(), Unsupported> {
         let (rule, program) = (self.rule, self.translator.program);
-        let (mut read, negated) = (rule.positive.iter().map(|atom| (atom.relation, atom.time)), rule.negative.iter());
-        let mut all = (&mut read).chain(negated.map(|atom| (atom.relation, atom.time)));
-        if all.any(|(relation, time)| time.is_some() || rule.head.is_aggregated() && left_out.contains(&relation)) {
-            return Err(Unread);
+        if rule.positive.iter().any(|atom| atom.time.is_some()) || rule.negative.iter().any(|atom| atom.time.is_some())
+        {
+            return Err(Unsupported::NumberedStep);
+        }
+        if rule.head.is_aggregated() && rule.reads().any(|relation| left_out.contains(&relation)) {
+            return Err(Unsupported::AggregateOfInputs);
         }
         for atom in rule.positive.iter().filter(|atom| !left_out.contains(&atom.relation)) {
             // If a join breaks a law, a rule can fire on an early value of a cell and not on its final one.
             if !atom.exact
                 && program.relation(atom.relation).lattice.as_ref().is_some_and(|lattice| !lattice.is_proved())
             {
-                return Err(Unread);
+                return Err(Unsupported::UnprovedLaw);
             }
             let classes = self.columns(atom.relation);
             let mut terms: Vec<Term> =
@@ -295,7 +295,7 @@ impl<'b, 'p> Body<'b, 'p> {
         rule.negative.iter().filter(|atom| !left_out.contains(&atom.relation)).try_for_each(|atom| self.negative(atom))
     }
 
-    fn negative(&mut self, atom: &NegatedAtom) -> Result<(), Unread> {
+    fn negative(&mut self, atom: &NegatedAtom) -> Result<(), Unsupported> {
         let mut terms = Vec::new();
         for (term, class) in atom.terms.iter().zip(self.columns(atom.relation)) {
             terms.push(match term {
@@ -306,7 +306,7 @@ impl<'b, 'p> Body<'b, 'p> {
         if let Some(place) = self.stepping_node(atom.relation) {
             let location = std::mem::replace(&mut terms[0], Ok(place.clone()));
             if location.as_ref().map_or_else(|_| terms.contains(&location), |node| *node != place) {
-                return Err(Unread);
+                return Err(Unsupported::NegationElsewhere);
             }
         }
         let plain: Result<Vec<Term>, u32> = terms.iter().cloned().collect();
@@ -318,7 +318,7 @@ impl<'b, 'p> Body<'b, 'p> {
         Ok(())
     }
 
-    fn condition(&mut self, condition: &Condition) -> Result<(), Unread> {
+    fn condition(&mut self, condition: &Condition) -> Result<(), Unsupported> {
         let class = self.translator.classes.fresh();
         match condition {
             Condition::Compare { comparator, left, right, .. } => {
@@ -353,7 +353,7 @@ impl<'b, 'p> Body<'b, 'p> {
     }
 
     /// Adds the literals by which a value matches a pattern.
-    fn pattern(&mut self, pattern: &Pattern, value: Term, class: usize) -> Result<(), Unread> {
+    fn pattern(&mut self, pattern: &Pattern, value: Term, class: usize) -> Result<(), Unsupported> {
         match pattern {
             Pattern::Any => {}
             Pattern::Bind(variable) => {
@@ -382,14 +382,14 @@ impl<'b, 'p> Body<'b, 'p> {
     }
 
     /// Adds the clauses for the head.
-    pub fn conclude(mut self, kind: RuleKind, step: Option<u64>) -> Result<(), Unread> {
+    pub fn conclude(mut self, kind: RuleKind, step: Option<u64>) -> Result<(), Unsupported> {
         let (head, program) = (&self.rule.head, self.translator.program);
         let (classes, mut row, mut aggregates) = (self.columns(head.relation), Vec::new(), Vec::new());
         if !self.observes {
             let location = match &head.destination {
                 Destination::At(expr) => self.expression(expr, NODES)?,
                 Destination::Everywhere => self.fresh("To", Some(NODES)).0,
-                Destination::Here => self.place.clone().ok_or(Unread)?,
+                Destination::Here => self.place.clone().expect("internal error: a rule of a node without a place"),
             };
             if matches!(head.destination, Destination::Everywhere) {
                 let is_node = Atom { predicate: self.translator.rules.node, arguments: vec![location.clone()] };

@@ -6,6 +6,7 @@
 
 use super::Translator;
 use super::body::Body;
+use crate::runs::obstacle::{Unsupported, Untranslated};
 use crate::runs::rules::{Assumption, Atom, Clause, Literal, Role, Statement, Time};
 use crate::runs::sorts::NODES;
 use crate::terms::Term;
@@ -34,9 +35,9 @@ pub fn roles(program: &Program) -> Vec<(RelationId, BTreeSet<Value>)> {
 
 impl Translator<'_> {
     /// Returns a body whose atoms mean "at some time".
-    fn forbidden(&mut self, rule: &Rule) -> Option<Vec<Literal>> {
+    fn forbidden(&mut self, rule: &Rule) -> Result<Vec<Literal>, Unsupported> {
         let mut body = Body::new(self, rule, Time::Static, true);
-        body.read(&BTreeSet::new()).ok().map(|()| body.literals)
+        body.read(&BTreeSet::new()).map(|()| body.literals)
     }
 
     fn is_node(&self, term: Term) -> Atom {
@@ -45,21 +46,24 @@ impl Translator<'_> {
 
     pub fn premises(&mut self) {
         let program = self.program;
-        for (index, (premise, _)) in program.premises.assumptions.iter().enumerate() {
+        for (index, (premise, span)) in program.premises.assumptions.iter().enumerate() {
             let statement = match *premise {
                 Premise::Never(ref rule) => self.forbidden(rule).map(Statement::Never),
-                Premise::Shared(relation) => Some(Statement::Shared(relation.0 as usize)),
-                Premise::Once(relation) => Some(Statement::Once(relation.0 as usize)),
+                Premise::Shared(relation) => Ok(Statement::Shared(relation.0 as usize)),
+                Premise::Once(relation) => Ok(Statement::Once(relation.0 as usize)),
                 Premise::Ring(relation) => {
                     self.classes.unite(self.rules.predicates[relation.0 as usize].classes[1], NODES);
-                    Some(Statement::Ring(relation.0 as usize))
+                    Ok(Statement::Ring(relation.0 as usize))
                 }
                 Premise::Node(node) => {
                     let node = self.constant(node, NODES);
-                    Some(Statement::Some(vec![Literal::Positive(self.is_node(node))]))
+                    Ok(Statement::Some(vec![Literal::Positive(self.is_node(node))]))
                 }
             };
-            self.rules.assumptions.extend(statement.map(|statement| (Assumption::Declared(index), statement)));
+            match statement {
+                Ok(statement) => self.rules.assumptions.push((Assumption::Declared(index), statement)),
+                Err(reason) => self.rules.untranslated.push(Untranslated { span: *span, reason, relation: None }),
+            }
         }
         for (index, key) in program.keys.iter().enumerate().filter(|(_, key)| program.relation(key.relation).is_edb()) {
             let columns = std::iter::once(0).chain(key.columns.iter().map(|column| column + 1)).collect();
@@ -67,8 +71,8 @@ impl Translator<'_> {
         }
         for rule in program.observers.iter().filter(|rule| self.is_lemma_about_runs(rule)).collect::<Vec<_>>() {
             match self.forbidden(rule) {
-                Some(body) => self.rules.lemmas.push((rule.head.relation, body)),
-                None => self.rules.predicates[rule.head.relation.0 as usize].role = Role::Arbitrary,
+                Ok(body) => self.rules.lemmas.push((rule.head.relation, body)),
+                Err(reason) => self.leave_out(rule.head.relation, rule.span, reason),
             }
         }
         program.premises.hints.iter().for_each(|(cube, _)| self.hint(cube));
@@ -77,6 +81,9 @@ impl Translator<'_> {
         self.assume_serial(&roles);
         self.assume_no_nodes();
         self.rules.assumptions.extend(program.has(Feature::Fifo).then_some((Assumption::Fifo, Statement::Fifo)));
+        for (index, rule) in program.environment.inputs.iter().enumerate().filter(|(_, rule)| rule.limit == Some(1)) {
+            self.rules.assumptions.push((Assumption::InputLimit(index), Statement::OneInput(rule.offer.0 as usize)));
+        }
     }
 
     /// Adds a cube, and gives the columns that it compares the same class.

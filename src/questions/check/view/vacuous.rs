@@ -3,6 +3,7 @@
 use super::properties;
 use crate::check::Case;
 use crate::check::vacuous::{DeadRule, FalseLiteral, Vacuity, doubtful, limit_in_run, unreached};
+use crate::check::wrong_node::WrongNode;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Property;
 use dedalus::source::{SourceMap, Span};
@@ -86,6 +87,20 @@ pub fn false_literal(
     }
     finding
         .help("check the constants, the variables and the order of columns; if this is intended, add `// allow: W0709`")
+}
+
+/// Returns the warning about a property that reads a relation at a node that never has it.
+pub fn wrong_node(case: &Case<'_>, WrongNode { read, holders }: &WrongNode<'_>) -> Diagnostic {
+    let program = case.program;
+    let property = program.show_property(read.property);
+    let relation = &program.relation(read.relation).name;
+    let node = program.show_node(read.node);
+    let holders: Vec<String> = holders.iter().map(|&holder| format!("`{}`", program.show_node(holder))).collect();
+
+    let message = format!("`{property}` reads `{relation}` at `{node}`, which never has it");
+    Diagnostic::at(codes::VACUOUS_GOAL, read.span, message, "matches no fact of any run")
+        .help(format!("`{relation}` has facts at {}", listed(&holders, MAX_RULES)))
+        .help("check the location; if this is intended, add `// allow: W0711`")
 }
 
 /// Returns the warning about limits that may end a livelock.

@@ -9,6 +9,17 @@ use verify::valuations::{Decided, Searched};
 /// The maximum number of cases that are listed.
 const MAX_CASES: usize = 12;
 
+/// Returns the start of a positive verdict, which says for which values it holds. It is empty without unknown inputs.
+pub fn scope(searched: Option<&Searched>) -> &'static str {
+    match searched {
+        Some(searched) if searched.has_assumptions => {
+            "for all values of the unknown inputs that satisfy the assumptions, "
+        }
+        Some(_) => "for all values of the unknown inputs, ",
+        None => "",
+    }
+}
+
 /// Returns the rows about unknown inputs. `lists_cases` adds a row for each case.
 pub fn rows(searched: &Searched, lists_cases: bool) -> Vec<Row> {
     let mut rows = vec![Row::new("unknown", searched.unknowns.as_str())];

@@ -53,19 +53,13 @@ pub fn can_end(program: &Program, channels: &Channels, channel: usize) -> bool {
 }
 
 /// Changes the async rules of the chosen channels: they derive which messages are to be sent, but do not send them.
-fn named(
-    context: &RewriteContext<'_>,
-    surgery: &Surgery<'_>,
-    chosen: &BTreeSet<usize>,
-    items: Vec<Item>,
-    everyone: &str,
-) -> Vec<Item> {
+fn named(context: &RewriteContext<'_>, surgery: &Surgery<'_>, chosen: &BTreeSet<usize>, items: Vec<Item>) -> Vec<Item> {
     let by_rule: BTreeMap<RuleId, usize> =
         chosen.iter().map(|&channel| (context.channels.channels[channel].rule, channel)).collect();
     let renamed = |item: Item| match &item.kind {
         ItemKind::Rule(rule) => match surgery.rule(rule).and_then(|id| Some((id, *by_rule.get(&id)?))) {
             Some((id, channel)) => {
-                let rule = surgery.sending(id, rule, &context.derived(channel), everyone);
+                let rule = surgery.sending(id, rule, &context.derived(channel));
                 Item { kind: ItemKind::Rule(Box::new(rule)), ..item }
             }
             None => item,
@@ -86,7 +80,7 @@ pub(super) fn once(
     if chosen.is_empty() {
         return items;
     }
-    let kept = named(context, surgery, chosen, items, &writer.everyone());
+    let kept = named(context, surgery, chosen, items);
     for &channel in chosen {
         let columns = context.columns(channel);
         let columns: Vec<&str> = columns.iter().map(String::as_str).collect();
@@ -110,7 +104,7 @@ pub(super) fn ordered(
     items: Vec<Item>,
     writer: &mut Writer<'_>,
 ) -> Vec<Item> {
-    let kept = named(context, surgery, chosen, items, &writer.everyone());
+    let kept = named(context, surgery, chosen, items);
     let events = copies != Copies::Retries && chosen.iter().any(|&channel| context.channels.awaits_events(channel));
     let line = Line { context, chosen, queue, copies, events };
     if events {

@@ -16,7 +16,7 @@
 //! **Why seals are correct** if all such rules wait:
 //!
 //! 1. Inductive rules other than exact persistence are read as deductive (Lemma 4). Otherwise a chain of steps would be
-//!    sealed too early (semantics §6, erratum 5). Events and messages are made permanent. So within a node, everything
+//!    sealed too early (semantics §6, item 5). Events and messages are made permanent. So within a node, everything
 //!    that is derived without negation only grows. One local step derives everything that follows from the facts of the
 //!    node.
 //! 2. If a rule reads a relation through a negation, it has a guard for this relation. So it derives nothing until the
@@ -411,7 +411,7 @@ pub(super) fn sealed(
         let mut rule = surgery.guarded(rule, guards.get(&id).map_or(&[], Vec::as_slice));
         let resolved = &program.rules[id.0 as usize];
         if let Some(&channel) = channel_of.get(&id) {
-            rule = surgery.sending(id, &rule, &context.derived(channel), &writer.everyone());
+            rule = surgery.sending(id, &rule, &context.derived(channel));
         } else if !plan.keeps_steps && resolved.kind == RuleKind::Inductive && !resolved.is_exact_persistence() {
             rule.head.time = None;
         }

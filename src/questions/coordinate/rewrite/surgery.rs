@@ -61,7 +61,7 @@ impl<'p> Surgery<'p> {
 
     /// Turns an async rule into a deductive rule. At the sender, it derives `to_send(addressee, columns…)` for the
     /// addressees that are in the relation `everyone`.
-    pub fn sending(&self, id: RuleId, rule: &Rule, to_send: &str, everyone: &str) -> Rule {
+    pub fn sending(&self, id: RuleId, rule: &Rule, to_send: &str) -> Rule {
         debug_assert_eq!(self.program.rules[id.0 as usize].kind, RuleKind::Async);
         let mut rule = rule.clone();
         let here = self.location(&mut rule);
@@ -89,11 +89,12 @@ impl<'p> Surgery<'p> {
         }
         // A sender is a node of the network, so a message to itself needs no check.
         if addressee.kind != here.kind {
-            let known = self.at(everyone, &here, vec![Argument::Expr(addressee.clone())]);
+            let known = self.at(&self.names.fresh("everyone"), &here, vec![Argument::Expr(addressee.clone())]);
             rule.body.push(literal(LiteralKind::Positive(known)));
         }
         let columns: Vec<Argument> = std::iter::once(Argument::Expr(addressee)).chain(columns).collect();
-        rule.head = self.at(to_send, &here, columns);
+        // The position of the head identifies the rule, which may still have to get its guards.
+        rule.head = Atom { span: rule.head.span, ..self.at(to_send, &here, columns) };
         rule
     }
 

@@ -6,6 +6,7 @@ use dedalus::program::{Program, Spelling};
 use dedalus::source::{FileId, Span};
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
 use dedalus::syntax::print::print;
+use dedalus::syntax::visit::read::{Part, parts};
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -205,9 +206,16 @@ impl<'p> Writer<'p> {
         Walk { first: self.name("first_node"), following: self.name("following_node"), last: self.name("last_node") }
     }
 
-    /// Returns the text and the number of its rules. If the rules use the network or the order of its nodes, the text
-    /// starts with the rules that define them.
-    pub fn finish(mut self) -> (String, usize) {
+    /// Returns the text and the number of its rules. If they or the `changed` program use the network or the order of its
+    /// nodes, the text starts with the rules that define them.
+    pub fn finish(mut self, changed: &Ast) -> (String, usize) {
+        let everyone = self.name("everyone");
+        parts(&changed.items, |part| {
+            if matches!(part, Part::Relation(name) if *name == everyone) {
+                self.reads_network.set(true);
+            }
+        });
+
         if self.program.faults.restarts > 0 && !self.stored.is_empty() {
             self.comment("The coordination survives a restart.");
             let _ =
@@ -217,7 +225,6 @@ impl<'p> Writer<'p> {
         if !self.reads_network.get() && !self.reads_order_of_nodes {
             return (written, self.rules);
         }
-        let everyone = self.everyone();
         let has_builtin = self.program.relations.iter().all(|relation| relation.builtin || relation.name != "node");
         self.comment("The network, as every node knows it.");
         match self.program.spelling {

@@ -2,11 +2,12 @@
 
 use crate::prove::grounds::faults;
 use crate::prove::proof::Proof;
-use crate::view::{self, classification};
+use crate::view::{self, classification, scope};
 use dedalus::program::{Promise, PropertyKind};
-use logic::runs::THEOREM;
+use logic::runs::{Assumption, THEOREM};
 use report::document::{Block, Part, Shown, Text};
 use verify::knowledge::Reason;
+use verify::restriction::Restriction;
 use verify::{Goal, GoalStatus, Verdict};
 
 /// Returns the parts that only a page has, if all goals are proved.
@@ -17,13 +18,15 @@ pub fn parts<'a>(proof: &Proof<'a>) -> Vec<Part<'a>> {
     let goals = || proof.found.own.goals.iter();
     let claims = goals()
         .map(|goal| format!("`{}`: {}. {}", proof.name(goal), meaning(proof, goal), coverage(proof, goal)).into());
-    let declared = proof.assumed().into_iter().map(|(text, span)| match span {
-        Some(span) => Text::from(format!("`{text}`, at ")).and(Text::place(proof.sources, span)),
-        None if text.starts_with("serial") => format!("`{text}`: these nodes handle one message at a time").into(),
-        None => text.into(),
+    let restrictions = proof.found.own.restrictions.iter().map(|restriction| {
+        let text = scope::with_place(proof.program, proof.sources, restriction);
+        match restriction {
+            Restriction::Assumed(Assumption::Serial(..)) => text.and(": these nodes handle one message at a time"),
+            _ => text,
+        }
     });
     let inputs = Text::from("the inputs are ").and(classification::inputs(proof.program));
-    let assumptions = declared.chain(proof.assumptions().into_iter().map(Text::from)).chain([inputs]);
+    let assumptions = restrictions.chain([inputs]);
     let mut argument: Vec<Block<'a>> = goals().flat_map(|goal| argument(proof, goal)).collect();
     if goals().any(|goal| proof.goal_status(goal) == GoalStatus::Holds(Reason::Theorem(THEOREM))) {
         let advice = "To check the solver's work, save it with `--certificate FILE` and pass that to `--recheck`.";

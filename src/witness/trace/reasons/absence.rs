@@ -59,17 +59,10 @@ impl<'a> Explanation<'a> {
         } else if let Some(support) = new.and_then(|new| self.support(step, new, &[Action::Write, Action::Derive])) {
             self.cite_effect(step, &format!("overwrites {}", clauses.fact(fact)), &support);
         } else {
-            let same = Pattern::of(fact);
-            let carrying = clauses.of(fact.relation).find(|clause| {
-                let start = clause.start(&same, Some(step.node)).filter(|_| clause.action == Action::Write);
-                start.is_some_and(|start| {
-                    clause.body.iter().any(|one| one.is_positive() && one.pattern(&start).as_ref() == Some(&same))
-                })
-            });
             self.cite(
                 step,
                 format!("drops {}{}", clauses.fact(fact), clauses.on(&step.triggers)),
-                Vec::from_iter(carrying),
+                Vec::from_iter(clauses.carrying(fact)),
             );
             self.ask_senders(step, &step.triggers);
         }
@@ -214,12 +207,7 @@ impl<'a> Explanation<'a> {
             }
         }
         for pattern in missing {
-            // In a run that falls silent, a message that was never sent is a remote cause, unless a second run sends it.
-            let is_remote = self.runs.len() == 1
-                && clauses.arriving.contains(&pattern.relation)
-                && self.run().steps.iter().all(|step| !step.in_loop || step.is_idle());
-            if is_remote { &mut self.remote } else { &mut self.queue }
-                .push_front((self.topic, Question::Lacks(pattern, search)));
+            self.ask_first(Question::Lacks(pattern, search));
         }
     }
 }

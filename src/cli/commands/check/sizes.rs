@@ -1,0 +1,143 @@
+//! `watershed check --const n=2..5`: checks each size from the smallest, and shows the answer for the last one that it tries.
+
+use super::show::show;
+use super::{Asking, CommandHost};
+use crate::Error;
+use crate::commands::Exit;
+use crate::session::Session;
+use crate::session::cluster::Cluster;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::source::SourceMap;
+use dedalus::syntax::load::Input;
+use questions::answer::SpanObject;
+use questions::check::sizes::{ConstantRange, Sizes, describe};
+use questions::check::warnings::warnings;
+use verify::Scope;
+
+/// Removes the ranges from the arguments of `--const`, and returns them. It is an error if one is malformed or empty.
+pub fn take_ranges(constants: &mut Vec<String>) -> Result<Vec<ConstantRange>, Error> {
+    // A quoted symbol may contain dots.
+    let is_range = |text: &mut String| text.contains("..") && !text.contains('"');
+    constants.extract_if(.., is_range).map(|text| parse_range(&text)).collect()
+}
+
+fn parse_range(text: &str) -> Result<ConstantRange, Error> {
+    let parse = || {
+        let (name, values) = text.split_once('=')?;
+        let (first, last) = values.split_once("..")?;
+        Some(ConstantRange {
+            name: name.trim().to_string(),
+            first: first.trim().parse().ok()?,
+            last: last.trim().parse().ok()?,
+        })
+    };
+    let Some(range) = parse() else {
+        let message = format!("expected a name and a range of 64-bit integers after `--const`, found `{text}`");
+        let help = "write the first and the last value, as in `--const n=2..5`";
+        return Err(Diagnostic::new(codes::BAD_CONSTANT, message).help(help).into());
+    };
+    if range.first > range.last {
+        let message = format!("the range in `--const {text}` is empty");
+        let help = format!("write the smaller value first: `--const {}={}..{}`", range.name, range.last, range.first);
+        return Err(Diagnostic::new(codes::BAD_CONSTANT, message).help(help).into());
+    }
+    Ok(range)
+}
+
+/// Checks one size after the other, until one is not verified. The constants of `asking` must not include the ranges.
+pub fn answer(mut asking: Asking<'_>, ranges: Vec<ConstantRange>, session: &mut Session) -> Result<Exit, Error> {
+    let mut sizes = Sizes::new(ranges);
+    if asking.question.checkpoint.is_asked() || asking.shape.is_some() {
+        let message =
+            "`--checkpoint`, `--workers` and `--processes` work on a single search, but `--const` has a range";
+        let help = format!("check one size at a time, such as `--const {}`", sizes.current()[0]);
+        return Err(Diagnostic::new(codes::BAD_CONSTANT, message).help(help).into());
+    }
+
+    let fixed = asking.program.reading.constants.clone();
+    let mut is_first = true;
+    loop {
+        select(&mut asking, &fixed, &sizes);
+        session.output().sizes = Some(sizes.clone());
+        session.output().partial.clear();
+
+        let mut subject = asking.checker.load().map_err(|error| name_size(error, &sizes, session))?;
+        retain_new_warnings(&mut subject.warnings, &subject.model.sources, &sizes, session);
+        let subject = session.accept(subject)?;
+        if is_first {
+            pin_sources(&mut asking.checker.inputs, &subject.model.sources);
+            is_first = false;
+        }
+
+        let mut host =
+            CommandHost { asking: &asking, watch: session.progress(), session, cluster: Cluster::Alone(None) };
+        let decided = asking.checker.decide(&subject, asking.plan, &asking.budget, &mut host);
+        drop(host);
+        let mut decided = decided.map_err(|error| name_size(error, &sizes, session))?;
+
+        let no_names = Default::default();
+        let case = decided.case(asking.command, &no_names);
+        if !case.is_verified() {
+            return show(&asking, decided, session);
+        }
+        if !sizes.advance() {
+            // Even if this size has a proof for every network, the others may not.
+            decided.answer.scope = Scope::ThisInstance;
+            return show(&asking, decided, session);
+        }
+        // This does not look for rules that never fire, which are normal in the smaller sizes.
+        asking.warn(case.sources, warnings(&case, &[]), session);
+    }
+}
+
+/// Sets the constants of the program, and of the commands that an answer prints, to `fixed` and the current size.
+fn select(asking: &mut Asking<'_>, fixed: &[String], sizes: &Sizes) {
+    let mut constants = fixed.to_vec();
+    constants.extend(sizes.current().iter().map(ToString::to_string));
+
+    asking.checker.inputs.retain(|input| !matches!(input, Input::Constant(_)));
+    asking.checker.inputs.extend(constants.iter().cloned().map(Input::Constant));
+    asking.program.reading.constants = constants;
+    asking.sizes = Some(sizes.clone());
+}
+
+/// Makes later sizes use the texts that the first one has read, because standard input can be read only once, and a file may be
+/// edited during a long check.
+fn pin_sources(inputs: &mut Vec<Input>, sources: &SourceMap) {
+    for (_, file) in sources.files() {
+        let text = file.text.clone();
+        if file.name == "<stdin>"
+            && let Some(stdin) = inputs.iter_mut().find(|input| **input == Input::Stdin)
+        {
+            *stdin = Input::Text { name: file.name.clone(), text };
+        } else {
+            inputs.push(Input::Edited { path: file.name.clone().into(), text });
+        }
+    }
+    inputs.retain(|input| *input != Input::Stdin);
+}
+
+/// Removes the warnings that an earlier size had in the same place, and adds the current size to the others.
+pub fn retain_new_warnings(diagnostics: &mut Vec<Diagnostic>, sources: &SourceMap, sizes: &Sizes, session: &Session) {
+    let reported = session.diagnostics();
+    let is_reported = |warning: &Diagnostic| {
+        let place = warning.primary.as_ref().map(|label| SpanObject::new(sources, label.span)).unwrap_or_default();
+        reported.iter().any(|earlier| earlier.code == warning.code.0 && earlier.place == place)
+    };
+    diagnostics.retain(|finding| finding.is_error() || !is_reported(finding));
+
+    for warning in diagnostics.iter_mut().filter(|finding| !finding.is_error()) {
+        warning.help.push(format!("this was found with {}", describe(&sizes.current())));
+    }
+}
+
+/// Adds to an error at which size it happened, and which sizes are verified.
+fn name_size(mut error: Error, sizes: &Sizes, session: &Session) -> Error {
+    for (sources, diagnostics) in &mut error.reports {
+        retain_new_warnings(diagnostics, sources, sizes, session);
+        if let Some(last) = diagnostics.iter_mut().rfind(|finding| finding.is_error()) {
+            last.help.push(sizes.qualify("this error ended the check"));
+        }
+    }
+    error
+}

@@ -1,0 +1,72 @@
+//! Warns about `choice`, `fifo` and `durable` declarations that have no effect, since their author probably relies on one.
+
+use super::relations::Drafts;
+use crate::diagnostic::{Diagnostic, codes};
+use crate::program::{Program, RelationId, RuleKind, When};
+use crate::syntax::ast::Declaration;
+
+/// Why a declaration has no effect on a relation, and what to do about it.
+struct Reason {
+    because: &'static str,
+    help: &'static str,
+}
+
+/// Returns why one kind of declaration has no effect on a relation, or `None` if it may have one.
+type Test = fn(&Program, RelationId) -> Option<Reason>;
+
+/// Reports each name in such a declaration. The program must have no errors.
+pub fn warnings(program: &Program, drafts: &Drafts<'_>, diagnostics: &mut Vec<Diagnostic>) {
+    for declaration in &drafts.declarations {
+        let (word, names, test): (_, _, Test) = match declaration {
+            Declaration::Choice(names) => ("choice", names, choice),
+            Declaration::Fifo(names) => ("fifo", names, fifo),
+            Declaration::Durable(names) => ("durable", names, durable),
+            _ => continue,
+        };
+        for name in names {
+            if let Some(Reason { because, help }) = drafts.named(&name.text).and_then(|id| test(program, id)) {
+                let message = format!("`{word} {name}` has no effect, because {because}");
+                diagnostics.push(Diagnostic::at(codes::NO_EFFECT, name.span, message, "ignored").help(help));
+            }
+        }
+    }
+}
+
+fn choice(program: &Program, _: RelationId) -> Option<Reason> {
+    if program.asks_for_outcome() {
+        return None;
+    }
+    Some(Reason {
+        because: "the program does not ask for confluence",
+        help: "a program with properties asks for it only if it declares an `output`",
+    })
+}
+
+fn fifo(program: &Program, relation: RelationId) -> Option<Reason> {
+    if program.is_timer(relation) {
+        Some(Reason { because: "timers fire in any order", help: "to order two timers, set one when the other fires" })
+    } else if has_rule(program, relation, RuleKind::Async) {
+        None
+    } else {
+        Some(Reason { because: "no rule sends this relation", help: "name the head of an `@async` rule" })
+    }
+}
+
+fn durable(program: &Program, relation: RelationId) -> Option<Reason> {
+    let is_stored = program.is_timer(relation) || has_rule(program, relation, RuleKind::Inductive);
+    // No restart changes these, so the declaration is redundant but true.
+    let survives = program.static_relations()[relation.0 as usize] || program.is_history(relation);
+    // The declaration keeps these facts from holding again after a restart.
+    let has_initial_facts = program.given_in_any_instance().any(|given| given == (relation, When::Step(1)));
+    if is_stored || survives || has_initial_facts {
+        return None;
+    }
+    Some(Reason {
+        because: "no rule keeps this relation for the next step",
+        help: "persist it with `keep`, or name the stored relations from which it is derived",
+    })
+}
+
+fn has_rule(program: &Program, relation: RelationId, kind: RuleKind) -> bool {
+    program.rules.iter().chain(&program.synchronous).any(|rule| rule.head.relation == relation && rule.kind == kind)
+}

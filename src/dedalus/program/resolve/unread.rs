@@ -1,0 +1,109 @@
+//! Warns about derived relations that nothing reads or asks about, which suggests a misspelled head or a forgotten `never`.
+//! Their rules fire as usual, so no search notices that they have no effect.
+
+use super::Options;
+use super::suggest::is_one_typo_apart;
+use crate::diagnostic::{Diagnostic, codes};
+use crate::program::{Program, Relation, RelationId, Rule, RuleKind, Spelling};
+use crate::syntax::ready_made::is_ready_made;
+use rustc_hash::{FxHashMap, FxHashSet};
+
+/// The maximum number of unread relations that are examined, since each name is compared with all others.
+const MAX_UNREAD: usize = 64;
+
+/// Returns a warning for each unread relation, at its first rule. The program must have no errors.
+pub fn warnings(program: &Program, options: &Options) -> Vec<Diagnostic> {
+    let uses = Uses::of(program);
+    let mut seen = uses.generated.clone();
+    let unread = rules(program)
+        .filter(|rule| !rule.is_exact_persistence() && seen.insert(rule.head.relation))
+        .filter(|rule| !uses.is_used(rule.head.relation) && !is_ready_made(&program.files[rule.span.file.0 as usize]));
+    // Programs for Molly share libraries of which each uses a part, and `--compare` leaves outputs aside on purpose.
+    let reports_only_typos = program.spelling == Spelling::FirstColumn || options.outputs.is_some();
+
+    let mut warnings = Vec::new();
+    for rule in unread.take(MAX_UNREAD) {
+        let name = &program.relation(rule.head.relation).name;
+        let help = match similar_name(program, &uses, rule) {
+            Some(similar) => format!("did you mean `{similar}`?"),
+            None if reports_only_typos => continue,
+            None => format!("ask about it with a declaration such as `never {name};`, read it in a rule, or remove it"),
+        };
+        let message = if uses.readers.contains_key(&rule.head.relation) {
+            format!("nothing reads `{name}`, apart from its own rules")
+        } else {
+            format!("nothing reads `{name}`")
+        };
+        warnings.push(Diagnostic::at(codes::UNREAD_HEAD, rule.head.span, message, "unused").help(help));
+    }
+    warnings
+}
+
+fn rules(program: &Program) -> impl Iterator<Item = &Rule> {
+    program.rules.iter().chain(&program.observers).chain(&program.synchronous)
+}
+
+/// Where the facts of each relation go.
+struct Uses {
+    /// The relations that matter even if no rule reads them, such as outputs and those of properties.
+    roots: FxHashSet<RelationId>,
+    /// The relations that the user did not write.
+    generated: FxHashSet<RelationId>,
+    /// For each relation, the heads of the rules that read it.
+    readers: FxHashMap<RelationId, Vec<RelationId>>,
+}
+
+impl Uses {
+    fn of(program: &Program) -> Self {
+        let mut roots: FxHashSet<RelationId> = program.premises.reads().into_iter().collect();
+        let stated = program.properties.iter().filter(|property| !program.is_implicit_key(property));
+        roots.extend(stated.map(|property| property.relation));
+        if program.asks_for_outcome() {
+            roots.extend(&program.outputs);
+        }
+        roots.extend(&program.choices);
+        roots.extend(program.environment.cancellations.iter().map(|rule| rule.helper));
+        // `faults` reads these without a declaration.
+        roots.extend(["pre", "post"].into_iter().filter_map(|name| program.relation_named(name)));
+
+        let generated = program.helpers.iter().chain(program.environment.hidden.keys()).copied().collect();
+        let mut readers: FxHashMap<RelationId, Vec<RelationId>> = FxHashMap::default();
+        for rule in rules(program) {
+            for read in rule.reads() {
+                readers.entry(read).or_default().push(rule.head.relation);
+            }
+        }
+        Uses { roots, generated, readers }
+    }
+
+    /// Returns whether the facts of a relation reach a root or another of the user's relations. A table does not count as
+    /// used just because its generated rules carry the rows to the next step.
+    fn is_used(&self, relation: RelationId) -> bool {
+        let mut seen = FxHashSet::from_iter([relation]);
+        let mut open = vec![relation];
+        while let Some(reached) = open.pop() {
+            if self.roots.contains(&reached) || reached != relation && !self.generated.contains(&reached) {
+                return true;
+            }
+            open.extend(self.readers.get(&reached).into_iter().flatten().filter(|&&head| seen.insert(head)));
+        }
+        false
+    }
+}
+
+/// Returns the name of a used, derived relation that the head of a rule may be a misspelling of.
+fn similar_name<'p>(program: &'p Program, uses: &Uses, rule: &Rule) -> Option<&'p str> {
+    let Relation { name, arity, .. } = program.relation(rule.head.relation);
+    // Numbered names resemble each other by design, and a name that a body repeats is hardly a typo.
+    if name.ends_with(|c: char| c.is_ascii_digit()) || uses.readers.contains_key(&rule.head.relation) {
+        return None;
+    }
+    let is_candidate = |&(id, other): &(RelationId, &Relation)| {
+        // A view or a reply is often named after what it reads, as `votes` is after `vote`.
+        let is_source = rule.kind != RuleKind::Inductive && rule.reads().any(|read| read == id);
+        let is_short = name.len().max(other.name.len()) <= 3;
+        let is_alike = other.arity == *arity && !is_short && is_one_typo_apart(name, &other.name);
+        is_alike && !is_source && !other.is_edb() && !uses.generated.contains(&id) && uses.is_used(id)
+    };
+    (0..).map(RelationId).zip(&program.relations).filter(is_candidate).map(|(_, other)| other.name.as_str()).min()
+}

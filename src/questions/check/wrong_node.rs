@@ -1,0 +1,142 @@
+//! Finds properties that look in the wrong place: they read a relation at a named node that never has it, although another
+//! node does (semantics §3).
+
+use super::Case;
+use dedalus::diagnostic::codes;
+use dedalus::program::resolve::possible_locations;
+use dedalus::program::{
+    Atom, Expr, Head, NegatedTerm, NodeId, Program, Property, RelationId, Rule, RuleKind, Spelling, Term,
+};
+use dedalus::source::Span;
+use std::collections::BTreeSet;
+use verify::probe::{Prober, Truth};
+
+/// An atom with which a property reads a relation at a named node.
+#[derive(Debug, Clone, Copy)]
+pub struct LocatedRead<'p> {
+    /// The property.
+    pub property: &'p Property,
+    /// The rule that has the atom.
+    pub rule: &'p Rule,
+    /// The position of the atom.
+    pub span: Span,
+    /// The relation.
+    pub relation: RelationId,
+    /// The node.
+    pub node: NodeId,
+}
+
+/// A read at a node that has no fact of the relation in any run.
+#[derive(Debug, Clone)]
+pub struct WrongNode<'p> {
+    /// The read.
+    pub read: LocatedRead<'p>,
+    /// Nodes that have such a fact in some run. There is at least one.
+    pub holders: Vec<NodeId>,
+}
+
+/// Returns the atoms at named nodes in the rules of these properties and of their helpers, unless a comment allows them.
+pub fn located_reads<'p>(case: &Case<'p>, properties: &[&'p Property]) -> Vec<LocatedRead<'p>> {
+    let program = case.program;
+    if program.spelling == Spelling::FirstColumn {
+        return Vec::new();
+    }
+    let is_goal = |relation| program.properties.iter().any(|property| property.relation == relation);
+    let effects = program.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive && !is_goal(rule.head.relation));
+    let is_protocol = case.analysis.dependencies.read_by(effects.map(|rule| rule.head.relation));
+
+    let mut reads = Vec::new();
+    let mut seen = BTreeSet::new();
+    for &property in properties {
+        let mut open = vec![property.relation];
+        while let Some(head) = open.pop() {
+            if !seen.insert(head) {
+                continue;
+            }
+            for rule in program.rules.iter().chain(&program.observers).filter(|rule| rule.head.relation == head) {
+                open.extend(rule.reads().filter(|read| !is_protocol[read.0 as usize]));
+                reads.extend(reads_of_rule(program, property, rule));
+            }
+        }
+    }
+    // Shorthands repeat atoms.
+    reads.sort_by_key(|read| read.span);
+    reads.dedup_by_key(|read| read.span);
+    reads.retain(|read| !case.sources.allows(codes::VACUOUS_GOAL, read.span));
+    reads
+}
+
+fn reads_of_rule<'p>(program: &Program, property: &'p Property, rule: &'p Rule) -> Vec<LocatedRead<'p>> {
+    let positive = rule.positive.iter().map(|atom| (atom.relation, atom.span, atom.terms.first().copied()));
+    let negative = rule.negative.iter().map(|atom| match atom.terms.first() {
+        Some(NegatedTerm::Expr(Expr::Constant(value))) => (atom.relation, atom.span, Some(Term::Constant(*value))),
+        _ => (atom.relation, atom.span, None),
+    });
+
+    let mut reads = Vec::new();
+    for (relation, span, first_term) in positive.chain(negative) {
+        let location = if program.relation(rule.head.relation).observer { first_term } else { rule.location };
+        let relation = program.original(relation);
+        let is_generated = program.is_hidden(relation) || program.helpers.contains(&relation);
+        if is_generated || program.is_built_in(relation) || program.relation(relation).observer {
+            continue;
+        }
+        if let Some(Term::Constant(name)) = location
+            && let Some(node) = program.node_of(name)
+        {
+            reads.push(LocatedRead { property, rule, span, relation, node });
+        }
+    }
+    reads
+}
+
+/// Returns the reads at a wrong node. A node is not wrong if it gets the relation in one of the `variants` of the instance.
+pub fn find<'p>(reads: &[LocatedRead<'p>], prober: &Prober<'_>, variants: &[Prober<'_>]) -> Vec<WrongNode<'p>> {
+    let program = prober.program;
+    let bodies: Vec<Rule> = reads.iter().map(|read| has_fact(program, read, read.node)).collect();
+    let sampled = prober.sample(&bodies, false).truths;
+    let is_seen = |truth: Truth| matches!(truth, Truth::Sometimes(_));
+
+    let mut found = Vec::new();
+    for ((&read, body), truth) in reads.iter().zip(bodies).zip(sampled) {
+        if is_seen(truth) {
+            continue;
+        }
+        let possible = possible_locations(program, read.relation);
+        let is_ruled_out = !possible.contains(&read.node);
+        let everywhere: Vec<Rule> = possible.iter().map(|&node| has_fact(program, &read, node)).collect();
+        let mut truths = prober.sample(&everywhere, false).truths;
+        // Forbidden relations are empty everywhere, so a search for a holder pays only if the node is known to be wrong.
+        if is_ruled_out && !truths.iter().copied().any(is_seen) {
+            truths = prober.probe(&everywhere);
+        }
+        let holders: Vec<NodeId> =
+            possible.into_iter().zip(truths).filter(|&(_, truth)| is_seen(truth)).map(|(node, _)| node).collect();
+
+        let body = [body];
+        if !holders.is_empty()
+            && (is_ruled_out || prober.probe(&body) == [Truth::Never])
+            && !variants.iter().any(|variant| is_seen(variant.sample(&body, false).truths[0]))
+        {
+            found.push(WrongNode { read, holders });
+        }
+    }
+    found
+}
+
+/// Returns a rule whose body is true if `node` has any fact of the relation that is read.
+fn has_fact(program: &Program, read: &LocatedRead<'_>, node: NodeId) -> Rule {
+    let LocatedRead { relation, span, rule, .. } = *read;
+    let terms = vec![Term::Anonymous; program.relation(relation).arity];
+    Rule {
+        kind: RuleKind::Deductive,
+        head: Head { relation, terms: Vec::new(), ..rule.head.clone() },
+        location: Some(Term::Constant(program.node_value(node))),
+        positive: vec![Atom { relation, terms, time: None, exact: false, span }],
+        conditions: Vec::new(),
+        negative: Vec::new(),
+        variables: Vec::new(),
+        can_err: false,
+        span: rule.span,
+    }
+}

@@ -1,0 +1,137 @@
+//! What a positive answer takes for granted.
+//!
+//! "Holds" is only as strong as the runs that were considered. So an answer lists each restriction that the evidence for its
+//! goals relied on, and every format describes its scope from this list.
+
+use crate::knowledge::{Evidence, Reason, Status};
+use crate::problem::{Goal, Goals};
+use dedalus::program::{Expr, Feature, Program, RelationId, Rule};
+use logic::runs::Assumption;
+use std::collections::BTreeSet;
+
+/// A condition on instances or runs, beyond which an answer claims nothing.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Restriction {
+    /// Something that the program declares, such as `assume never`, `serial`, or the limit of a `may` rule.
+    Assumed(Assumption),
+    /// No node gets more than this many steps ahead of another.
+    Drift(u32),
+    /// Timeouts are eventually long enough.
+    Timely,
+    /// The unknown inputs have these values, given as a text for `--valuation`.
+    Valuation(String),
+    /// The unknown constants satisfy this comparison.
+    Comparison(String),
+    /// The unknown constant with this name is an integer, because rules compute with it.
+    IntegerUnknown(String),
+    /// These input relations have integers wherever rules compute with their values.
+    IntegerInputs(Vec<RelationId>),
+    /// The [constants in rules](dedalus::program::Premises::constants) keep their values, although the network varies.
+    Constants,
+    /// The facts of derived relations, such as the initial state, are those that the program gives.
+    GivenFacts,
+    /// No rule fails with a runtime error.
+    NoRuntimeError,
+    /// Declared joins and functions obey laws that were only tested.
+    TestedLaws,
+}
+
+impl Restriction {
+    /// Returns whether it rules out some networks, inputs or runs. The others only say which program is meant.
+    pub fn excludes_runs(&self) -> bool {
+        use Restriction::*;
+        match self {
+            Assumed(_) | Drift(_) | Timely | Valuation(_) | Comparison(_) => true,
+            IntegerUnknown(_) | IntegerInputs(_) | NoRuntimeError => true,
+            Constants | GivenFacts | TestedLaws => false,
+        }
+    }
+}
+
+/// Returns the restrictions of an answer about one instance, apart from its network, its facts and its limits on faults.
+pub fn of_instance(program: &Program) -> BTreeSet<Restriction> {
+    let mut restrictions = BTreeSet::new();
+    for &feature in Feature::ALL.iter().filter(|&&feature| program.has(feature)) {
+        restrictions.extend(of_feature(program, feature));
+    }
+    if let Some(valuation) = &program.premises.valuation {
+        restrictions.insert(Restriction::Valuation(valuation.text.clone()));
+    }
+    restrictions
+}
+
+/// Returns how a feature of a program restricts the runs that a search considers.
+fn of_feature(program: &Program, feature: Feature) -> Vec<Restriction> {
+    use Feature::*;
+    match feature {
+        Serial => {
+            let nodes = program.node_ids().filter(|&node| program.is_serial(node)).map(|node| program.node_value(node));
+            vec![Restriction::Assumed(Assumption::Serial(Vec::new(), nodes.collect()))]
+        }
+        Fifo => vec![Restriction::Assumed(Assumption::Fifo)],
+        Drift => Vec::from_iter(program.delivery.drift.map(Restriction::Drift)),
+        Timely => vec![Restriction::Timely],
+        Inputs => {
+            let limited = program.environment.inputs.iter().enumerate().filter(|(_, rule)| rule.limit.is_some());
+            limited.map(|(index, _)| Restriction::Assumed(Assumption::InputLimit(index))).collect()
+        }
+        // Faults add runs, and every answer states their limits.
+        Omissions | Crashes | SeenCrashes | Restarts | Duplications => Vec::new(),
+        // These are part of the protocol or of the question.
+        Lattices | Timers | Must | History | Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable => {
+            Vec::new()
+        }
+    }
+}
+
+/// Returns the restrictions of the theorems and proofs for some goals.
+pub(crate) fn of_proved_goals(program: &Program, goals: &Goals, known: &Evidence) -> BTreeSet<Restriction> {
+    let is_proved = |goal: &Goal| matches!(known.status(*goal), Status::Holds(Reason::Theorem(_)));
+    let proved: Vec<Goal> = goals.iter().filter(is_proved).collect();
+    if proved.is_empty() {
+        return BTreeSet::new();
+    }
+    let proofs = proved.into_iter().filter_map(|goal| known.finding(goal)?.proof());
+    of_proof(program, proofs.flat_map(|proof| proof.assumptions.iter().cloned()))
+}
+
+/// Returns the restrictions of a theorem or a proof for all instances that uses these assumptions.
+pub fn of_proof(program: &Program, assumptions: impl IntoIterator<Item = Assumption>) -> BTreeSet<Restriction> {
+    let mut restrictions: BTreeSet<Restriction> = assumptions.into_iter().map(Restriction::Assumed).collect();
+    if let Some(valuation) = &program.premises.valuation
+        && valuation.fixes_derived_facts
+    {
+        restrictions.insert(Restriction::Valuation(valuation.text.clone()));
+    }
+    if !program.premises.constants.is_empty() {
+        restrictions.insert(Restriction::Constants);
+    }
+    if program.given_in_any_instance().any(|(relation, _)| !program.relation(relation).is_edb()) {
+        restrictions.insert(Restriction::GivenFacts);
+    }
+
+    if all_rules(program).any(|rule| rule.can_err) {
+        restrictions.insert(Restriction::NoRuntimeError);
+    }
+    let needs_integers =
+        |id: &RelationId| program.relation(*id).is_edb() && program.integers[id.0 as usize].contains(&true);
+    let numeric: Vec<RelationId> = (0..program.relations.len() as u32).map(RelationId).filter(needs_integers).collect();
+    if !numeric.is_empty() {
+        restrictions.insert(Restriction::IntegerInputs(numeric));
+    }
+    if has_unproved_law(program) {
+        restrictions.insert(Restriction::TestedLaws);
+    }
+    restrictions
+}
+
+fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
+    program.rules.iter().chain(&program.observers).chain(&program.premises.initial)
+}
+
+fn has_unproved_law(program: &Program) -> bool {
+    let mut lattices = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
+    let mut parts = all_rules(program).flat_map(|rule| rule.exprs()).flat_map(Expr::parts);
+    lattices.any(|lattice| !lattice.is_proved())
+        || parts.any(|part| matches!(part, Expr::Apply(function, _) if function.has_unproved_law()))
+}

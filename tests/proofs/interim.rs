@@ -1,0 +1,61 @@
+//! Checks that a limit loses nothing that was known, even if the process has to be ended.
+
+use super::programs::Sample;
+use logic::runs::Finding;
+use semantics::budget::Budget;
+use std::sync::atomic::Ordering;
+use verify::knowledge::Reason;
+use verify::scheduler::{Context, decide_in};
+use verify::{Answer, Goal, GoalStatus, Plan, Problem, Verdict};
+
+/// The first invariant is inductive, whereas the second needs the lemma that both counters are equal.
+const COUNTERS: &str = "
+    nodes a; never stray, apart; up(#a);
+    started() :- up(); keep started;
+    stray() :- started(), notin up();
+    table left(-> n); table right(-> n); left(0)@1; right(0)@1;
+    may tick();
+    left(N + 1)@next :- tick(), left(N);
+    right(N + 1)@next :- tick(), right(N);
+    apart() :- left(1000), right(999);";
+
+/// Interrupts the work as soon as an interim answer says that the first goal holds. Returns that answer and the final one.
+fn interrupted(problem: &Problem<'_>, plan: Plan) -> [Answer; 2] {
+    let budget = Budget { max_states: 20_000, ..Budget::default() };
+    let mut interim = None;
+    let on_interim = &mut |answer: &Answer| {
+        if answer.goal_status(Goal::Property(0)).holds() == Some(true) {
+            interim.get_or_insert_with(|| answer.clone());
+            budget.interrupted.store(true, Ordering::Relaxed);
+        }
+    };
+
+    let watch = &mut |_| ();
+    let context = Context { on_interim: Some(on_interim), ..Context::new(&budget, watch) };
+    let (last, _) = decide_in(problem, plan, context).expect("no runtime error");
+    [interim.expect("an interim answer"), last]
+}
+
+#[test]
+fn an_interrupted_proof_keeps_its_proved_goals_and_its_failed_obligation() {
+    let sample = Sample::read(COUNTERS.to_string(), Default::default()).expect("a program");
+    let problem = Problem::new(&sample.program, &sample.analysis).for_any_inputs();
+    for answer in interrupted(&problem, Plan::PROVE) {
+        assert_eq!(answer.verdict, Verdict::Inconclusive);
+        assert!(matches!(answer.goal_status(Goal::Property(0)), GoalStatus::Holds(Reason::Theorem(_))));
+
+        let finding = answer.known.finding(Goal::Property(1));
+        assert!(matches!(finding, Some(Finding::Open(Some(story))) if story.obligation.is_some()), "{finding:?}");
+    }
+}
+
+#[test]
+fn an_interrupted_check_keeps_its_decided_goals() {
+    let text = COUNTERS.replace("never stray, apart;", "reachable started; never apart;");
+    let sample = Sample::read(text, Default::default()).expect("a program");
+    for answer in interrupted(&Problem::new(&sample.program, &sample.analysis), Plan::CHECK) {
+        assert_eq!(answer.verdict, Verdict::Inconclusive);
+        assert_eq!(answer.goal_status(Goal::Property(0)).holds(), Some(true));
+        assert_eq!(answer.goal_status(Goal::Property(1)), GoalStatus::Open);
+    }
+}
