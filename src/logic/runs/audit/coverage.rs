@@ -50,10 +50,12 @@ pub fn examine(
         // Instances have further symbols, which the states from their runs may use.
         scratch: runs.first().map_or(evaluator.program, |(instance, _)| instance).clone(),
         budget: Budget { max_facts: MAX_FACTS, ..budget.clone() },
+        compared: BTreeMap::new(),
     };
 
     let mut unexamined = BTreeSet::new();
     for subject in &subjects {
+        examiner.compared.clear();
         for item in &subject.items {
             if budget.check().is_err() || !examiner.examine(subject, item, runs)? {
                 unexamined.insert(item.rule.span);
@@ -304,6 +306,8 @@ struct Examiner<'e> {
     /// A copy of the program, whose network and rules are replaced for each evaluation.
     scratch: Program,
     budget: Budget,
+    /// The results of [`Self::compare`] for the current subject, whose facts often lead to the same states.
+    compared: BTreeMap<TestState, bool>,
 }
 
 impl Examiner<'_> {
@@ -348,18 +352,19 @@ impl Examiner<'_> {
 
     /// Returns whether both the items and their translation can be evaluated on a state, and an error if they then differ.
     fn compare(&mut self, subject: &Subject, state: &TestState) -> Result<bool, String> {
-        let expected = self.reference_effects(subject.relation, &subject.items, state);
-        match expected.and_then(|expected| self.agrees(subject, state, &expected)) {
-            None => Ok(false),
-            Some(true) => Ok(true),
-            Some(false) => {
-                let name = &self.scratch.relation(subject.relation).name;
-                Err(format!(
-                    "it assumed that its axioms describe `{name}`, which is false {}",
-                    state.describe(&self.scratch)
-                ))
-            }
+        if let Some(&is_comparable) = self.compared.get(state) {
+            return Ok(is_comparable);
         }
+
+        let expected = self.reference_effects(subject.relation, &subject.items, state);
+        let agrees = expected.and_then(|expected| self.agrees(subject, state, &expected));
+        if agrees == Some(false) {
+            let name = &self.scratch.relation(subject.relation).name;
+            let state = state.describe(&self.scratch);
+            return Err(format!("it assumed that its axioms describe `{name}`, which is false {state}"));
+        }
+        self.compared.insert(state.clone(), agrees.is_some());
+        Ok(agrees.is_some())
     }
 
     /// Returns whether the translation has the expected effects, or `None` if it cannot be evaluated.

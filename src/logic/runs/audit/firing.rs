@@ -33,6 +33,12 @@ const SET_SIZES: [usize; 4] = [2, 1, 3, 5];
 /// Tuples and sets are nested at most this deeply.
 const MAX_DEPTH: usize = 3;
 
+/// A value with more integers and symbols than this is not described.
+const MAX_SCALARS: usize = 64;
+
+/// A rule gets at most this many states at the boundaries of its comparisons.
+const MAX_BOUNDARIES: usize = 36;
+
 /// The maximum work for one question, in Z3's unit.
 const MAX_WORK: u64 = 50_000;
 
@@ -264,7 +270,7 @@ struct Constraints<'c> {
     /// For each negated atom, a fact that would keep the rule from firing.
     negative: Vec<SymbolicFact>,
     comparisons: Vec<Comparison>,
-    /// The constraints from types and patterns.
+    /// The constraints from types and patterns, and the definitions of intermediate results.
     required: Vec<Term>,
     /// Whether every real match satisfies the constraints, because no shape was guessed and nothing was rounded.
     is_exact: bool,
@@ -325,17 +331,24 @@ impl<'c> Constraints<'c> {
 
     /// Returns variants of [`Self::conditions`] in which the sides of one comparison are equal, or differ by one.
     fn boundaries(&self) -> Vec<Vec<Term>> {
-        let mut variants = Vec::new();
+        let mut boundaries = Vec::new();
         for (index, comparison) in self.comparisons.iter().enumerate() {
             for offset in [-1, 0, 1] {
-                for boundary in comparison.at_each_position(|left, right| left.equals(right.plus(offset))) {
-                    let mut conditions = self.conditions();
-                    conditions[index] = boundary;
-                    variants.push(conditions);
-                }
+                let formulas = comparison.at_each_position(|left, right| left.equals(right.plus(offset)));
+                boundaries
+                    .extend(formulas.into_iter().enumerate().map(|(position, formula)| (position, index, formula)));
             }
         }
-        variants
+        // A comparison of wide tuples must not use up the share of the others.
+        boundaries.sort_by_key(|&(position, ..)| position);
+        boundaries.truncate(MAX_BOUNDARIES);
+
+        let variant = |(_, index, formula): (usize, usize, Term)| {
+            let mut conditions = self.conditions();
+            conditions[index] = formula;
+            conditions
+        };
+        boundaries.into_iter().map(variant).collect()
     }
 
     /// Gives the variables in columns that merge a value of their type, since a plain column may bind them first.
@@ -442,7 +455,11 @@ impl<'c> Constraints<'c> {
         let term = match expr {
             Expr::Constant(value) => return Some(Symbolic::constant(*value)),
             Expr::Variable(variable) => return self.variables[variable.0 as usize].clone(),
-            Expr::Apply(function, arguments) => return self.application(function, arguments),
+            Expr::Apply(function, arguments) => match self.application(function, arguments)? {
+                Symbolic::Scalar(term) => term,
+                compound if compound.scalars().len() > MAX_SCALARS => return None,
+                compound @ Symbolic::Compound(..) => return Some(compound),
+            },
             Expr::Negate(operand) => Term::operation(Operator::Subtract, [Term::integer(0), self.scalar(operand)?]),
             Expr::Binary(operator, left, right) => {
                 let left = self.scalar(left)?;
@@ -462,7 +479,11 @@ impl<'c> Constraints<'c> {
                 }
             }
         };
-        Some(Symbolic::Scalar(term))
+
+        // Without a name, each use would copy the term, which is exponential in a chain of bindings.
+        let name = Term::apply(format!("result{}", self.required.len()), Vec::new(), Sort::Int);
+        self.required.push(name.clone().equals(term));
+        Some(Symbolic::Scalar(name))
     }
 
     fn scalar(&mut self, expr: &Expr) -> Option<Term> {

@@ -56,6 +56,15 @@ fn a_right_translation_passes_with_every_rule_examined() {
 }
 
 #[test]
+fn a_history_with_a_lattice_column_is_compared_by_its_joins() {
+    let program = read(
+        "nodes a, b; never bad; history seen; lattice seen(Who: set); bid(#a, 1)@1; bid(#b, 2)@1;
+        seen({X}) :- bid(#_, X), X != 7; bad() :- seen(S), 7 in S;",
+    );
+    assert_eq!(audit(&program, &program, |_| ()).err(), None);
+}
+
+#[test]
 fn a_mistake_in_a_rule_that_no_run_fires_is_found() {
     let mistakes = [
         ("W > V + 700", "W >= V + 700"),

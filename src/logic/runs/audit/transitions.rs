@@ -103,7 +103,7 @@ impl Transitions {
         in_flight.extend(record.sent.iter().map(|message| located(program, message.node, &message.fact)));
         let messages = Messages::before(program, trace, index);
         in_flight.extend(messages.waiting.iter().map(|message| message.fact.clone()));
-        let history = history_after(&trace.steps[..=index]);
+        let history = history_after(program, &trace.steps[..=index]);
 
         // All other choices of the system, such as the state of other nodes and the lost messages, are empty.
         let mut given = self.before_step(evaluator, trace, index, &derived);
@@ -167,7 +167,7 @@ impl Transitions {
         let delivered = record.delivered.iter().map(|message| &message.fact);
         let arriving = at_node(program, node, delivered.clone().chain(&record.input));
         let timers = at_node(program, node, delivered.chain(&record.waiting));
-        let history = history_after(&trace.steps[..index]);
+        let history = history_after(program, &trace.steps[..index]);
 
         let mut given = static_rows(evaluator, derived);
         for (predicate, own) in rules.predicates.iter().enumerate() {
@@ -278,8 +278,8 @@ fn at_node<'f>(program: &Program, node: NodeId, facts: impl IntoIterator<Item = 
     facts.into_iter().map(|fact| located(program, node, fact)).collect()
 }
 
-fn history_after(steps: &[StepRecord]) -> BTreeSet<Fact> {
-    steps.iter().flat_map(|record| record.recorded.iter().cloned()).collect()
+fn history_after(program: &Program, steps: &[StepRecord]) -> BTreeSet<Fact> {
+    program.joined(steps.iter().flat_map(|record| &record.recorded)).into_iter().collect()
 }
 
 /// Returns the rows of the static relations among some facts, by their predicates.
