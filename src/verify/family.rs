@@ -138,6 +138,12 @@ impl<'f> Family<'f> {
         verdict
     }
 
+    /// Adds a case about which nothing is known, because this limit was reached.
+    pub fn leave_open(&mut self, bound: Bound) {
+        self.bound.get_or_insert(bound);
+        self.holding.clear();
+    }
+
     /// Returns whether no further case is needed.
     pub fn is_over(&self) -> bool {
         self.is_over

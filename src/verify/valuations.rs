@@ -9,7 +9,7 @@ use crate::plan::{Clock, Plan, Until};
 use crate::problem::{Goals, Inputs, Problem};
 use crate::read::Read;
 use crate::read::open::Open;
-use crate::restriction::Restriction;
+use crate::restriction::{Restriction, of_instance};
 use crate::scheduler::decide_by_rules;
 use cases::{Case, Cases, Next};
 use dedalus::diagnostic::Diagnostic;
@@ -18,6 +18,7 @@ use logic::runs::Assumption;
 use logic::symbolic::condition::Line;
 use logic::symbolic::oracle::Counts;
 use semantics::budget::{Bound, Budget};
+use std::collections::BTreeSet;
 
 /// A case that needs more transitions waits until the others are decided, because one of them may fail at once.
 const BRIEF: usize = 1 << 16;
@@ -136,10 +137,17 @@ pub fn search(
         if read.program.as_ref().is_some_and(|(program, _)| !admits(program)) {
             return Ok(true);
         }
-        let answer = match decide_case(family, &valuation, &read, [within, budget], plan.until, watcher) {
-            Ok(Some(answer)) => answer,
-            Ok(None) => return Ok(false),
-            Err(error) => return Err(NoAnswer::RuntimeError(error, Box::new(read), valuation)),
+        let watcher: &mut dyn Watcher = if case.excluded.is_some() { &mut |_| () } else { watcher };
+        let decided = decide_case(family, &valuation, &read, [within, budget], plan.until, watcher);
+        let answer = match (decided, case.excluded) {
+            (Ok(None), _) => return Ok(false),
+            (Ok(Some(answer)), None) => answer,
+            (Ok(Some(answer)), Some(_)) if matches!(answer.verdict, Verdict::Holds | Verdict::Confluent) => answer,
+            (_, Some(bound)) => {
+                family.leave_open(bound);
+                return Ok(true);
+            }
+            (Err(error), None) => return Err(NoAnswer::RuntimeError(error, Box::new(read), valuation)),
         };
         let verdict = family.add(&valuation, read, answer, case.unsettled);
         searched.cases.push(Decided { conditions: case.conditions.clone(), valuation, verdict });
@@ -181,17 +189,20 @@ fn without_cases(cases: Cases<'_>) -> NoAnswer {
     }
 }
 
-/// Returns what limits the values of the unknown inputs.
-fn restrictions(open: &Open) -> Vec<Restriction> {
+/// Returns the restrictions of an answer for all values of the unknown inputs.
+pub fn restrictions(open: &Open) -> BTreeSet<Restriction> {
     let Open { program, unknowns, stand_ins, .. } = open;
+    let mut restrictions = of_instance(program);
+    restrictions.retain(|restriction| !matches!(restriction, Restriction::Valuation(_)));
+
     let declared = (0..program.premises.assumptions.len()).map(Assumption::Declared);
-    let mut restrictions: Vec<Restriction> = declared.map(Restriction::Assumed).collect();
+    restrictions.extend(declared.map(Restriction::Assumed));
     restrictions.extend(unknowns.assumptions.iter().map(|comparison| Restriction::Comparison(comparison.to_string())));
 
     let are_integers = Line::new(program, unknowns, stand_ins).integers(program);
     for ((name, _), is_integer) in unknowns.constants.iter().zip(are_integers) {
         if is_integer {
-            restrictions.push(Restriction::IntegerUnknown(name.clone()));
+            restrictions.insert(Restriction::IntegerUnknown(name.clone()));
         }
     }
     restrictions

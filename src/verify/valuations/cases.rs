@@ -2,6 +2,9 @@
 //!
 //! For each choice of the `maybe` facts, the values of the constants are first split by the questions that the assumptions ask.
 //! Only the parts that the assumptions allow are then split by the questions that runs ask.
+//!
+//! A limit can leave it open which values of a part are allowed, for example if an assumption uses a set. Then the whole part
+//! is searched, since what holds for all of its values holds for the allowed ones. Only a counterexample needs allowed values.
 
 use crate::family::readable;
 use crate::read::Read;
@@ -18,9 +21,8 @@ use logic::symbolic::possible::relevant;
 use logic::symbolic::values::values;
 use logic::symbolic::{assumptions, possible, reach};
 use semantics::assumptions::{Breach, first_breach};
-use semantics::eval::EvalError;
-
 use semantics::budget::{Bound, Budget};
+use semantics::eval::EvalError;
 
 /// The maximum number of unsettled cases to search. In such a case, one valuation may not show what others do.
 const MAX_UNSETTLED: usize = 8;
@@ -39,6 +41,9 @@ pub struct Case {
     /// The limit that was reached before the case was settled. Then runs may distinguish the values of the case. If
     /// nothing is found for this valuation, this says nothing about the others. `None` if the case is settled.
     pub unsettled: Option<Bound>,
+    /// If the assumptions may allow other valuations of the case, but not this one: the limit that left this open. Then only a
+    /// positive answer for the valuation counts.
+    pub excluded: Option<Bound>,
 }
 
 /// Whether to continue after a case.
@@ -51,11 +56,12 @@ pub enum Next {
 }
 
 /// Which valuations of the oracle's current case satisfy the assumptions.
+#[derive(Clone, Copy)]
 enum Allowed {
     /// All of them.
     All,
-    /// This one. The limit left it open which others do.
-    Sample(Valuation, Bound),
+    /// This limit left it open.
+    Unknown(Bound),
 }
 
 /// The cases of a program.
@@ -178,20 +184,20 @@ impl<'a> Cases<'a> {
         let mut oracle = Oracle::new(&line, self.budget);
 
         let mut pending = self.first_case(&mut oracle);
-        let mut allowed = Vec::new();
+        let mut parts = Vec::new();
+        let mut allowed = Allowed::All;
         let ask = |cases: &Self, oracle: &mut Oracle<'_>| cases.decide_conditions(program, oracle);
         let mut next = Next::Go;
         while next == Next::Go && !self.is_over() {
-            let (valuation, unsettled) = match self.next_sample(&mut allowed, given, program, &mut oracle, ask) {
-                Some(settled) => settled,
-                None => match self.next_allowed(&mut pending, given, program, &mut oracle) {
-                    Some(Allowed::All) => {
-                        allowed.push(oracle.case.clone());
-                        continue;
-                    }
-                    Some(Allowed::Sample(valuation, bound)) => (valuation, Some(bound)),
-                    None => break,
-                },
+            let Some((valuation, unsettled)) = self.next_sample(&mut parts, given, program, &mut oracle, ask) else {
+                let Some(which) = self.next_allowed(&mut pending, given, program, &mut oracle) else { break };
+                allowed = which;
+                parts.push(oracle.case.clone());
+                continue;
+            };
+            let excluded = match allowed {
+                Allowed::Unknown(bound) if self.check_assumptions(&valuation) != Ok(true) => Some(bound),
+                Allowed::Unknown(_) | Allowed::All => None,
             };
 
             // If the case is not settled, its valuation still decides this one instance. A divergence proves the
@@ -201,7 +207,7 @@ impl<'a> Cases<'a> {
                 self.stopped(unsettled);
             }
             let conditions = self.conditions(given, &oracle, program);
-            next = decide(self, &Case { conditions, valuation, unsettled })?;
+            next = decide(self, &Case { conditions, valuation, unsettled, excluded })?;
         }
         self.counts.add(oracle.counts);
         Ok(next)
@@ -256,7 +262,7 @@ impl<'a> Cases<'a> {
         None
     }
 
-    /// Moves the oracle to the next part of the `pending` cases that the assumptions about facts allow.
+    /// Moves the oracle to the next part of the `pending` cases that the assumptions about facts do not exclude.
     fn next_allowed(
         &mut self,
         pending: &mut Vec<oracle::Case>,
@@ -272,20 +278,21 @@ impl<'a> Cases<'a> {
         let ask = |_: &Self, oracle: &mut Oracle<'_>| assumptions::decide_conditions(program, oracle);
         while self.failure.is_none() {
             let (valuation, unsettled) = self.next_sample(pending, given, program, oracle, ask)?;
-            if self.check_assumptions(&valuation) {
-                return Some(unsettled.map_or(Allowed::All, |bound| Allowed::Sample(valuation, bound)));
+            match (self.check_assumptions(&valuation), unsettled) {
+                (Ok(true), None) => return Some(Allowed::All),
+                (Ok(false), None) => {}
+                (_, Some(bound)) | (Err(bound), None) => return Some(Allowed::Unknown(bound)),
             }
-            // If the case is not settled, the assumptions may allow other valuations of it.
-            self.stopped(unsettled);
         }
         None
     }
 
-    /// Returns whether a valuation satisfies the assumptions about facts, and otherwise records why not.
-    fn check_assumptions(&mut self, valuation: &Valuation) -> bool {
+    /// Returns whether a valuation satisfies the assumptions about facts, and otherwise records why not. An error is the limit
+    /// that their evaluation reached.
+    fn check_assumptions(&mut self, valuation: &Valuation) -> Result<bool, Bound> {
         let text = self.unknowns.show(valuation);
         let read = self.with(valuation);
-        let Some((span, breach)) = first_breach(&readable(&read, &text).0) else { return true };
+        let Some((span, breach)) = first_breach(&readable(&read, &text).0) else { return Ok(true) };
 
         match breach {
             Breach::False(why) => {
@@ -300,9 +307,9 @@ impl<'a> Cases<'a> {
                 let finding = Diagnostic::at(codes::ASSUMPTION_BROKEN, span, message, "cannot be evaluated");
                 self.failure = Some(finding.help(format!("it fails for `{text}`; exclude such values with `assume`")));
             }
-            Breach::Undefined(limit) => self.stopped(limit.bound()),
+            Breach::Undefined(limit) => return Err(limit.bound().unwrap_or(Bound::Solver)),
         }
-        false
+        Ok(false)
     }
 
     /// Settles the oracle's case.
