@@ -124,7 +124,8 @@ fn load(file: &str) -> (Program, Analysis) {
 }
 
 fn outcome(program: &Program, analysis: &Analysis) -> Found {
-    let found = prove(program, analysis, None, &Budget::default(), instance::Options::default(), &mut |_| ());
+    let problem = verify::problem::Problem::new(program, analysis).for_any_inputs();
+    let found = prove(&problem, &Budget::default(), instance::Options::default(), &mut |_| (), &mut |_| ());
     found.unwrap_or_else(|failure| panic!("a rule fails: {:?}", failure.error))
 }
 

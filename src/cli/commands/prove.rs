@@ -96,6 +96,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         let proof = Proof { files: &names, shell_words, valuation, sources, program, analysis, found };
         match found.cut {
             Some(bound) => session.secure_partial(&proof, bound),
+            // Exit code 0 promises that the certificate was written.
+            None if arguments.certificate.is_some() && proof.exit() == Exit::Yes => {}
             None => session.secure(&proof),
         }
     };
@@ -104,14 +106,17 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let shell_words = replay_arguments(&described, &found);
     let proof =
         Proof { files: &names, shell_words: &shell_words, valuation, sources, program, analysis, found: &found };
-    session.report(&model.sources, &proof.warnings(&budget));
     session.report(&model.sources, missing_run(&proof.case(), arguments.witness.is_some()).as_slice());
     if let Some((path, file)) = arguments.witness.as_ref().and_then(|path| Some((path, witness_file(&proof.case())?))) {
         session.write_file(path, &WitnessFile { valuation: described.reading.valuation, ..file }.to_json());
     }
-    if let Some(path) = &arguments.certificate {
-        session.write_file(path, &proof.certificate());
+    if let Some(path) = &arguments.certificate
+        && session.write_file(path, &proof.certificate())
+    {
+        session.secure(&proof);
     }
+
+    session.report(&model.sources, &proof.warnings(&budget));
     Ok(session.answer(&proof))
 }
 

@@ -89,7 +89,7 @@ fn holding_properties(case: &Case<'_>) -> String {
 /// It is empty if the verdict has a wider scope.
 fn on_this_instance(case: &Case<'_>) -> String {
     if let Some(sizes) = case.sizes {
-        return for_all_sizes(case.program, sizes);
+        return for_all_sizes(case, sizes);
     }
     if case.answer.scope != Scope::ThisInstance {
         return String::new();
@@ -109,13 +109,16 @@ fn on_this_instance(case: &Case<'_>) -> String {
 }
 
 /// Returns the end of a verdict about a range, such as ` for n=2..5 (no faults)`. It names no nodes, since they vary with the size.
-fn for_all_sizes(program: &Program, sizes: &sizes::Sizes) -> String {
-    let ranges = sizes::describe(sizes.ranges());
-    if !program.faults.allow_any() {
-        return format!(" for {ranges} (no faults)");
+fn for_all_sizes(case: &Case<'_>, sizes: &sizes::Sizes) -> String {
+    let faults = &case.program.faults;
+    let mut parts = scope::highlights_of_range(case.program, &case.answer.restrictions);
+    if faults.allow_any() {
+        let faulty = if faults.nodes.is_some() { ", only at the nodes of `--faulty`" } else { "" };
+        parts.push(format!("at most {}{faulty}", view::fault_limits(faults)));
+    } else {
+        parts.push("no faults".to_string());
     }
-    let faulty = if program.faults.nodes.is_some() { ", only at the nodes of `--faulty`" } else { "" };
-    format!(" for {ranges} (at most {}{faulty})", view::fault_limits(&program.faults))
+    format!(" for {} ({})", sizes::describe(sizes.ranges()), parts.join(", "))
 }
 
 /// Returns a clause that says what can go wrong, or that lists the violated properties if there are several.

@@ -45,6 +45,9 @@ pub fn headline(proof: &Proof<'_>) -> Headline {
         Verdict::Inconclusive if proof.found.cut == Some(Bound::Interrupt) => {
             Headline::new("not proved", Tone::Open, meaning(Bound::Interrupt))
         }
+        Verdict::Inconclusive if asks_only_reachability(proof) => {
+            Headline::new("not proved", Tone::Open, "there is nothing to prove, since the only goals are `reachable`")
+        }
         Verdict::Inconclusive => {
             let has_others = proof.found.others.small.is_some() || proof.found.others.random > 0;
             let searched = if has_others { "this network or on small ones" } else { "this network" };
@@ -57,6 +60,12 @@ pub fn headline(proof: &Proof<'_>) -> Headline {
             Headline::new("not proved", Tone::Open, format!("{lacks}, and no counterexample on {searched}"))
         }
     }
+}
+
+fn asks_only_reachability(proof: &Proof<'_>) -> bool {
+    let goals = &proof.found.own.goals;
+    let is_reachable = |&index: &usize| proof.program.properties[index].kind == PropertyKind::Reachable;
+    !goals.outcome && goals.properties.iter().all(is_reachable)
 }
 
 fn quoted(proof: &Proof<'_>, goal: Goal) -> String {

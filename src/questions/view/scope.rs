@@ -24,30 +24,50 @@ pub fn all_instances(program: &Program, restrictions: &BTreeSet<Restriction>) ->
 
 /// Returns short phrases for the restrictions that a headline names, because a reader would not expect them.
 pub fn highlights(program: &Program, restrictions: &BTreeSet<Restriction>) -> Vec<String> {
-    let mut phrases = Vec::new();
     // Several rules can offer the same input, and one of them may have no limit.
-    let mut limited = Vec::new();
-    for restriction in restrictions {
-        match restriction {
-            Restriction::Assumed(Assumption::InputLimit(index)) => limited.push(*index),
-            Restriction::Valuation(text) => phrases.push(format!("given exactly `{text}`")),
-            Restriction::IntegerUnknown(name) => phrases.push(format!("`?{name}` is an integer")),
-            _ => {}
-        }
-    }
-
     let inputs = &program.environment.inputs;
-    let describe_limit = |&index: &usize| {
+    let describe_limit = |index: usize| {
         let relation = inputs[index].relation;
         let has_several_rules = inputs.iter().filter(|rule| rule.relation == relation).count() > 1;
         let source = if has_several_rules { " from one rule" } else { "" };
         Some(format!("{} `{}`{source}", inputs[index].limit?, program.relation(relation).name))
     };
-    let limits: Vec<String> = limited.iter().filter_map(describe_limit).collect();
+    let limits: Vec<String> = limited_inputs(restrictions).filter_map(describe_limit).collect();
+
+    let mut phrases = about_unknowns(restrictions);
     if !limits.is_empty() {
         phrases.insert(0, format!("at most {}", conjoined(&limits, usize::MAX)));
     }
     phrases
+}
+
+/// Returns the [`highlights`] for a range of sizes. They leave out the numbers of `may` rules, which can vary with the size.
+pub fn highlights_of_range(program: &Program, restrictions: &BTreeSet<Restriction>) -> Vec<String> {
+    let name = |index: usize| format!("`{}`", program.relation(program.environment.inputs[index].relation).name);
+    let names: BTreeSet<String> = limited_inputs(restrictions).map(name).collect();
+
+    let mut phrases = about_unknowns(restrictions);
+    if !names.is_empty() {
+        phrases.insert(0, format!("a limited number of {}", conjoined(&Vec::from_iter(names), usize::MAX)));
+    }
+    phrases
+}
+
+/// Iterates over the indices of the `may` rules whose limits were relied on.
+fn limited_inputs(restrictions: &BTreeSet<Restriction>) -> impl Iterator<Item = usize> {
+    restrictions.iter().filter_map(|restriction| match restriction {
+        Restriction::Assumed(Assumption::InputLimit(index)) => Some(*index),
+        _ => None,
+    })
+}
+
+fn about_unknowns(restrictions: &BTreeSet<Restriction>) -> Vec<String> {
+    let phrase = |restriction: &Restriction| match restriction {
+        Restriction::Valuation(text) => Some(format!("given exactly `{text}`")),
+        Restriction::IntegerUnknown(name) => Some(format!("`?{name}` is an integer")),
+        _ => None,
+    };
+    restrictions.iter().filter_map(phrase).collect()
 }
 
 /// Returns the rows `assumes`.

@@ -12,7 +12,7 @@ use dedalus::syntax::load::Input;
 use questions::answer::SpanObject;
 use questions::check::sizes::{ConstantRange, Sizes, describe};
 use questions::check::warnings::warnings;
-use verify::Scope;
+use verify::{Scope, restriction, valuations};
 
 /// Removes the ranges from the arguments of `--const`, and returns them. It is an error if one is malformed or empty.
 pub fn take_ranges(constants: &mut Vec<String>) -> Result<Vec<ConstantRange>, Error> {
@@ -83,6 +83,10 @@ pub fn answer(mut asking: Asking<'_>, ranges: Vec<ConstantRange>, session: &mut 
         if !sizes.advance() {
             // Even if this size has a proof for every network, the others may not.
             decided.answer.scope = Scope::ThisInstance;
+            decided.answer.restrictions = match &subject.open {
+                Some(open) => valuations::restrictions(open),
+                None => restriction::of_instance(&subject.model.program),
+            };
             return show(&asking, decided, session);
         }
         // This does not look for rules that never fire, which are normal in the smaller sizes.
