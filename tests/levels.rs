@@ -89,7 +89,8 @@ const ABSENCES: &[Absence] = &[
     },
     Absence {
         of: &["logic/"],
-        except: &["logic/symbolic"],
+        // The audit is where one checks the other.
+        except: &["logic/symbolic", "logic/runs/audit/"],
         absent: &["program::scalar", "eval::scalar", "eval::naive"],
         reason: "proofs and the Datalog model share no evaluator with the search, so that each can check the other",
     },
