@@ -382,3 +382,43 @@ fn assumptions_exclude_exactly_the_valuations_that_break_them() {
     }
     assert_eq!(verdicts, [None, Some(Verdict::Holds), Some(Verdict::Violated)].into());
 }
+
+/// Collects what the watchdog would print if it had to end the search.
+#[derive(Default)]
+struct InterimAnswers(Vec<verify::Answer>);
+
+impl verify::family::Watcher for InterimAnswers {
+    fn progress(&mut self, _: search::explore::Progress) {}
+
+    fn counterexample(&mut self, answer: &verify::Answer, _: &str, _: &verify::read::Read) {
+        self.0.push(answer.clone());
+    }
+}
+
+#[test]
+fn an_interim_answer_keeps_its_counterexample_and_claims_nothing_about_later_cases() {
+    let violation = "never now; now() :- node(_), notin z();";
+    let divergence = "output w; keep w; go(#a, 1)@1; go(#a, 2)@1; m(#b, X)@async :- go(X); w() :- m(1), m(2);";
+    for (rules, verdict) in [(violation, Verdict::Violated), (divergence, Verdict::Diffluent)] {
+        let open = open_text(&format!("nodes a, b; maybe z(#a); never later; later() :- z(); {rules}"));
+        let goals = Problem::new(&open.program, &open.analysis).goals;
+        let mut interim = InterimAnswers::default();
+        search(&open, |_| true, goals.clone(), Plan::EXPLORE, &Budget::default(), &mut interim).expect("an answer");
+
+        assert_eq!(interim.0[0].verdict, verdict);
+        for answer in &interim.0 {
+            assert!(goals.iter().all(|goal| answer.goal_status(goal).holds() != Some(true)), "{rules}");
+        }
+    }
+}
+
+#[test]
+fn an_interrupted_proof_still_gets_values() {
+    let open = open_text("nodes a; never bad; share(#a, ?n); assume ?n == 4; bad() :- share(3);");
+    let budget = Budget::default();
+    budget.interrupted.store(true, Ordering::Relaxed);
+
+    let goals = Problem::new(&open.program, &open.analysis).goals;
+    let (text, _) = questions::prove::question::choose_values(&open, goals, &budget).expect("values");
+    assert_eq!(text, "?n == 4");
+}

@@ -266,7 +266,7 @@ impl Checker {
             analysis,
             found: &found,
         };
-        let obstacles = questions::prove::obstacles::warnings(&checker.proof_problem(program, analysis)?);
+        let obstacles = questions::prove::view::obstacles::warnings(&checker.proof_problem(program, analysis)?);
         let warnings = [subject.warnings, obstacles, proof.warnings(&budget)].concat();
         Ok(Answer::of_proof(&proof, &warnings, start))
     }

@@ -1,7 +1,6 @@
 //! Proves the goals of a program for every network and every input, or finds a counterexample.
 
 pub(crate) mod grounds;
-pub mod obstacles;
 pub mod proof;
 pub mod question;
 pub mod recheck;

@@ -28,8 +28,8 @@ pub trait Watcher {
     /// Gets the progress of a search.
     fn progress(&mut self, progress: Progress);
 
-    /// Gets the answer so far whenever a violation is found, with the text and the program of its case.
-    fn violation(&mut self, _answer: &Answer, _text: &str, _read: &Read) {}
+    /// Gets the answer so far whenever a counterexample is found, with the text and the program of its case.
+    fn counterexample(&mut self, _answer: &Answer, _text: &str, _read: &Read) {}
 }
 
 impl<F: FnMut(Progress)> Watcher for F {
@@ -93,14 +93,24 @@ impl<'f> Family<'f> {
             storage: Storage::Memory,
             watch: &mut |progress| watcher.borrow_mut().progress(progress),
             on_interim: Some(&mut |answer| {
+                if answer.verdict == Verdict::Violated || answer.verdict == Verdict::Diffluent && self.found.is_none() {
+                    watcher.borrow_mut().counterexample(&self.interim(answer), text, read);
+                }
                 if !answer.violations.is_empty() {
-                    watcher.borrow_mut().violation(answer, text, read);
                     violated = Some(Box::new(answer.clone()));
                 }
             }),
         };
         let decided = decide_in(&self.problem.instance(program, analysis), self.plan, context);
         decided.map(|(answer, _)| answer).map_err(|error| (error, violated))
+    }
+
+    /// Returns what the counterexamples of one case say about the family. Nothing holds yet, since later cases may refute it.
+    fn interim(&self, answer: &Answer) -> Answer {
+        let mut interim = reopened(answer.clone(), self.problem.goals.iter());
+        interim.restrictions.clear();
+        interim.elsewhere.clone_from(&self.failing);
+        interim
     }
 
     /// Adds the answer for one case, and returns its verdict. With `unsettled`, the program stands only for a part of
@@ -176,19 +186,25 @@ impl<'f> Family<'f> {
             }
             return (Answer::new(self.problem, known, Vec::new(), self.budget), None);
         };
+        let answer = reopened(answer, self.problem.goals.iter().filter(|&goal| !holds(goal)));
         let mut known = answer.known.into_evidence();
-        for goal in self.problem.goals.iter().filter(|&goal| !holds(goal)) {
-            match goal {
-                Goal::Outcome => reopen(&mut known.outcome),
-                Goal::Property(index) => reopen(&mut known.properties[index]),
-            }
-        }
         known.statistics = self.statistics;
         (Answer { known: Knowledge::new(known), elsewhere: self.failing, ..answer }, Some(found))
     }
 }
 
-/// Forgets that a goal holds in one case.
+/// Forgets that these goals hold in the case that an answer is about.
+fn reopened(answer: Answer, goals: impl Iterator<Item = Goal>) -> Answer {
+    let mut known = answer.known.into_evidence();
+    for goal in goals {
+        match goal {
+            Goal::Outcome => reopen(&mut known.outcome),
+            Goal::Property(index) => reopen(&mut known.properties[index]),
+        }
+    }
+    Answer { known: Knowledge::new(known), ..answer }
+}
+
 fn reopen<C>(status: &mut Status<C>) {
     if status.holds() {
         *status = Status::Open;

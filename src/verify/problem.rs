@@ -2,7 +2,7 @@
 
 use crate::read::bare::Bare;
 use analysis::Analysis;
-use dedalus::program::{Feature, Program, Promise, Property};
+use dedalus::program::{Feature, Program, Promise, Property, PropertyKind};
 use logic::runs::obstacle::{Obstacle, obstacle};
 use semantics::assumptions::is_excluded;
 use std::borrow::Cow;
@@ -44,6 +44,11 @@ impl Goals {
     /// Returns the number of goals.
     pub fn count(&self) -> usize {
         self.iter().count()
+    }
+
+    /// Returns whether all goals are `reachable` properties, which are about one network and so leave nothing to prove.
+    pub fn are_only_reachable(&self, program: &Program) -> bool {
+        !self.outcome && self.properties.iter().all(|&index| program.properties[index].kind == PropertyKind::Reachable)
     }
 
     /// Returns `program` with these goals and no others. It has no outputs unless the outcome is among them. A

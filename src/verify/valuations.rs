@@ -9,7 +9,7 @@ use crate::plan::{Clock, Plan, Until};
 use crate::problem::{Goals, Inputs, Problem};
 use crate::read::Read;
 use crate::read::open::Open;
-use crate::restriction::{Restriction, of_instance};
+use crate::restriction::Restriction;
 use crate::scheduler::decide_by_rules;
 use cases::{Case, Cases, Next};
 use dedalus::diagnostic::Diagnostic;
@@ -139,17 +139,17 @@ pub fn search(
         }
         let watcher: &mut dyn Watcher = if case.excluded.is_some() { &mut |_| () } else { watcher };
         let decided = decide_case(family, &valuation, &read, [within, budget], plan.until, watcher);
-        let answer = match (decided, case.excluded) {
+        let is_positive = |answer: &Answer| matches!(answer.verdict, Verdict::Holds | Verdict::Confluent);
+        let verdict = match (decided, case.excluded) {
             (Ok(None), _) => return Ok(false),
-            (Ok(Some(answer)), None) => answer,
-            (Ok(Some(answer)), Some(_)) if matches!(answer.verdict, Verdict::Holds | Verdict::Confluent) => answer,
+            (Ok(Some(answer)), None) => family.add(&valuation, read, answer, case.unsettled),
+            (Ok(Some(answer)), Some(_)) if is_positive(&answer) => family.add(&valuation, read, answer, case.unsettled),
             (_, Some(bound)) => {
                 family.leave_open(bound);
-                return Ok(true);
+                Verdict::Inconclusive
             }
             (Err(error), None) => return Err(NoAnswer::RuntimeError(error, Box::new(read), valuation)),
         };
-        let verdict = family.add(&valuation, read, answer, case.unsettled);
         searched.cases.push(Decided { conditions: case.conditions.clone(), valuation, verdict });
         Ok(true)
     };
@@ -171,14 +171,23 @@ pub fn search(
     searched.bound = family.bound().or(cases.bound);
     let (mut answer, found) = family.finish(cases.bound);
     answer.known.count_solver_calls(searched.counts.solved);
-    // A goal holds only if it does in all cases, even if the answer shows the runs of one.
-    answer.restrictions.retain(|restriction| !matches!(restriction, Restriction::Valuation(_)));
-    if answer.goals.iter().any(|goal| answer.known.status(goal).holds()) {
-        answer.restrictions.extend(restrictions(open));
-    }
+    cover_all_values(&mut answer, open);
     searched.answered =
         found.as_ref().and_then(|found| searched.cases.iter().position(|case| case.valuation == found.text));
     Ok(FamilyAnswer { answer, found: found.map(|found| found.read), searched })
+}
+
+/// Returns the text of some valuation that the assumptions allow and that `admits` accepts, without searching any runs.
+pub fn sample(open: &Open, admits: fn(&Program) -> bool, budget: &Budget) -> Option<String> {
+    let mut cases = Cases::of(open, budget);
+    cases.follows_runs = false;
+
+    // The first such valuation ends the enumeration, as an error would.
+    let found = cases.each(&mut |cases, case| {
+        let is_admitted = cases.with(&case.valuation).program.is_some_and(|(program, _)| admits(&program));
+        if case.excluded.is_none() && is_admitted { Err(cases.unknowns.show(&case.valuation)) } else { Ok(Next::Go) }
+    });
+    found.err()
 }
 
 /// Explains why the assumptions leave no cases to answer for.
@@ -189,14 +198,20 @@ fn without_cases(cases: Cases<'_>) -> NoAnswer {
     }
 }
 
-/// Returns the restrictions of an answer for all values of the unknown inputs.
-pub fn restrictions(open: &Open) -> BTreeSet<Restriction> {
-    let Open { program, unknowns, stand_ins, .. } = open;
-    let mut restrictions = of_instance(program);
-    restrictions.retain(|restriction| !matches!(restriction, Restriction::Valuation(_)));
+/// Replaces the valuation among the restrictions of an answer by what limits all values. A goal holds only if it does in all
+/// cases, even if the answer shows the runs of one.
+pub fn cover_all_values(answer: &mut Answer, open: &Open) {
+    answer.restrictions.retain(|restriction| !matches!(restriction, Restriction::Valuation(_)));
+    if answer.goals.iter().any(|goal| answer.known.status(goal).holds()) {
+        answer.restrictions.extend(restrictions(open));
+    }
+}
 
+/// Returns what limits the values of the unknown inputs.
+fn restrictions(open: &Open) -> BTreeSet<Restriction> {
+    let Open { program, unknowns, stand_ins, .. } = open;
     let declared = (0..program.premises.assumptions.len()).map(Assumption::Declared);
-    restrictions.extend(declared.map(Restriction::Assumed));
+    let mut restrictions: BTreeSet<Restriction> = declared.map(Restriction::Assumed).collect();
     restrictions.extend(unknowns.assumptions.iter().map(|comparison| Restriction::Comparison(comparison.to_string())));
 
     let are_integers = Line::new(program, unknowns, stand_ins).integers(program);

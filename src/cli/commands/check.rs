@@ -190,7 +190,7 @@ impl Watcher for CommandHost<'_> {
         (self.watch)(progress);
     }
 
-    fn violation(&mut self, answer: &Answer, text: &str, read: &Read) {
+    fn counterexample(&mut self, answer: &Answer, text: &str, read: &Read) {
         let (program, analysis) = readable(read, text);
         let mut options = self.asking.program.clone();
         options.reading.valuation = Some(text.to_string());

@@ -13,7 +13,7 @@ use questions::answer::{DiagnosticObject, ProofObject, RecheckObject, Statistics
 use questions::prove::proof::Proof;
 use questions::prove::question::Found;
 use questions::prove::recheck::{Objection, recheck};
-use questions::prove::{obstacles, view};
+use questions::prove::view::{self, obstacles};
 use questions::view::runs;
 use report::document::Document;
 use report::formats::Drawable;

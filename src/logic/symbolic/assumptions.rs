@@ -15,24 +15,33 @@ use semantics::budget::Bound;
 /// # Errors
 /// Returns the first question with two possible answers, or the limit that was reached.
 pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
+    // A limit in one assumption must not keep the others from splitting the case.
+    let mut result = Ok(());
     for (premise, _) in &program.premises.assumptions {
-        let is_read = program.cone_of_influence(premise.reads().into_iter());
-        let facts: Vec<&InitialFact> =
-            program.facts.iter().filter(|given| is_read[given.fact.relation.0 as usize]).collect();
-        let mut values = facts.iter().flat_map(|given| &given.fact.values);
-        if values.all(|&value| oracle.line().unknown(value).is_none()) {
-            continue;
-        }
-
-        match premise {
-            Premise::Never(rule) => evaluate(program, rule, oracle)?,
-            Premise::Shared(_) => compare_pairs(&facts, |one, other| one.node != other.node, oracle)?,
-            Premise::Once(_) => compare_pairs(&facts, |one, other| one.node == other.node, oracle)?,
-            Premise::Ring(_) => compare_with_nodes(program, &facts, oracle)?,
-            Premise::Node(_) => {}
+        match decide_premise(program, premise, oracle) {
+            open @ Err(Halt::Open(_)) => return open,
+            decided => result = result.and(decided),
         }
     }
-    Ok(())
+    result
+}
+
+fn decide_premise(program: &Program, premise: &Premise, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
+    let is_read = program.cone_of_influence(premise.reads().into_iter());
+    let facts: Vec<&InitialFact> =
+        program.facts.iter().filter(|given| is_read[given.fact.relation.0 as usize]).collect();
+    let mut values = facts.iter().flat_map(|given| &given.fact.values);
+    if values.all(|&value| oracle.line().unknown(value).is_none()) {
+        return Ok(());
+    }
+
+    match premise {
+        Premise::Never(rule) => evaluate(program, rule, oracle),
+        Premise::Shared(_) => compare_pairs(&facts, |one, other| one.node != other.node, oracle),
+        Premise::Once(_) => compare_pairs(&facts, |one, other| one.node == other.node, oracle),
+        Premise::Ring(_) => compare_with_nodes(program, &facts, oracle),
+        Premise::Node(_) => Ok(()),
+    }
 }
 
 fn evaluate(program: &Program, rule: &Rule, oracle: &mut Oracle<'_>) -> Result<(), Halt> {

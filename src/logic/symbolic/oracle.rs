@@ -165,6 +165,28 @@ impl<'l> Oracle<'l> {
         Ok(places)
     }
 
+    /// Returns further [places](Self::places) in the current case, at most `count` of them. Each avoids one of the integers
+    /// that were chosen before, for one unknown after another.
+    pub fn other_places(&mut self, count: usize) -> Vec<Vec<i128>> {
+        let whole = self.case.clone();
+        let mut found = Vec::new();
+        let Ok(mut latest) = self.places() else { return found };
+
+        for unknown in (0..latest.len()).cycle().take(count) {
+            let Ok(integer) = i64::try_from(latest[unknown]) else { continue };
+            let is_same =
+                equal(self.terms.id(Term::Unknown(unknown as u32)), self.terms.id(Term::Known(Value::Int(integer))));
+            if self.is_possible(&[(is_same, false)]) == Ok(true) {
+                self.case = self.case.with(is_same, false);
+                let Ok(places) = self.places() else { break };
+                latest.clone_from(&places);
+                found.push(places);
+            }
+        }
+        self.case = whole;
+        found
+    }
+
     /// Answers a question from its terms and the case, without the solver.
     pub fn glance(&mut self, question: Question) -> Option<bool> {
         let known = |id: TermId| self.terms.known(id);

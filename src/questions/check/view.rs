@@ -305,15 +305,12 @@ pub fn rows(case: &Case<'_>) -> Vec<Row> {
     rows
 }
 
-/// Whether the rows about the environment or the unknown inputs show a restriction, whatever the verdict is.
+/// Whether the rows about the environment show a restriction, whatever the verdict is.
 fn has_own_row(restriction: &Restriction) -> bool {
-    use Restriction::{Assumed, Comparison, Drift, Timely};
+    use Restriction::{Assumed, Drift, Timely};
     matches!(
         restriction,
-        Assumed(Assumption::Serial(..) | Assumption::Fifo | Assumption::InputLimit(_))
-            | Drift(_)
-            | Timely
-            | Comparison(_)
+        Assumed(Assumption::Serial(..) | Assumption::Fifo | Assumption::InputLimit(_)) | Drift(_) | Timely
     )
 }
 

@@ -113,10 +113,13 @@ pub fn choose_values(open: &Open, goals: Goals, budget: &Budget) -> Result<(Stri
     }
     let brief = Budget { max_transitions: budget.max_transitions.min(BRIEF), ..budget.half() };
     let plan = Plan::PROVE.without_theorems();
+    let admits = |program: &_| !is_excluded(program);
     // Only the values are used, never the verdict of this search, so skipping a case cannot lead to a false proof.
-    let text = match valuations::search(open, |program| !is_excluded(program), goals, plan, &brief, &mut |_| ()) {
+    let text = match valuations::search(open, admits, goals, plan, &brief, &mut |_| ()) {
         Ok(FamilyAnswer { searched, .. }) => {
-            searched.answered().or(searched.cases.first()).map(|case| case.valuation.clone())
+            let searched = searched.answered().or(searched.cases.first()).map(|case| case.valuation.clone());
+            // A limit may have ended the search before its first case.
+            searched.or_else(|| valuations::sample(open, admits, &budget.with_grace_period()))
         }
         Err(NoAnswer::RuntimeError(_, _, text)) => Some(text),
         Err(NoAnswer::Contradictory) => None,

@@ -44,6 +44,10 @@ pub fn recheck(problem: &Problem<'_>, sources: &SourceMap, text: &str, budget: &
     // Whatever fails after the budget has ended says nothing about the certificate.
     let object = |flaw| budget.check().map_or_else(Objection::Inconclusive, |()| Objection::Refused(flaw));
     let Problem { program, analysis, .. } = problem;
+    if problem.goals.are_only_reachable(program) {
+        let message = "there is nothing to prove, since the only goals are `reachable`".to_string();
+        return Err(Objection::Refused(Flaw { line: None, message }));
+    }
     same_rules(&rule_texts(program, sources), text).map_err(object)?;
     let task = Task { program, analysis, properties: &[], outcome: false, theory: logic::theory::RUNS };
     let mut contents = certificate::read(task, text, budget).map_err(object)?;

@@ -1,6 +1,7 @@
 //! The answer of `prove` as a document.
 
 mod argument;
+pub mod obstacles;
 
 use crate::answer::Statistics;
 use crate::check::view::vacuous::all_unreached;
@@ -45,7 +46,7 @@ pub fn headline(proof: &Proof<'_>) -> Headline {
         Verdict::Inconclusive if proof.found.cut == Some(Bound::Interrupt) => {
             Headline::new("not proved", Tone::Open, meaning(Bound::Interrupt))
         }
-        Verdict::Inconclusive if asks_only_reachability(proof) => {
+        Verdict::Inconclusive if proof.found.own.goals.are_only_reachable(proof.program) => {
             Headline::new("not proved", Tone::Open, "there is nothing to prove, since the only goals are `reachable`")
         }
         Verdict::Inconclusive => {
@@ -60,12 +61,6 @@ pub fn headline(proof: &Proof<'_>) -> Headline {
             Headline::new("not proved", Tone::Open, format!("{lacks}, and no counterexample on {searched}"))
         }
     }
-}
-
-fn asks_only_reachability(proof: &Proof<'_>) -> bool {
-    let goals = &proof.found.own.goals;
-    let is_reachable = |&index: &usize| proof.program.properties[index].kind == PropertyKind::Reachable;
-    !goals.outcome && goals.properties.iter().all(is_reachable)
 }
 
 fn quoted(proof: &Proof<'_>, goal: Goal) -> String {

@@ -30,6 +30,9 @@ const MAX_UNSETTLED: usize = 8;
 /// The maximum number of choices of `maybe` facts that [`Cases::are_none`] tries, since it delays the answer of a theorem.
 const MAX_PROBED: usize = 1 << 10;
 
+/// If it is open which valuations of a case are allowed, this many further ones are tried to find one that is.
+const MAX_RESAMPLED: usize = 8;
+
 /// A case, and one valuation that decides it.
 #[derive(Debug, Clone)]
 pub struct Case {
@@ -80,6 +83,8 @@ pub struct Cases<'a> {
     pub failure: Option<Diagnostic>,
     /// The error to report if there is no case, which names the first valuation that an assumption about facts excluded.
     pub contradiction: Option<Diagnostic>,
+    /// Whether cases are split by the questions that runs ask. Without that, they only serve to find allowed values.
+    pub follows_runs: bool,
     unsettled: usize,
 }
 
@@ -97,6 +102,7 @@ impl<'a> Cases<'a> {
             bound: None,
             failure: None,
             contradiction: None,
+            follows_runs: true,
             unsettled: 0,
         }
     }
@@ -130,7 +136,7 @@ impl<'a> Cases<'a> {
         choices.next().is_none()
     }
 
-    /// Calls `decide` for one case after another. Returns whether there are any cases.
+    /// Calls `decide` for one case after another. Returns whether the assumptions allow any of their valuations.
     ///
     /// # Errors
     /// Returns the first error of `decide`.
@@ -143,14 +149,20 @@ impl<'a> Cases<'a> {
         }
 
         let mut any = false;
+        let mut excluded = None;
         for given in Given::of(program, &self.unknowns, &matters) {
             let next = self.with_facts(&given, &mut |cases, case| {
-                any = true;
+                any |= case.excluded.is_none();
+                excluded = excluded.or(case.excluded);
                 decide(cases, case)
             })?;
             if next == Next::Stop || self.is_over() {
                 break;
             }
+        }
+        // Without a single allowed valuation, a positive answer could be vacuous.
+        if !any {
+            self.stopped(excluded);
         }
         Ok(any)
     }
@@ -189,16 +201,25 @@ impl<'a> Cases<'a> {
         let ask = |cases: &Self, oracle: &mut Oracle<'_>| cases.decide_conditions(program, oracle);
         let mut next = Next::Go;
         while next == Next::Go && !self.is_over() {
-            let Some((valuation, unsettled)) = self.next_sample(&mut parts, given, program, &mut oracle, ask) else {
+            let Some((mut valuation, unsettled)) = self.next_sample(&mut parts, given, program, &mut oracle, ask)
+            else {
                 let Some(which) = self.next_allowed(&mut pending, given, program, &mut oracle) else { break };
                 allowed = which;
                 parts.push(oracle.case.clone());
                 continue;
             };
-            let excluded = match allowed {
-                Allowed::Unknown(bound) if self.check_assumptions(&valuation) != Ok(true) => Some(bound),
-                Allowed::Unknown(_) | Allowed::All => None,
-            };
+
+            let mut excluded = None;
+            if let Allowed::Unknown(bound) = allowed
+                && self.check_assumptions(&valuation) != Ok(true)
+            {
+                let places = oracle.other_places(MAX_RESAMPLED);
+                let mut others = places.iter().map(|places| valuation_at(program, &line, places, given));
+                match others.find(|other| self.check_assumptions(other) == Ok(true)) {
+                    Some(other) => valuation = other,
+                    None => excluded = Some(bound),
+                }
+            }
 
             // If the case is not settled, its valuation still decides this one instance. A divergence proves the
             // program diffluent. If there is none, other valuations may have one.
@@ -251,11 +272,7 @@ impl<'a> Cases<'a> {
             };
 
             match oracle.places() {
-                Ok(places) => {
-                    let line = oracle.line();
-                    let constants = line.names.iter().cloned().zip(values(program, line, &places)).collect();
-                    return Some((Valuation { constants, given: given.to_vec() }, unsettled));
-                }
+                Ok(places) => return Some((valuation_at(program, oracle.line(), &places, given), unsettled)),
                 Err(halt) => self.stopped(unsettled.or(bound_of(halt))),
             }
         }
@@ -318,6 +335,9 @@ impl<'a> Cases<'a> {
         if self.unknowns.constants.is_empty() {
             return Ok(());
         }
+        if !self.follows_runs {
+            return Err(Halt::Stopped(Bound::Solver));
+        }
         settle(&self.open.analysis, program, oracle)
     }
 
@@ -329,6 +349,12 @@ impl<'a> Cases<'a> {
         let names = &oracle.line().names;
         facts.chain(conditions.map(|&one| show(one, &oracle.terms, program, names))).collect()
     }
+}
+
+/// Returns the valuation that has the constants at these places of the line, and these `maybe` facts.
+fn valuation_at(program: &Program, line: &Line, places: &[i128], given: &[bool]) -> Valuation {
+    let constants = line.names.iter().cloned().zip(values(program, line, places)).collect();
+    Valuation { constants, given: given.to_vec() }
 }
 
 type Way = fn(&Program, &mut Oracle<'_>) -> Result<(), Halt>;

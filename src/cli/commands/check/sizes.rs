@@ -83,10 +83,10 @@ pub fn answer(mut asking: Asking<'_>, ranges: Vec<ConstantRange>, session: &mut 
         if !sizes.advance() {
             // Even if this size has a proof for every network, the others may not.
             decided.answer.scope = Scope::ThisInstance;
-            decided.answer.restrictions = match &subject.open {
-                Some(open) => valuations::restrictions(open),
-                None => restriction::of_instance(&subject.model.program),
-            };
+            decided.answer.restrictions = restriction::of_instance(&decided.model.program);
+            if let Some(open) = &subject.open {
+                valuations::cover_all_values(&mut decided.answer, open);
+            }
             return show(&asking, decided, session);
         }
         // This does not look for rules that never fire, which are normal in the smaller sizes.
