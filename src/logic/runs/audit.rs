@@ -14,6 +14,9 @@
 //! | [`coverage`] | Each rule agrees with its clauses in states that fire it, even if no run does. |
 //! | [`network`] | The first two also hold under random traffic, which exercises `fifo`, timers and restarts. |
 //!
+//! Some mistakes show only over several steps, behind a comparison that no random input passes. So the values with which the
+//! solver has passed such comparisons become the inputs of a few more instances ([`Generator::directed`]).
+//!
 //! Passing the examination proves nothing, whereas failing it means that Watershed has a bug.
 #![expect(clippy::disallowed_fields, clippy::disallowed_methods, reason = "this module runs single instances")]
 
@@ -32,7 +35,7 @@ mod transitions;
 pub use schemas::check_run;
 
 use super::claims::Prover;
-use super::instances::Generator;
+use super::instances::{Generator, Instance};
 use super::trace::{MAX_ROUNDS, Trace, agree, facts_of};
 use super::{Limits, Task};
 use crate::solver::ground::afresh;
@@ -52,6 +55,9 @@ use transitions::Transitions;
 
 /// The number of instances that are examined. Those that raise a runtime error do not count.
 const INSTANCES: usize = 20;
+
+/// The number of further instances whose inputs come from the solver.
+const DIRECTED_INSTANCES: usize = 10;
 
 /// The number of steps of a run that are compared with the transition system.
 const MAX_TRANSITIONS: usize = 8;
@@ -124,17 +130,16 @@ fn examine(task: Task<'_>, prover: Option<&Prover<'_>>, budget: &Budget) -> Resu
             instance.program.order = Order::Any;
             instance.program.delivery.serial.fill(false);
         }
-        let Some(traces) = examination.simulate(&instance.program, seed) else { continue };
-        if let Some(contradiction) = examination.contradiction(&instance.program, &traces) {
-            return Err(format!("{contradiction}, which is false in a run of `{}`", generator.text(&instance)));
+        if let Some(traces) = examination.run(&generator, &instance, seed)? {
+            runs.push((instance.program, traces));
         }
-        runs.push((instance.program, traces));
     }
 
     let mut audit = Audit { instances: runs.len(), ..Audit::default() };
     if let Some((prover, transitions)) = translation {
         let evaluator = Evaluator { program: task.program, rules: &prover.rules };
-        audit.unexamined = coverage::examine(evaluator, &transitions.system, &runs, budget)?;
+        let coverage = coverage::examine(evaluator, &transitions.system, &runs, budget)?;
+        audit.unexamined = coverage.unexamined;
 
         if let Some(offer) = clauses::unstable_offer(&prover.rules, &prover.structure) {
             return Err(format!("it assumed that no input can disable `{}`", task.program.relation(offer).name));
@@ -146,6 +151,10 @@ fn examine(task: Task<'_>, prover: Option<&Prover<'_>>, budget: &Budget) -> Resu
             .min_by_key(|instance| (instance.nodes.len() == 1, instance.nodes.len()));
         if let Some(what) = network.and_then(|instance| network::mistranslated(instance, budget)) {
             return Err(format!("it assumed that its axioms describe {what}, which is false under random traffic"));
+        }
+
+        for (seed, instance) in (0..).zip(generator.directed(&coverage.solutions).take(DIRECTED_INSTANCES)) {
+            examination.run(&generator, &instance, seed)?;
         }
     }
     Ok(audit)
@@ -203,6 +212,15 @@ struct Examination<'e> {
 }
 
 impl Examination<'_> {
+    /// Returns two runs of an instance, if it has any, or a sentence about the claim that they contradict.
+    fn run(&mut self, generator: &Generator, instance: &Instance, seed: u64) -> Result<Option<[Trace; 2]>, String> {
+        let Some(traces) = self.simulate(&instance.program, seed) else { return Ok(None) };
+        match self.contradiction(&instance.program, &traces) {
+            Some(claim) => Err(format!("{claim}, which is false in a run of `{}`", generator.text(instance))),
+            None => Ok(Some(traces)),
+        }
+    }
+
     /// Returns a run in which messages are quick and one in which they are slow, unless a rule fails or a limit is reached.
     fn simulate(&mut self, instance: &Program, seed: u64) -> Option<[Trace; 2]> {
         let random = &mut ChaCha8Rng::seed_from_u64(seed);

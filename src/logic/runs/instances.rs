@@ -1,6 +1,7 @@
 //! Random instances of a program that satisfy its assumptions: its own one with a few changes, or new ones with up to five nodes.
 #![expect(clippy::disallowed_fields, clippy::disallowed_methods, reason = "this module varies one instance")]
 
+mod directed;
 mod exclude;
 
 use super::rules::Rules;
@@ -263,8 +264,7 @@ impl Generator {
     /// Returns the program's own instance or a random one, with a value in one fact of the input relation with this index.
     fn odd_instance(&self, seed: u64, index: usize, column: usize, value: Value) -> Option<Instance> {
         let random = &mut ChaCha8Rng::seed_from_u64(seed);
-        let Instance { mut inputs, program } =
-            self.instance(0).filter(Instance::is_small).or_else(|| self.instance(3 * seed))?;
+        let Instance { mut inputs, program } = self.own_or_random(seed)?;
         let nodes = program.nodes.into_iter().collect();
         let old = inputs.iter().find(|input| input.2.relation == self.relations[index].0).cloned();
         let mut input = old.or_else(|| self.random_input(&self.relations[index], &nodes, random))?;
@@ -272,6 +272,11 @@ impl Generator {
         input.2.values[column] = value;
         inputs.insert(input);
         self.repair(&nodes, inputs, random)
+    }
+
+    /// Returns the program's own instance, or a random one if that is large or excluded.
+    fn own_or_random(&self, seed: u64) -> Option<Instance> {
+        self.instance(0).filter(Instance::is_small).or_else(|| self.instance(3 * seed))
     }
 
     /// Returns a network with this many nodes, or with more if the program needs them.

@@ -6,7 +6,7 @@
 //! come from the [solver](super::firing), and from the runs if none of those fires a rule.
 
 use super::evaluate::{Evaluator, Rows};
-use super::firing::StateFinder;
+use super::firing::{Candidates, StateFinder};
 use super::model::{Definitions, Model};
 use super::states::{TestState, without_location};
 use crate::runs::encoding::{Encoding, State, anywhere};
@@ -28,8 +28,16 @@ const MAX_FACTS: usize = 200;
 /// Only this many steps of each run are tried as states.
 const MAX_STEPS: usize = 24;
 
-/// Compares the items of a program with their translation. `runs` has instances with some of their runs. Returns the
-/// positions of the items that fire in no state that could be compared.
+/// What the comparison of single items has found, apart from differences.
+#[derive(Default)]
+pub struct Coverage {
+    /// The positions of the items that fire in no state that could be compared.
+    pub unexamined: BTreeSet<Span>,
+    /// For the rules with comparisons, facts whose values pass them.
+    pub solutions: BTreeSet<BTreeSet<Fact>>,
+}
+
+/// Compares the items of a program with their translation. `runs` has instances with some of their runs.
 ///
 /// # Errors
 /// Returns a sentence about the first difference.
@@ -38,7 +46,7 @@ pub fn examine(
     system: &System,
     runs: &[(Program, [Trace; 2])],
     budget: &Budget,
-) -> Result<BTreeSet<Span>, String> {
+) -> Result<Coverage, String> {
     let mut encoder = Encoder::new(evaluator, system);
     let subjects = encoder.subjects();
     let mut examiner = Examiner {
@@ -46,23 +54,29 @@ pub fn examine(
         system,
         definitions: Definitions::new(encoder.encoding.rules),
         originals: encoder.given.into_iter().map(|(predicate, copy)| (copy, predicate)).collect(),
-        finder: StateFinder::new(evaluator, budget),
         // Instances have further symbols, which the states from their runs may use.
         scratch: runs.first().map_or(evaluator.program, |(instance, _)| instance).clone(),
         budget: Budget { max_facts: MAX_FACTS, ..budget.clone() },
         compared: BTreeMap::new(),
     };
 
-    let mut unexamined = BTreeSet::new();
+    let mut finder = StateFinder::new(evaluator, budget);
+    let mut coverage = Coverage::default();
     for subject in &subjects {
         examiner.compared.clear();
         for item in &subject.items {
-            if budget.check().is_err() || !examiner.examine(subject, item, runs)? {
-                unexamined.insert(item.rule.span);
+            let mut is_examined = false;
+            if budget.check().is_ok() {
+                let candidates = finder.candidates(&item.rule);
+                coverage.solutions.insert(candidates.solution.clone());
+                is_examined = examiner.examine(subject, item, candidates, runs)?;
+            }
+            if !is_examined {
+                coverage.unexamined.insert(item.rule.span);
             }
         }
     }
-    Ok(unexamined)
+    Ok(coverage)
 }
 
 /// How the reference evaluator applies an item.
@@ -302,7 +316,6 @@ struct Examiner<'e> {
     definitions: Definitions,
     /// The predicate of each copy in [`Encoder::given`].
     originals: BTreeMap<usize, usize>,
-    finder: StateFinder<'e>,
     /// A copy of the program, whose network and rules are replaced for each evaluation.
     scratch: Program,
     budget: Budget,
@@ -312,9 +325,14 @@ struct Examiner<'e> {
 
 impl Examiner<'_> {
     /// Returns whether an item was compared in a state that fires it, or cannot fire at all.
-    fn examine(&mut self, subject: &Subject, item: &Item, runs: &[(Program, [Trace; 2])]) -> Result<bool, String> {
+    fn examine(
+        &mut self,
+        subject: &Subject,
+        item: &Item,
+        candidates: Candidates,
+        runs: &[(Program, [Trace; 2])],
+    ) -> Result<bool, String> {
         let evaluator = self.evaluator;
-        let candidates = self.finder.candidates(&item.rule);
         let mut is_examined = false;
         for state in candidates.states.into_iter().filter_map(|state| state.well_formed(evaluator)) {
             if self.compare(subject, &state)? && !is_examined {

@@ -45,6 +45,8 @@ const MAX_WORK: u64 = 50_000;
 /// The states that the solver has found for a rule.
 pub struct Candidates {
     pub states: BTreeSet<TestState>,
+    /// The facts that the body matches in a solution of its comparisons. Empty if it has no comparisons.
+    pub solution: BTreeSet<Fact>,
     /// Whether the conditions of the rule contradict each other, so that no state fires it.
     pub is_contradictory: bool,
 }
@@ -65,6 +67,7 @@ impl<'f> StateFinder<'f> {
     /// Returns states that exercise a rule.
     pub fn candidates(&mut self, rule: &Rule) -> Candidates {
         let mut states = BTreeSet::new();
+        let mut solution = BTreeSet::new();
         for set_size in SET_SIZES {
             let body = Constraints::of(self.evaluator, rule, set_size);
 
@@ -84,6 +87,9 @@ impl<'f> StateFinder<'f> {
                 if rule.head.is_aggregated() || self.evaluator.program.relation(rule.head.relation).lattice.is_some() {
                     states.extend(self.with_second_match(&body, &state));
                 }
+                if !body.comparisons.is_empty() && !is_contradictory {
+                    solution.clone_from(&state.facts);
+                }
                 states.insert(state);
             }
             for conditions in body.boundaries() {
@@ -91,9 +97,9 @@ impl<'f> StateFinder<'f> {
                     states.extend(self.state(&body));
                 }
             }
-            return Candidates { states, is_contradictory };
+            return Candidates { states, solution, is_contradictory };
         }
-        Candidates { states, is_contradictory: false }
+        Candidates { states, solution, is_contradictory: false }
     }
 
     /// Adds another match of the body to the `state` of the latest model, once for each unknown in which the two can differ.

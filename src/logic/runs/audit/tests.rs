@@ -1,6 +1,6 @@
 //! Plants mistakes in the translation of rules that no run of a small instance fires, and checks that the audit finds them.
 
-use super::{Audit, examine, network};
+use super::{Audit, cross_examine, examine, network};
 use crate::runs::claims::Prover;
 use crate::runs::rules::{Clause, Structure};
 use crate::runs::{Limits, Task};
@@ -110,6 +110,19 @@ fn an_offer_that_its_own_input_disables_is_found() {
         offer.body = guard.body;
     };
     assert!(audit(&program, &program, spoil).is_err_and(|why| why.contains("no input can disable")));
+}
+
+#[test]
+fn a_run_with_the_numbers_of_the_solver_refutes_a_false_conclusion() {
+    let program = read(
+        "nodes a; never late; weight(#a, 10); heavy(W) :- weight(W);
+        ping()@next :- heavy(W), 2 * W > 101, W < 90; late()@next :- ping();",
+    );
+    let analysis = analyse(&program);
+    let task = Task { program: &program, analysis: &analysis, properties: &[0], outcome: false, theory: RUNS };
+
+    let contradiction = cross_examine(task, true, &Budget::default()).expect_err("a weight of 51 violates it");
+    assert!(contradiction.contains("it concluded `never late`"), "{contradiction}");
 }
 
 #[test]
