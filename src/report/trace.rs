@@ -65,8 +65,16 @@ fn quoted(indent: usize, Quote { place, text, .. }: &Quote, width: usize) -> Vec
 
 /// Returns a reason with the places of the rules that it does not quote.
 fn sentence(reason: &Reason) -> String {
-    let mut places: Vec<&str> = reason.mentioned.iter().map(|rule| rule.place.as_str()).collect();
-    places.retain(|place| !reason.text.contains(&format!("{place} needs")));
+    let mut places = Vec::new();
+    for Quote { place, text, .. } in &reason.mentioned {
+        if reason.text.contains(&format!("{place} needs")) {
+            continue;
+        }
+        places.push(match text.split_once(' ') {
+            Some((keyword @ ("may" | "must"), _)) => format!("the `{keyword}` rule at {place}"),
+            _ => place.clone(),
+        });
+    }
     let also = if reason.quoted.is_empty() { "" } else { "also " };
     if places.is_empty() { reason.text.clone() } else { format!("{} ({also}{})", reason.text, places.join(", ")) }
 }

@@ -1,12 +1,13 @@
 //! States what the runs show, and asks the first question about each of its conditions.
 
-use super::clauses::{Action, Literal, matching};
+use super::clauses::{Action, Clause, Literal, matching};
 use super::reasons::{Explanation, Question, Search};
 use super::support::{Derivation, Scope};
 use super::words::distinct;
 use crate::provenance::Pattern;
 use dedalus::program::{Fact, LocatedFact, Promise, Property, RelationId, Value};
 use dedalus::source::Span;
+use semantics::eval::naive::Binding;
 use semantics::snapshot::located;
 
 #[derive(Default)]
@@ -29,6 +30,8 @@ pub struct Claim {
     pub wanted: Vec<(usize, Pattern)>,
     /// The values that the tests of the property compare.
     pub compared: Vec<Value>,
+    /// If the relation of a `finally` is false, the conditions of the rule that comes closest to deriving it.
+    pub closest: Option<Box<Claim>>,
 }
 
 impl Claim {
@@ -90,7 +93,11 @@ impl Claim {
         self.is_lasting = self.is_liveness;
         let any = clauses.any(property.relation, None);
         let Some(fact) = matching(&runs[0].last, &any).next() else {
-            return self.absent(explanation, 0, any.clone());
+            self.absent(explanation, 0, any.clone());
+            if self.is_liveness {
+                self.closest_rule(explanation, &any);
+            }
+            return;
         };
         match self.derivation(explanation, fact) {
             Some((scope, derivation)) if !clauses.stored.contains(&fact.relation) => {
@@ -99,6 +106,64 @@ impl Claim {
             }
             _ if clauses.is_generated(fact.relation) => self.rule = Some(property.span),
             _ => self.present(explanation, 0, runs[0].snapshot(), fact),
+        }
+    }
+
+    /// Cites the rule that comes closest to deriving a missing fact from the snapshot, with the condition that fails.
+    fn closest_rule(&mut self, explanation: &mut Explanation<'_>, wanted: &Pattern) {
+        let Explanation { clauses, runs, .. } = *explanation;
+        let scope = runs[0].snapshot();
+        if clauses.is_generated(wanted.relation) || !clauses.of(wanted.relation).all(Clause::observes) {
+            return;
+        }
+        let failures = clauses.of(wanted.relation).filter_map(|clause| {
+            let (at, bindings) = clauses.solve(clause, clause.start(wanted, None)?, scope.facts).err()?;
+            Some((clause, at, bindings.into_iter().next()?))
+        });
+        let Some((clause, at, binding)) = failures.max_by_key(|(_, at, _)| *at) else { return };
+
+        let mut closest = Claim { is_liveness: true, is_lasting: true, ..Claim::default() };
+        closest.literals(explanation, scope, clause, &clause.body[..at], &binding);
+        closest.failure(explanation, clause, &clause.body[at], &binding);
+
+        let rules = distinct(clauses.of(wanted.relation).map(|rule| rule.span)).len();
+        if rules > 1 {
+            self.conditions.push(format!("none of its {rules} rules gets further than this one"));
+        }
+        self.rule = Some(clause.span);
+        self.conditions.append(&mut closest.conditions);
+        self.closest = Some(Box::new(closest));
+    }
+
+    /// Adds the conditions that make a literal false in the last snapshot.
+    fn failure(&mut self, explanation: &mut Explanation<'_>, clause: &Clause, literal: &Literal, binding: &Binding) {
+        let Explanation { clauses, runs, .. } = *explanation;
+        let run = &runs[0];
+        let Some(pattern) = literal.pattern(binding) else {
+            self.compared.extend(literal.variables().iter().filter_map(|variable| binding[variable.0 as usize]));
+            let operands = clauses.operands(clause, literal, binding);
+            if !operands.is_empty() {
+                self.conditions.push(format!("{} fails with {operands}", clauses.quote(literal.span()).text));
+            }
+            return;
+        };
+
+        let is_generated = clauses.is_generated(pattern.relation);
+        if let Some(blocker) = matching(&run.last, &pattern).next() {
+            if !is_generated {
+                self.present(explanation, 0, run.snapshot(), blocker);
+            }
+            if let Some((scope, derivation)) = self.derivation(explanation, blocker)
+                && derivation.0.observes()
+            {
+                self.body(explanation, scope, derivation);
+            }
+        } else if let Some(node) = pattern.values[0]
+            && run.has_crashed(node)
+        {
+            self.conditions.push(format!("{} has crashed", clauses.program.show_value(node)));
+        } else if !is_generated {
+            self.absent(explanation, 0, pattern);
         }
     }
 
@@ -114,20 +179,30 @@ impl Claim {
         scopes.find_map(|scope| Some((scope, clauses.derivations(scope, fact, &[Action::Derive]).next()?)))
     }
 
-    /// Lists the literals of a derivation, apart from those that only test a role or a constant.
     fn body<'a>(&mut self, explanation: &mut Explanation<'a>, scope: Scope<'a>, (clause, bindings): Derivation<'a>) {
+        self.literals(explanation, scope, clause, &clause.body, &bindings[0]);
+    }
+
+    /// Lists some literals of a clause that hold, apart from those that only test a role or a constant.
+    fn literals(
+        &mut self,
+        explanation: &mut Explanation<'_>,
+        scope: Scope<'_>,
+        clause: &Clause,
+        literals: &[Literal],
+        binding: &Binding,
+    ) {
         let clauses = explanation.clauses;
         let program = clauses.program;
         let is_static = program.static_relations();
-        let mut literals: Vec<&Literal> = clause.body.iter().collect();
+        let mut literals: Vec<&Literal> = literals.iter().collect();
         literals.sort_by_key(|literal| literal.span().start);
         for literal in literals {
             let text = clauses.quote(literal.span()).text;
             let is_written = literal.span().start > clause.span.start;
-            let Some(pattern) = literal.pattern(&bindings[0]) else {
-                self.compared
-                    .extend(literal.variables().iter().filter_map(|variable| bindings[0][variable.0 as usize]));
-                let operands = clauses.operands(clause, literal, &bindings[0]);
+            let Some(pattern) = literal.pattern(binding) else {
+                self.compared.extend(literal.variables().iter().filter_map(|variable| binding[variable.0 as usize]));
+                let operands = clauses.operands(clause, literal, binding);
                 // A test that `converge` generates has the position of a name.
                 let is_shown = is_written && !operands.is_empty() && text.contains(char::is_uppercase);
                 self.conditions.extend(is_shown.then(|| format!("{text} with {operands}")));

@@ -11,6 +11,7 @@
 //! | File | Question |
 //! |---|---|
 //! | `replicas` | On which rows do two replicas differ, and which of them is behind? |
+//! | `updates` | Does a replica tell the others what it has written? |
 //! | `state` | Why does a node have this fact, or lack it? |
 //! | `rules` | Why does this rule not have that effect? |
 //! | `guards` | Which of its guards fails, and why? |
@@ -21,6 +22,7 @@ mod guards;
 mod replicas;
 mod rules;
 mod state;
+mod updates;
 
 use super::claim::Claim;
 use super::clauses::{Action, Clause, Clauses};
@@ -156,6 +158,8 @@ struct Search<'a> {
     end: usize,
     /// Whether the claim is that two nodes disagree.
     is_convergence: bool,
+    /// The steps in which a replica, without a message, has written or deleted a row on which it differs from another.
+    updates: Vec<&'a Step<'a>>,
     /// The keys of the rows whose final value is being explained. A rule that waits for another value there leads in a circle.
     stuck: Vec<Pattern>,
     /// The open questions, by their distance.
@@ -174,24 +178,30 @@ pub fn explain(explanation: &mut Explanation<'_>, claim: &Claim) {
         run,
         end: run.steps.len(),
         is_convergence: convergence.is_some(),
+        updates: Vec::new(),
         stuck: Vec::new(),
         open: BTreeMap::new(),
         answered: BTreeSet::new(),
         findings: Vec::new(),
     };
 
-    let rows = search.compare_replicas(explanation, claim);
+    let rows = search.compare_replicas(explanation, claim.closest.as_deref().unwrap_or(claim));
     search.answer_questions();
     if !search.findings.iter().any(|finding| finding.kind == Kind::Obstacle && finding.path.distance <= UNLIKELY) {
+        // If the replicas differ in stored rows, a view of these rows is only the symptom.
+        let distance = if rows.is_empty() { 0 } else { UNLIKELY };
         for (topic, fact) in &claim.unwanted {
-            search.ask(Path::root(*topic), Question::Has { fact: fact.clone(), moment: search.end });
+            search.ask(Path::root(*topic).plus(distance), Question::Has { fact: fact.clone(), moment: search.end });
             if !search.is_convergence && clauses.slot(fact) == Pattern::of(fact) {
                 search.note_missing_delete(Path::root(*topic).plus(POSSIBLE), fact);
                 search.note_persistence(Path::root(*topic), fact);
             }
         }
         for (topic, pattern) in &claim.wanted {
-            search.ask(Path::root(*topic), Question::Lacks { pattern: pattern.clone(), moment: search.end });
+            search.ask(
+                Path::root(*topic).plus(distance),
+                Question::Lacks { pattern: pattern.clone(), moment: search.end },
+            );
         }
         search.answer_questions();
     }

@@ -254,7 +254,13 @@ impl<'w> Writer<'w> {
                 true => "ignored".to_string(),
                 false => clauses.omission(step, refusal),
             };
-            effects.push((Effect::Refusal, format!("{lead}: {}", clauses.unmet(refusal))));
+            effects.push((Effect::Refusal, format!("{lead}: {}", clauses.unmet(refusal, Some(step)))));
+        }
+        // Progress often depends on whether a timer keeps going.
+        if self.claim.is_liveness && !step.in_loop {
+            for timer in step.timers.iter().filter(|timer| step.triggers.contains(timer)) {
+                effects.push((Effect::Plain, format!("sets {} again", clauses.fact(timer))));
+            }
         }
 
         if step.restarts() {

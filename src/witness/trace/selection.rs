@@ -114,7 +114,8 @@ fn relevant(explanation: &mut Explanation<'_>, number: usize, claim: &Claim, all
         let touches_claim = step.changes().any(|fact| read.contains(&fact.relation))
             || step.triggers.iter().any(|fact| triggers.contains(&fact.relation));
         let is_last = !step.in_loop && step.index + 1 == run.steps.len();
-        let matters = if can_fold { touches_claim || step.has_fault() } else { !step.is_idle() };
+        let starts_timer = claim.is_liveness && step.sets_timer();
+        let matters = if can_fold { touches_claim || step.has_fault() } else { !step.is_idle() || starts_timer };
         status.push(if cited.contains(&step.index) {
             Status::Cited
         } else if matters || is_last || all_steps || run.recorded.shows_idle_steps {

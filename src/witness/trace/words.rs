@@ -99,6 +99,18 @@ impl Clauses<'_> {
         texts
     }
 
+    /// Returns `changes hold from freed to held` for two facts with the same key.
+    pub fn replacement(&self, old: &Fact, new: &Fact) -> String {
+        let Some(keys) = self.keys(old.relation) else {
+            return format!("replaces {} with {}", self.fact(old), self.fact(new));
+        };
+        let [from, to] = [old, new].map(|row| match row.values[1 + keys..] {
+            [only] => self.program.show_value(only),
+            _ => format!("({})", self.named(&Pattern::of(row), keys)),
+        });
+        format!("changes {} from {from} to {to}", self.pattern(&self.slot(old)))
+    }
+
     /// Returns a part of the program on one line, without its comments.
     pub fn quote(&self, span: Span) -> Quote {
         let source = self.sources.text(span);
@@ -184,14 +196,17 @@ impl Clauses<'_> {
         }
     }
 
-    /// Returns `line 33 needs T > U, but has T = 1, U = 1`.
-    pub fn unmet(&self, refusal: &Refusal<'_>) -> String {
+    /// Returns `line 33 needs T > U, but has T = 1, U = 1`, for a refusal in a step or else in the final state.
+    pub fn unmet(&self, refusal: &Refusal<'_>, step: Option<&Step<'_>>) -> String {
         let Refusal { clause, binding, blockers, .. } = refusal;
         let guard = refusal.guard();
         let place = self.quote(clause.span).place;
         let has = match guard.pattern(binding) {
             Some(missing) if guard.is_positive() && !self.is_generated(missing.relation) => {
-                return format!("{place} needs {}", self.pattern(&missing));
+                let is_written =
+                    step.is_some_and(|step| matching(&step.written, &missing).any(|row| step.after.contains(row)));
+                let too_late = if is_written { ", which holds only after this step" } else { "" };
+                return format!("{place} needs {}{too_late}", self.pattern(&missing));
             }
             Some(_) => self.facts(blockers.iter().take(2)),
             None => self.operands(clause, guard, binding),

@@ -147,11 +147,15 @@ impl<'a> Search<'a> {
                         }
                         _ => continue,
                     };
-                    let kind =
-                        if !is_derivable || self.goes_astray(step, message) { Kind::Obstacle } else { Kind::Link };
+                    let garbles_update = columns != [0] && self.is_update(step);
+                    let kind = if !is_derivable || garbles_update || self.goes_astray(step, message) {
+                        Kind::Obstacle
+                    } else {
+                        Kind::Link
+                    };
                     let text = format!("{}, but not {instead}{comma}", clauses.sending(message));
                     let is_misaddressed = columns == [0] && !is_derivable && self.goes_astray(step, message);
-                    let path = if is_misaddressed { path.promoted() } else { path.plus(POSSIBLE) };
+                    let path = if is_misaddressed || garbles_update { path.promoted() } else { path.plus(POSSIBLE) };
                     let source = support
                         .facts
                         .iter()

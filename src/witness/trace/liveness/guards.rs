@@ -5,7 +5,7 @@ use crate::provenance::Pattern;
 use crate::trace::clauses::{Action, Clause, Literal, matching};
 use crate::trace::steps::Step;
 use crate::trace::support::{Refusal, Scope};
-use dedalus::program::Value;
+use dedalus::program::{Fact, Value};
 use semantics::eval::naive::Binding;
 
 /// The number of bindings that are followed when a guard fails for several.
@@ -69,7 +69,7 @@ impl<'a> Search<'a> {
                 Some(step) if is_handler => clauses.on(&step.triggers),
                 _ => String::new(),
             };
-            let text = format!("{}{on}: {}", clauses.missing_effect(clause, effect), clauses.unmet(refusal));
+            let text = format!("{}{on}: {}", clauses.missing_effect(clause, effect), clauses.unmet(refusal, step));
             let is_view = clause.action == Action::Derive && !clauses.is_offer(clause);
             let kind = if is_far(refusal) {
                 if is_view && self.follows_obstacle(path) { Kind::Effect } else { Kind::Link }
@@ -116,7 +116,9 @@ impl<'a> Search<'a> {
 
         // The guard may be right, and the values that it tests wrong.
         let tested = guard.variables();
+        let from_guard = path;
         let path = path.plus(if guard.relation().is_none() { LIKELY } else { POSSIBLE });
+        let mut operands = Vec::new();
         for literal in &refusal.clause.body[..refusal.at] {
             let Some(pattern) = literal.pattern(&refusal.binding) else { continue };
             let Some(fact) = matching(scope.facts, &pattern).next() else { continue };
@@ -131,7 +133,15 @@ impl<'a> Search<'a> {
                 self.ask(path, Question::Lacks { pattern: group, moment });
             } else {
                 self.ask(path, Question::Has { fact: fact.clone(), moment });
+                operands.extend(run.writer(fact, moment).map(|writer| (writer.index, fact)));
             }
+        }
+
+        // The latest write is the one that has decided a comparison.
+        if guard.relation().is_none()
+            && let Some((_, fact)) = operands.into_iter().max()
+        {
+            self.ask(from_guard, Question::Wrote { fact: fact.clone(), moment });
         }
     }
 
@@ -162,7 +172,10 @@ impl<'a> Search<'a> {
             return None;
         }
         if self.ignores_state(refusal) {
-            let lacks_role = missing.is_some_and(|role| self.never_has(node, &clauses.any(role.relation, None)));
+            let lacks_role = missing.is_some_and(|role| {
+                let is_computed = clauses.of(role.relation).any(Clause::has_test);
+                !is_computed && self.never_has(node, &clauses.any(role.relation, None))
+            });
             let is_other_shape = !guard.is_positive() && !guard.binds().is_empty();
             if self.is_to_itself(refusal, node) {
                 return None;
@@ -176,12 +189,12 @@ impl<'a> Search<'a> {
             return Some(UNLIKELY);
         }
 
-        let Some(missing) = missing else {
-            // It is normal not to apply a message twice, although it may need a second reply.
-            let is_idempotent =
-                clause.action != Action::Send && run.steps.get(moment).is_some_and(|step| self.is_duplicate(step));
-            return Some(if is_idempotent { UNLIKELY } else { 0 });
-        };
+        // It is normal not to apply a message twice, although it may need a second reply.
+        if clause.action != Action::Send && run.steps.get(moment).is_some_and(|step| self.is_duplicate(step)) {
+            return Some(UNLIKELY);
+        }
+
+        let Some(missing) = missing else { return Some(0) };
         let is_circular = moment == self.end && clauses.is_offer(clause) && self.is_stuck(&missing);
         // The rule does fire, and the node has never known the value that is asked for.
         let is_hypothetical =
@@ -205,6 +218,25 @@ impl<'a> Search<'a> {
         let is_excluded =
             self.is_to_itself(refusal, node) || self.trigger(refusal.clause).is_none() && self.ignores_state(refusal);
         if is_excluded { signs + 3 } else { signs }
+    }
+
+    /// Whether a comparison keeps a message from setting a counter back.
+    pub(super) fn is_stale(&self, refusal: &Refusal<'_>, step: &Step<'_>) -> bool {
+        let (clause, effect) = &refusal.effect;
+        let Some(values) = effect.values.iter().copied().collect() else { return false };
+        let refused = Fact { relation: effect.relation, values };
+        clause.action == Action::Write
+            && refusal.guard().relation().is_none()
+            && !step.received.is_empty()
+            && self.is_counter(&refused)
+            && matching(&step.before, &self.clauses.slot(&refused)).any(|row| *row > refused)
+    }
+
+    /// Whether the state that makes a guard fail in a step stays as it is, so that a retry would fail too.
+    pub(super) fn is_final(&self, refusal: &Refusal<'_>, step: &Step<'_>) -> bool {
+        let guards = refusal.clause.body[..=refusal.at].iter().skip(1);
+        let mut read = guards.filter_map(|literal| literal.relation());
+        read.all(|relation| self.last_moment(step.index, &self.clauses.any(relation, Some(step.node))) == self.end)
     }
 
     /// Whether a step gets a message that its node has already acted on.

@@ -6,6 +6,7 @@ use crate::provenance::Pattern;
 use crate::trace::claim::Claim;
 use crate::trace::clauses::{Action, Clause, Facts, matching};
 use crate::trace::reasons::Explanation;
+use crate::trace::steps::Step;
 use crate::trace::words::distinct;
 use dedalus::program::{Fact, Value};
 
@@ -30,7 +31,7 @@ fn row<'f>(facts: &'f Facts, slot: &Pattern, node: Value) -> Option<&'f [Value]>
     matching(facts, &at_node(slot, node)).next().map(|fact| &fact.values[1..])
 }
 
-impl Search<'_> {
+impl<'a> Search<'a> {
     /// If the claim is that two nodes disagree, starts a topic for each side of the rows on which they differ.
     pub(super) fn compare_replicas(&mut self, explanation: &mut Explanation<'_>, claim: &Claim) -> Vec<DifferingRow> {
         let Some((fact, peer)) = self.disagreement(claim) else { return Vec::new() };
@@ -44,7 +45,11 @@ impl Search<'_> {
             for (own, other) in sides {
                 let path = Path::root(explanation.topics.len()).plus(number * POSSIBLE);
                 self.ask_about_side(explanation, path, slot, own, other);
+                if self.is_origin(slot, own) {
+                    self.updates.extend(self.last_change(slot, own));
+                }
                 if let Some(fact) = matching(&self.run.last, &at_node(slot, own)).next() {
+                    self.note_wrong_copy(path, fact);
                     rows.push(DifferingRow { fact: fact.clone(), path, is_ahead: self.is_ahead(slot, own, other) });
                 }
             }
@@ -97,7 +102,7 @@ impl Search<'_> {
     }
 
     /// Whether a node has moved on from the row with which another ends. If both have, the one that did so without a
-    /// message is the origin of the update.
+    /// message is the origin of the update. If both got their rows from one sender, the later message is the newer one.
     fn is_ahead(&self, slot: &Pattern, node: Value, other: Value) -> bool {
         let run = self.run;
         let program = self.clauses.program;
@@ -112,15 +117,25 @@ impl Search<'_> {
             let theirs = row(&run.last, slot, other);
             run.steps.iter().any(|step| step.node == node && row(&step.before, slot, node) == theirs)
         };
+        let sender = |node| Some(&run.steps[self.last_change(slot, node)?.received.first()?.1]);
+        if has_passed(node, other) == has_passed(other, node)
+            && let (Some(own), Some(theirs)) = (sender(node), sender(other))
+            && own.node == theirs.node
+        {
+            return own.index > theirs.index;
+        }
+
         let is_only_origin = self.is_origin(slot, node) && !self.is_origin(slot, other);
         has_passed(node, other) && (!has_passed(other, node) || is_only_origin)
     }
 
+    fn last_change(&self, slot: &Pattern, node: Value) -> Option<&'a Step<'a>> {
+        self.run.steps.iter().rfind(|step| row(&step.before, slot, node) != row(&step.after, slot, node))
+    }
+
     /// Whether a node has made the last change to its row without a message.
     fn is_origin(&self, slot: &Pattern, node: Value) -> bool {
-        let last_change =
-            self.run.steps.iter().rfind(|step| row(&step.before, slot, node) != row(&step.after, slot, node));
-        last_change.is_some_and(|step| step.received.is_empty() && !step.restarts())
+        self.last_change(slot, node).is_some_and(|step| step.received.is_empty() && !step.restarts())
     }
 
     /// Returns the distance at which to doubt the row of a node. If neither is ahead, the majority is probably right, or else the origin.
@@ -175,6 +190,14 @@ impl Search<'_> {
                     path.plus(LIKELY),
                     Question::Receives { message: step.triggers[0].clone(), step: step.index },
                 );
+            }
+            let is_explained = self.findings.iter().any(|finding| {
+                finding.citation.step == Some(step.index)
+                    && finding.path.distance <= UNLIKELY
+                    && finding.refusal.as_ref().is_some_and(|refusal| refusal.clause.target == row.relation)
+            });
+            if is_explained {
+                return;
             }
             if !is_ahead {
                 self.note(path, Kind::Obstacle, Some(step), kept, chain);

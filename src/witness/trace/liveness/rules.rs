@@ -55,11 +55,20 @@ impl<'a> Search<'a> {
             // Each such message has done its job, so it is only a guess that there should be another.
             to_trigger += POSSIBLE;
         }
+        let is_futile = |attempt: &Attempt<'_>| {
+            attempt.refusals.first().is_some_and(|refusal| self.is_final(refusal, attempt.step))
+        };
+        if !attempts.is_empty() && attempts.iter().all(is_futile) && self.clauses.is_tick(event.relation) {
+            // It would not help if the timer fired again.
+            to_trigger = to_trigger.max(UNLIKELY + POSSIBLE);
+        }
 
         for (number, Attempt { step, trigger, refusals }) in attempts.iter().enumerate() {
             let mut path = path.plus(number * LIKELY);
             if refusals.is_empty() {
                 path = self.note_firing(path, step, clause, wanted, window);
+            } else if wanted.values.contains(&None) && self.is_stale(&refusals[0], step) {
+                path = path.plus(2 * UNLIKELY);
             } else if step.index < window.begin {
                 path = path.plus(POSSIBLE);
             }
@@ -78,6 +87,7 @@ impl<'a> Search<'a> {
         let path = path.plus(to_trigger);
         if !is_tried {
             self.note_other_trigger(path, clause, wanted, window);
+            self.note_silent_update(path, clause, wanted, &event);
             let path = self.note_waiting(path, clause, &event, window);
             self.ask(path, Question::Misses { event, window });
         } else if event.values.contains(&None) {
@@ -215,8 +225,10 @@ impl<'a> Search<'a> {
         let Search { clauses, run, .. } = *self;
         let is_optional = clauses.is_optional(clause.target);
         let reads_state = clause.body.iter().any(|literal| literal.needs(&clauses.varying));
+        // Replicas have to converge without further updates.
+        let could_help = is_optional && if self.is_convergence { !self.writes_state(wanted) } else { reads_state };
         let nodes: Vec<Option<Value>> = match run.steps.get(moment) {
-            _ if is_optional && (self.is_convergence || moment < self.end || !reads_state) => return,
+            _ if is_optional && (moment < self.end || !could_help) => return,
             Some(_) if clause.observes() => return,
             Some(step) => vec![Some(step.node)],
             None if clause.observes() => vec![None],
@@ -242,12 +254,24 @@ impl<'a> Search<'a> {
             return;
         }
 
+        let path = if self.is_other_case(clause, wanted) { path.plus(UNLIKELY) } else { path };
         let best = failures.iter().map(|(implausibility, ..)| *implausibility).min();
         for (_, node, refusals) in failures.iter().filter(|(implausibility, ..)| Some(*implausibility) == best) {
             for refusal in refusals {
                 self.note_refusal(path, moment, *node, refusal);
             }
         }
+    }
+
+    /// Whether a rule over the final state fails at its first literal, while another for the same fact gets further.
+    fn is_other_case(&self, clause: &Clause, wanted: &Pattern) -> bool {
+        let fails_at = |rule: &Clause| {
+            let (at, _) = self.clauses.solve(rule, rule.start(wanted, None)?, &self.run.last).err()?;
+            Some(at)
+        };
+        clause.observes()
+            && fails_at(clause) == Some(0)
+            && self.clauses.of(clause.target).filter_map(fails_at).any(|at| at > 0)
     }
 
     /// A body holds without giving the wanted head, as when a count is too low. This asks for more or other facts.

@@ -176,22 +176,34 @@ impl<'a> Search<'a> {
         }
 
         let mut window = Window { begin: 0, end: moment };
+        let mut to_rules = path;
         if clauses.stored.contains(&pattern.relation) {
             if let Some(step) = self.note_removal(path, pattern, moment) {
                 window.begin = step + 1;
+                // If a message has undone an update, that matters more than why nothing repairs the damage.
+                if self.is_convergence
+                    && path.parent.is_none()
+                    && !run.steps[step].received.is_empty()
+                    && !run.steps[step].restarts()
+                {
+                    to_rules = path.plus(UNLIKELY);
+                }
             }
 
             let any = clauses.any(pattern.relation, pattern.values[0]);
             let mut rows = matching(run.scope_at(moment).facts, &any);
             if let Some(rival) = rows.find(|row| !pattern.matches(row) && clauses.slot(row).overlaps(pattern)) {
-                self.ask(path, Question::Wrote { fact: rival.clone(), moment });
+                // A row that another replica has had too is probably just out of date.
+                let is_outdated = self.is_convergence && path.parent.is_none() && self.was_shared(rival);
+                let to_writer = if is_outdated { path.plus(UNLIKELY) } else { path };
+                self.ask(to_writer, Question::Wrote { fact: rival.clone(), moment });
                 self.ask(path.plus(UNLIKELY + LIKELY), Question::Stays { fact: rival.clone(), moment });
                 if moment == self.end {
                     self.stuck.push(clauses.slot(rival));
                 }
             }
         }
-        self.misses(path, pattern, window);
+        self.misses(to_rules, pattern, window);
     }
 
     /// Notes the last step that derives a fact which should last, although it only holds together with its trigger.
@@ -233,7 +245,7 @@ impl<'a> Search<'a> {
             let support = support(new, &[Action::Write, Action::Derive])?;
             let counts_up = self.is_counter(fact) && new > fact;
             let kind = if counts_up { Kind::Effect } else { Kind::Obstacle };
-            self.note_effect(path, kind, step, &format!("overwrites {}", clauses.fact(fact)), support);
+            self.note_effect(path, kind, step, &clauses.replacement(fact, new), support);
         } else {
             let chain = Vec::from_iter(clauses.carrying(fact));
             if chain.is_empty() {
@@ -246,7 +258,7 @@ impl<'a> Search<'a> {
         Some(step.index)
     }
 
-    fn is_counter(&self, row: &Fact) -> bool {
+    pub(super) fn is_counter(&self, row: &Fact) -> bool {
         self.clauses.keys(row.relation).is_some_and(|keys| matches!(row.values[1 + keys..], [Value::Int(_)]))
     }
 
@@ -329,9 +341,11 @@ impl<'a> Search<'a> {
     ) -> Path {
         let clauses = self.clauses;
         let chain = self.rules_to_cite(support.chain);
+        // A value that makes a guard fail may already be wrong in the message that brings it.
+        let is_suspect = kind == Kind::Obstacle || self.follows_obstacle(path);
         let path = self.note(path, kind, Some(step), format!("{text}{}", clauses.on(&support.triggers)), chain);
 
-        let to_sender = path.plus(if kind == Kind::Obstacle || step.in_loop { LIKELY } else { POSSIBLE });
+        let to_sender = path.plus(if is_suspect || step.in_loop { LIKELY } else { POSSIBLE });
         for message in support.triggers {
             self.ask(to_sender, Question::Receives { message, step: step.index });
         }

@@ -56,8 +56,10 @@ impl<'a> Explanation<'a> {
             self.forgot(&slot, step.index + 1);
         } else if let Some(support) = self.support(step, fact, &[Action::Delete]) {
             self.cite_effect(step, &format!("deletes {}", clauses.pattern(&slot)), &support);
-        } else if let Some(support) = new.and_then(|new| self.support(step, new, &[Action::Write, Action::Derive])) {
-            self.cite_effect(step, &format!("overwrites {}", clauses.fact(fact)), &support);
+        } else if let Some(new) = new
+            && let Some(support) = self.support(step, new, &[Action::Write, Action::Derive])
+        {
+            self.cite_effect(step, &clauses.replacement(fact, new), &support);
         } else {
             self.cite(
                 step,
