@@ -120,7 +120,12 @@ impl Claim {
             let (at, bindings) = clauses.solve(clause, clause.start(wanted, None)?, scope.facts).err()?;
             Some((clause, at, bindings.into_iter().next()?))
         });
-        let Some((clause, at, binding)) = failures.max_by_key(|(_, at, _)| *at) else { return };
+        let progress = |(clause, at, binding): &(&Clause, usize, Binding)| {
+            let node = clause.body[*at].pattern(binding).and_then(|pattern| pattern.values[0]);
+            let is_running = node.is_none_or(|node| !runs[0].has_crashed(node));
+            (*at, is_running)
+        };
+        let Some((clause, at, binding)) = failures.max_by_key(progress) else { return };
 
         let mut closest = Claim { is_liveness: true, is_lasting: true, ..Claim::default() };
         closest.literals(explanation, scope, clause, &clause.body[..at], &binding);

@@ -143,7 +143,7 @@ impl Finding<'_> {
 
         if !has_same_rule || shown.citation.is_fault {
             Some(penalty)
-        } else if self.refusal.is_some() == shown.refusal.is_some() {
+        } else if self.refusal.is_some() == shown.refusal.is_some() && self.path.topic == shown.path.topic {
             Some(penalty + REPETITION)
         } else {
             Some(penalty + REPETITION / 2)
@@ -187,24 +187,18 @@ pub fn explain(explanation: &mut Explanation<'_>, claim: &Claim) {
 
     let rows = search.compare_replicas(explanation, claim.closest.as_deref().unwrap_or(claim));
     search.answer_questions();
-    if !search.findings.iter().any(|finding| finding.kind == Kind::Obstacle && finding.path.distance <= UNLIKELY) {
-        // If the replicas differ in stored rows, a view of these rows is only the symptom.
-        let distance = if rows.is_empty() { 0 } else { UNLIKELY };
-        for (topic, fact) in &claim.unwanted {
-            search.ask(Path::root(*topic).plus(distance), Question::Has { fact: fact.clone(), moment: search.end });
-            if !search.is_convergence && clauses.slot(fact) == Pattern::of(fact) {
-                search.note_missing_delete(Path::root(*topic).plus(POSSIBLE), fact);
-                search.note_persistence(Path::root(*topic), fact);
-            }
+    if rows.is_empty() {
+        search.ask_about_conditions(claim);
+    } else {
+        search.note_reused_counter(rows[0].path);
+        if !search.has_near_obstacle() {
+            search.note_unused_message(&rows);
         }
-        for (topic, pattern) in &claim.wanted {
-            search.ask(
-                Path::root(*topic).plus(distance),
-                Question::Lacks { pattern: pattern.clone(), moment: search.end },
-            );
+        if !search.has_near_obstacle() {
+            search.note_views(claim.closest.as_deref().unwrap_or(claim));
         }
-        search.answer_questions();
     }
+    search.answer_questions();
     for row in &rows {
         search.note_spared(row);
     }
@@ -225,6 +219,24 @@ pub fn explain(explanation: &mut Explanation<'_>, claim: &Claim) {
 impl<'a> Search<'a> {
     fn ask(&mut self, path: Path, question: Question) {
         self.open.entry((path.distance, question)).or_insert(path);
+    }
+
+    fn ask_about_conditions(&mut self, claim: &Claim) {
+        for (topic, fact) in &claim.unwanted {
+            let path = Path::root(*topic);
+            self.ask(path, Question::Has { fact: fact.clone(), moment: self.end });
+            if !self.is_convergence && self.clauses.slot(fact) == Pattern::of(fact) {
+                self.note_missing_delete(path.plus(POSSIBLE), fact);
+                self.note_persistence(path, fact);
+            }
+        }
+        for (topic, pattern) in &claim.wanted {
+            self.ask(Path::root(*topic), Question::Lacks { pattern: pattern.clone(), moment: self.end });
+        }
+    }
+
+    fn has_near_obstacle(&self) -> bool {
+        self.findings.iter().any(|finding| finding.kind == Kind::Obstacle && finding.path.distance <= UNLIKELY)
     }
 
     fn answer_questions(&mut self) {

@@ -205,7 +205,12 @@ impl Clauses<'_> {
             Some(missing) if guard.is_positive() && !self.is_generated(missing.relation) => {
                 let is_written =
                     step.is_some_and(|step| matching(&step.written, &missing).any(|row| step.after.contains(row)));
-                let too_late = if is_written { ", which holds only after this step" } else { "" };
+                let is_specific = !missing.values.contains(&None);
+                let too_late = if is_written && is_specific && refusal.effect.0.action != Action::Derive {
+                    ", but cannot see this step's own write"
+                } else {
+                    ""
+                };
                 return format!("{place} needs {}{too_late}", self.pattern(&missing));
             }
             Some(_) => self.facts(blockers.iter().take(2)),

@@ -133,6 +133,12 @@ impl<'a> Search<'a> {
                 }
 
                 let support = self.support_of_firing(step, clause, &head);
+                let is_swapped =
+                    matches!(columns[..], [one, other] if one > 0 && head.values[one] == wanted.values[other]);
+                let is_lost_update = self.is_convergence
+                    && step.record.input.is_some()
+                    && matching(&step.before, &head).next().is_some();
+                let is_due = has_trigger && (!step.received.is_empty() || is_lost_update);
                 let comma = if support.triggers.is_empty() { "" } else { "," };
                 if clause.action == Action::Send {
                     let Some(message) = step.outgoing().find(|message| head.matches(message)) else { continue };
@@ -141,10 +147,7 @@ impl<'a> Search<'a> {
                             format!("to {}", clauses.program.show_value(to))
                         }
                         (&[column], _) if column > 0 => clauses.pattern(wanted),
-                        // Two columns are swapped.
-                        (&[one, other], _) if one > 0 && head.values[one] == wanted.values[other] => {
-                            clauses.pattern(wanted)
-                        }
+                        _ if is_swapped => clauses.pattern(wanted),
                         _ => continue,
                     };
                     let garbles_update = columns != [0] && self.is_update(step);
@@ -167,7 +170,7 @@ impl<'a> Search<'a> {
                     {
                         self.ask(path, Question::Wrote { fact, moment: step.index });
                     }
-                } else if columns[0] > 0 && (!is_derivable || has_trigger && !step.received.is_empty()) {
+                } else if columns[0] > 0 && (!is_derivable || is_due || is_swapped && !step.received.is_empty()) {
                     let is_write = clauses.stored.contains(&clause.target);
                     let verb = if is_write { "writes" } else { "derives" };
                     let kind = if is_write || !is_derivable { Kind::Obstacle } else { Kind::Link };

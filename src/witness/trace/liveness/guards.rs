@@ -133,6 +133,11 @@ impl<'a> Search<'a> {
                 self.ask(path, Question::Lacks { pattern: group, moment });
             } else {
                 self.ask(path, Question::Has { fact: fact.clone(), moment });
+                if clauses.is_offer(refusal.clause) && clauses.keys(fact.relation).is_some_and(|keys| keys > 0) {
+                    // Another row might have passed the test.
+                    let pattern = clauses.any(fact.relation, Some(fact.values[0]));
+                    self.ask(path.plus(LIKELY), Question::Lacks { pattern, moment });
+                }
                 operands.extend(run.writer(fact, moment).map(|writer| (writer.index, fact)));
             }
         }
@@ -190,7 +195,10 @@ impl<'a> Search<'a> {
         }
 
         // It is normal not to apply a message twice, although it may need a second reply.
-        if clause.action != Action::Send && run.steps.get(moment).is_some_and(|step| self.is_duplicate(step)) {
+        if let Some(step) = run.steps.get(moment)
+            && self.is_duplicate(step)
+            && !self.owes_reply(clause, step)
+        {
             return Some(UNLIKELY);
         }
 
@@ -218,6 +226,16 @@ impl<'a> Search<'a> {
         let is_excluded =
             self.is_to_itself(refusal, node) || self.trigger(refusal.clause).is_none() && self.ignores_state(refusal);
         if is_excluded { signs + 3 } else { signs }
+    }
+
+    /// Whether a rule sends a message, or is a helper in a step whose trigger has had a reply that was lost.
+    fn owes_reply(&self, clause: &Clause, step: &Step<'_>) -> bool {
+        let has_lost_reply = |earlier: &Step<'_>| earlier.triggers == step.triggers && earlier.lost().next().is_some();
+        match clause.action {
+            Action::Send => true,
+            Action::Derive => self.steps_back_from(step.index).any(has_lost_reply),
+            Action::Write | Action::Delete => false,
+        }
     }
 
     /// Whether a comparison keeps a message from setting a counter back.
@@ -257,7 +275,10 @@ impl<'a> Search<'a> {
         let (clause, effect) = &refusal.effect;
         let is_message =
             clause.action == Action::Send && !self.clauses.is_tick(clause.target) && !self.clauses.is_offer(clause);
-        is_message && effect.values[0] == Some(node)
+        let picks_itself = self.clauses.is_offer(clause)
+            && refusal.guard().relation().is_none()
+            && effect.values[1..].contains(&Some(node));
+        is_message && effect.values[0] == Some(node) || picks_itself
     }
 
     /// Whether a guard tests only constants and the trigger, as one does that selects a role or a handler.

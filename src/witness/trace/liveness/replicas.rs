@@ -15,8 +15,11 @@ const MAX_ROWS: usize = 2;
 
 /// The row of one replica, where another has a different one or none.
 pub struct DifferingRow {
-    fact: Fact,
-    path: Path,
+    pub fact: Fact,
+    pub path: Path,
+    /// The other replica, and the index of the topic about it.
+    pub peer: Value,
+    pub peer_topic: usize,
     is_ahead: bool,
 }
 
@@ -42,7 +45,8 @@ impl<'a> Search<'a> {
         for (number, slot) in self.differing_slots(fact, peer).iter().take(MAX_ROWS).enumerate() {
             let mut sides = [(peer, node), (node, peer)];
             sides.sort_by_key(|&(own, other)| (self.is_ahead(slot, own, other), self.credibility(slot, own, other)));
-            for (own, other) in sides {
+            let first_topic = explanation.topics.len();
+            for (side, (own, other)) in sides.into_iter().enumerate() {
                 let path = Path::root(explanation.topics.len()).plus(number * POSSIBLE);
                 self.ask_about_side(explanation, path, slot, own, other);
                 if self.is_origin(slot, own) {
@@ -50,7 +54,13 @@ impl<'a> Search<'a> {
                 }
                 if let Some(fact) = matching(&self.run.last, &at_node(slot, own)).next() {
                     self.note_wrong_copy(path, fact);
-                    rows.push(DifferingRow { fact: fact.clone(), path, is_ahead: self.is_ahead(slot, own, other) });
+                    rows.push(DifferingRow {
+                        fact: fact.clone(),
+                        peer: other,
+                        peer_topic: first_topic + 1 - side,
+                        path,
+                        is_ahead: self.is_ahead(slot, own, other),
+                    });
                 }
             }
         }
@@ -153,8 +163,21 @@ impl<'a> Search<'a> {
         if self.is_origin(slot, node) && !self.is_origin(slot, other) { POSSIBLE } else { 0 }
     }
 
+    /// Cites the views that a claim compares, in case they read rows on which replicas are meant to differ.
+    pub(super) fn note_views(&mut self, claim: &Claim) {
+        let Search { clauses, run, .. } = *self;
+        for (topic, fact) in claim.unwanted.iter().filter(|(_, fact)| !clauses.stored.contains(&fact.relation)) {
+            if let Some((clause, _)) = clauses.derivations(run.snapshot(), fact, &[Action::Derive]).next()
+                && !clause.observes()
+            {
+                let text = format!("derives {}", clauses.fact(fact));
+                self.note_at(Path::root(*topic).plus(UNLIKELY), Kind::Effect, self.end, fact.values[0], text, clause);
+            }
+        }
+    }
+
     /// Looks for a missing rule: a message changes the state on which a row depends, but leaves the row alone.
-    pub(super) fn note_spared(&mut self, DifferingRow { fact: row, path, is_ahead }: &DifferingRow) {
+    pub(super) fn note_spared(&mut self, DifferingRow { fact: row, path, is_ahead, .. }: &DifferingRow) {
         let path = path.plus(LIKELY);
         let Search { clauses, run, .. } = *self;
         if clauses.keys(row.relation).is_none() {

@@ -5,7 +5,7 @@ use crate::provenance::Pattern;
 use crate::trace::clauses::{Action, Clause, Literal, matching};
 use crate::trace::steps::Step;
 use crate::trace::support::Refusal;
-use dedalus::program::{Fact, Value};
+use dedalus::program::{Fact, RelationId, Value};
 use semantics::eval::naive::Binding;
 use std::collections::BTreeSet;
 
@@ -30,10 +30,31 @@ impl<'a> Search<'a> {
         if clause.is_carrying() && self.clauses.keys(clause.target).is_none() {
             return;
         }
+        if let Some(missing) = self.undefined(clause) {
+            let place = self.clauses.quote(clause.span).place;
+            let text = format!("{place} needs {}, which no rule sends or derives", self.clauses.name(missing));
+            self.note(path.plus(LIKELY), Kind::Obstacle, None, text, vec![clause]);
+            return;
+        }
         match self.trigger(clause).and_then(|trigger| trigger.pattern(&start)) {
             Some(event) => self.why_not_handled(path, clause, wanted, &event, window),
             None => self.why_not_enabled(path, clause, wanted, window.end),
         }
+    }
+
+    /// Returns a relation that a rule needs, although it has neither rules nor facts.
+    fn undefined(&self, clause: &Clause) -> Option<RelationId> {
+        let clauses = self.clauses;
+        let program = clauses.program;
+        let mut needed = clause.body.iter().filter(|literal| literal.is_positive()).filter_map(Literal::relation);
+        needed.find(|&relation| {
+            clauses.is_constant(relation)
+                && !clauses.is_generated(relation)
+                && !clause.observes()
+                && clauses.of(relation).next().is_none()
+                && program.facts.iter().all(|given| given.fact.relation != relation)
+                && self.run.last.iter().all(|fact| fact.relation != relation)
+        })
     }
 
     pub(super) fn trigger(&self, clause: &'a Clause) -> Option<&'a Literal> {
@@ -226,7 +247,7 @@ impl<'a> Search<'a> {
         let is_optional = clauses.is_optional(clause.target);
         let reads_state = clause.body.iter().any(|literal| literal.needs(&clauses.varying));
         // Replicas have to converge without further updates.
-        let could_help = is_optional && if self.is_convergence { !self.writes_state(wanted) } else { reads_state };
+        let could_help = is_optional && if self.is_convergence { self.propagates(clause) } else { reads_state };
         let nodes: Vec<Option<Value>> = match run.steps.get(moment) {
             _ if is_optional && (moment < self.end || !could_help) => return,
             Some(_) if clause.observes() => return,

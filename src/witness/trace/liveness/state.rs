@@ -193,8 +193,10 @@ impl<'a> Search<'a> {
             let any = clauses.any(pattern.relation, pattern.values[0]);
             let mut rows = matching(run.scope_at(moment).facts, &any);
             if let Some(rival) = rows.find(|row| !pattern.matches(row) && clauses.slot(row).overlaps(pattern)) {
-                // A row that another replica has had too is probably just out of date.
-                let is_outdated = self.is_convergence && path.parent.is_none() && self.was_shared(rival);
+                // A row that another replica has had too is probably just out of date, unless it has come back.
+                let is_back =
+                    run.steps[..moment].iter().any(|step| step.before.contains(rival) && !step.after.contains(rival));
+                let is_outdated = self.is_convergence && path.parent.is_none() && self.was_shared(rival) && !is_back;
                 let to_writer = if is_outdated { path.plus(UNLIKELY) } else { path };
                 self.ask(to_writer, Question::Wrote { fact: rival.clone(), moment });
                 self.ask(path.plus(UNLIKELY + LIKELY), Question::Stays { fact: rival.clone(), moment });
@@ -226,7 +228,8 @@ impl<'a> Search<'a> {
         let Search { clauses, run, .. } = *self;
         let is_gone = |fact: &&Fact| pattern.matches(fact) && !run.scope_at(moment).facts.contains(fact);
         let (step, fact) = run.steps[..moment].iter().rev().find_map(|step| {
-            Some((step, step.before.difference(&step.written).chain(step.forgotten()).find(is_gone)?))
+            let gone = step.before.difference(&step.written).chain(step.forgotten()).filter(is_gone);
+            Some((step, gone.min_by_key(|fact| self.enables_input(step, fact))?))
         })?;
 
         let slot = clauses.slot(fact);
@@ -342,7 +345,8 @@ impl<'a> Search<'a> {
         let clauses = self.clauses;
         let chain = self.rules_to_cite(support.chain);
         // A value that makes a guard fail may already be wrong in the message that brings it.
-        let is_suspect = kind == Kind::Obstacle || self.follows_obstacle(path);
+        let is_send = chain.first().is_some_and(|clause| clause.action == Action::Send);
+        let is_suspect = kind == Kind::Obstacle || !is_send && self.follows_obstacle(path);
         let path = self.note(path, kind, Some(step), format!("{text}{}", clauses.on(&support.triggers)), chain);
 
         let to_sender = path.plus(if is_suspect || step.in_loop { LIKELY } else { POSSIBLE });

@@ -1,10 +1,13 @@
-//! Compares what a replica writes with what it tells the others in the same step.
+//! Compares what a replica writes with what it tells the others, and with what they make of that.
 
-use super::{Kind, Path, Question, Search};
+use super::replicas::DifferingRow;
+use super::{Kind, LIKELY, Path, Question, Search};
 use crate::provenance::Pattern;
 use crate::trace::clauses::{Action, Clause, matching};
 use crate::trace::steps::Step;
-use dedalus::program::Fact;
+use crate::trace::words::distinct;
+use dedalus::program::{Fact, RelationId};
+use std::collections::BTreeSet;
 
 impl<'a> Search<'a> {
     /// Whether a step makes a change that another replica ends up without.
@@ -43,11 +46,13 @@ impl<'a> Search<'a> {
     /// Notes an update that sends nothing, because the rule for the wanted message reacts to another input.
     pub(super) fn note_silent_update(&mut self, path: Path, clause: &'a Clause, wanted: &Pattern, event: &Pattern) {
         let Search { clauses, run, .. } = *self;
-        if clause.action != Action::Send || !clauses.is_optional(event.relation) || !self.writes_state(event) {
+        if clause.action != Action::Send || !clauses.is_optional(event.relation) || !self.writes_state(event.relation) {
             return;
         }
         let is_silent = |step: &&Step<'_>| {
-            step.outgoing().next().is_none()
+            self.takes_write(step)
+                && wanted.values[0] != Some(step.node)
+                && step.outgoing().next().is_none()
                 && clause.start(wanted, Some(step.node)).is_some()
                 && matching(run.scope(step.index).facts, event).next().is_none()
         };
@@ -58,10 +63,85 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Whether some rule changes stored facts on such an input, unlike on one that only starts a round of gossip.
-    pub(super) fn writes_state(&self, input: &Pattern) -> bool {
+    /// Whether a step takes a `may` input on which some rule changes stored facts.
+    fn takes_write(&self, step: &Step<'_>) -> bool {
+        step.triggers.iter().any(|input| self.clauses.is_optional(input.relation) && self.writes_state(input.relation))
+    }
+
+    /// Notes two updates that a node sends with the same value of a counter, such as a clock that does not advance.
+    pub(super) fn note_reused_counter(&mut self, path: Path) {
+        let Search { clauses, run, .. } = *self;
+        let mut used = BTreeSet::new();
+        for step in &run.steps {
+            let Some((message, _)) = step.sent.first() else { continue };
+            if !self.takes_write(step) {
+                continue;
+            }
+            let support = clauses.support_of_effect(run, step, message, &[Action::Send]).unwrap_or_default();
+            for counter in distinct(support.facts) {
+                if self.is_counter(&counter)
+                    && step.written.contains(&counter)
+                    && !used.insert((message.relation, counter.clone()))
+                    && let Some(advance) = clauses.of(counter.relation).find(|rule| self.reacts_to_may(rule))
+                {
+                    let text =
+                        format!("uses {} for a second {}", clauses.fact(&counter), clauses.name(message.relation));
+                    self.note(path.plus(LIKELY), Kind::Effect, Some(step), text, vec![advance]);
+                    return;
+                }
+            }
+        }
+    }
+
+    /// Notes a message that reports a row to the replica that lacks it, although no rule stores such rows from it.
+    pub(super) fn note_unused_message(&mut self, rows: &[DifferingRow]) {
+        let Search { clauses, run, .. } = *self;
+        for DifferingRow { fact: row, peer, peer_topic, .. } in rows {
+            let sources = clauses.reads(row.relation);
+            for step in self.steps_back_from(self.end).filter(|step| step.node == *peer) {
+                let [(message, sender)] = &step.received[..] else { continue };
+                let sender = &run.steps[*sender];
+                let support = clauses.support_of_effect(run, sender, message, &[Action::Send]).unwrap_or_default();
+                let is_report = support.facts.contains(row) || sender.results().any(|written| written == row);
+                let handlers = self.readers(message.relation);
+                let is_passed_on =
+                    handlers.iter().any(|rule| rule.action == Action::Send || sources.contains(&rule.target));
+                if is_report && !is_passed_on && !sources.contains(&message.relation) {
+                    let text = format!(
+                        "receives {}, but no rule for {} reacts to it",
+                        clauses.fact(message),
+                        clauses.name(row.relation)
+                    );
+                    let path = self.note(Path::root(*peer_topic), Kind::Obstacle, Some(step), text, handlers);
+                    return self.ask(path, Question::Receives { message: message.clone(), step: step.index });
+                }
+            }
+        }
+    }
+
+    fn readers(&self, relation: RelationId) -> Vec<&'a Clause> {
+        self.clauses.all.iter().filter(|clause| clause.reads().any(|read| read == relation)).collect()
+    }
+
+    fn reacts_to_may(&self, clause: &Clause) -> bool {
+        let Some(trigger) = clause.reads().find(|read| self.clauses.events.contains(read)) else { return false };
+        self.clauses.with_sources([trigger].into()).iter().any(|&source| self.clauses.is_optional(source))
+    }
+
+    /// Whether a `may` rule passes updates on instead of making them: it starts gossip, or reads a buffer that only messages fill.
+    pub(super) fn propagates(&self, offer: &Clause) -> bool {
         let clauses = self.clauses;
-        let affected = clauses.with_views([input.relation].into());
+        let is_buffer = |read: RelationId| {
+            let mut writes = clauses.of(read).filter(|rule| rule.action != Action::Delete);
+            clauses.stored.contains(&read) && !writes.any(|rule| self.reacts_to_may(rule))
+        };
+        !self.writes_state(offer.target) || offer.reads().any(is_buffer)
+    }
+
+    /// Whether some rule changes stored facts on such an input, unlike on one that only starts a round of gossip.
+    fn writes_state(&self, input: RelationId) -> bool {
+        let clauses = self.clauses;
+        let affected = clauses.with_views([input].into());
         let writes = clauses.all.iter().filter(|clause| clauses.stored.contains(&clause.target));
         writes.flat_map(Clause::reads).any(|read| affected.contains(&read))
     }
