@@ -132,8 +132,22 @@ fn the_faulty_rule_of_a_liveness_mutant_is_named() {
 
         let (_, reasons) = trace_of(&answer).split_once("\nWhy ").unwrap_or_else(|| panic!("{mutant}\n{answer}"));
         let quote = format!("line {}: ", before.matches('\n').count() + 1);
-        assert!(reasons.contains(if phrase.is_empty() { &quote } else { phrase }), "{mutant}\n{answer}");
+        assert!(has_phrase(reasons, if phrase.is_empty() { &quote } else { phrase }), "{mutant}\n{answer}");
     });
+}
+
+#[test]
+fn a_false_goal_cites_its_closest_rule_and_the_steps_show_timers() {
+    let program = "nodes a, b; serial; start(#a)@1; timer retry; keep tried; keep got; finally done;
+        done() :- tried(#a), got(#b, 2);
+        done() :- got(#b, 3);
+        retry()@async :- start(); retry()@async :- retry(), notin tried(); tried()@next :- retry();
+        put(#b, 1)@async :- retry(); got(X)@next :- put(X);";
+    let answer = with_input(&["check", "-"], program).stdout;
+    for phrase in ["line 2: done()", "done is false*a has tried; b has no got(2)", "starts*sets timer retry"] {
+        assert!(has_phrase(&answer, phrase), "{phrase}\n{answer}");
+    }
+    assert_eq!(answer.matches("sets retry again").count(), 1, "{answer}");
 }
 
 #[test]
