@@ -253,7 +253,7 @@ impl<'a> Search<'a> {
     /// Whether the state that makes a guard fail in a step stays as it is, so that a retry would fail too.
     pub(super) fn is_final(&self, refusal: &Refusal<'_>, step: &Step<'_>) -> bool {
         let guards = refusal.clause.body[..=refusal.at].iter().skip(1);
-        let mut read = guards.filter_map(|literal| literal.relation());
+        let mut read = guards.filter_map(Literal::relation);
         read.all(|relation| self.last_moment(step.index, &self.clauses.any(relation, Some(step.node))) == self.end)
     }
 
