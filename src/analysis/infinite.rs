@@ -173,6 +173,9 @@ fn taking_time(graph: &Flows, component: &[usize]) -> Vec<bool> {
 /// Without its comparisons, some rule could count from step to step forever. A limit compares a column on this cycle
 /// with a fixed value, and becomes false if the counter goes on. It is in the rule that counts, or in one on which this
 /// rule depends. A rule counts down if it subtracts.
+///
+/// A column that one rule counts up and another down, such as a number of free slots, has no limits in this sense. Its
+/// comparisons belong to the protocol, and are not there to keep the model finite.
 pub fn limits<'p>(program: &'p Program, dependencies: &Dependencies) -> Vec<(&'p Rule, usize)> {
     let is_comparison = |condition: &Condition| matches!(condition, Condition::Compare { .. });
     let mut unlimited = program.rules.clone();
@@ -180,16 +183,29 @@ pub fn limits<'p>(program: &'p Program, dependencies: &Dependencies) -> Vec<(&'p
     let (graph, first_column) = flows(program, &unlimited, |_| true);
     let component = component_of(kosaraju_scc(&graph), graph.node_count());
     let (takes_time, recurrence) = (taking_time(&graph, &component), Recurrence::of(program, dependencies));
-    let mut found = BTreeSet::new();
+
+    let mut counting_rules = BTreeSet::new();
+    let mut directions = BTreeSet::new();
     for edge in graph.edge_references() {
         let (cycle, &Flow { rule: id, over_time, .. }) = (component[edge.source().index()], edge.weight());
         let is_cycle = cycle == component[edge.target().index()] && takes_time[cycle];
-        if over_time != Growth::Always || !is_cycle || !recurrence.rule(id) {
+        if over_time != Growth::Always || !is_cycle {
             continue;
         }
         let counting = &unlimited[id.0 as usize];
         let subtracts = |part: &Expr| matches!(part, Expr::Binary(BinaryOperator::Subtract, ..));
         let rises = !counting.exprs().flat_map(Expr::parts).any(subtracts);
+        counting_rules.insert((id, cycle, rises));
+        directions.insert((counting.head.relation, cycle, rises));
+    }
+
+    let mut found = BTreeSet::new();
+    for (id, cycle, rises) in counting_rules {
+        let counting = &unlimited[id.0 as usize];
+        let is_counted_back = directions.contains(&(counting.head.relation, cycle, !rises));
+        if is_counted_back || !recurrence.rule(id) {
+            continue;
+        }
         let needed = dependencies.read_by(counting.positive.iter().map(|atom| atom.relation));
         let is_counted = |relation: RelationId, column| component[first_column[relation.0 as usize] + column] == cycle;
         for (index, rule) in program.rules.iter().enumerate() {
