@@ -477,7 +477,7 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
     let has_steps =
         answer.witness.is_some() || answer.violations.iter().any(|found| !found.violation.records.is_empty());
     if has_steps && !case.in_depth {
-        steps.push("`-v` shows every step, and `--why` explains more of them (explained steps have a *)".to_string());
+        steps.push("`-v` shows every step, and `--why` any further reasons (explained steps have a *)".to_string());
     }
     let declares_durable = program.durable.iter().any(|relation| !program.helpers.contains(relation));
     let expects_restarts = declares_durable || program.environment.restarted.is_some();
