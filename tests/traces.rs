@@ -137,6 +137,41 @@ fn the_faulty_rule_of_a_liveness_mutant_is_named() {
 }
 
 #[test]
+fn liveness_reasons_leave_out_what_misleads() {
+    for (arguments, wanted, misleading) in [
+        ("slot-not-freed.ded", "line 18: slots(", "reaches its limit"),
+        ("slot-not-freed.ded", "line 9 needs F > 0", "but not status["),
+        ("commit-poll-not-resumed.ded --restarts 1", "line 12: poll(", "sends no tell"),
+        ("commit-abort-needs-all.ded", "in the end, coord derives no decision(abort)", "at a point in the loop"),
+        ("transfer-never-advances.ded", "only rewrites expect = 0", "needs expect = 1"),
+    ] {
+        let command = format!("check tests/traces/{arguments}");
+        let answer = watershed(&Vec::from_iter(command.split(' '))).stdout;
+        assert!(answer.contains(wanted) && !answer.contains(misleading), "{wanted}\n{misleading}\n{answer}");
+    }
+}
+
+#[test]
+fn a_missing_fact_is_explained_first() {
+    let answer = watershed(&["check", "tests/traces/commit-abort-needs-all.ded"]).stdout;
+    let first = answer.lines().find(|line| line.starts_with("Why ")).expect("a topic");
+    assert!(first.ends_with("has no outcome"), "{answer}");
+}
+
+#[test]
+fn a_timer_that_a_restart_erases_is_traced_to_its_rule() {
+    let answer = watershed(&["check", "tests/traces/push-timer-lost.ded", "--restarts=1"]).stdout;
+    assert!(answer.contains("line 13: tick()@async"), "{answer}");
+}
+
+#[test]
+fn a_test_for_a_free_slot_is_not_the_limit_of_a_counter() {
+    let program = include_str!("traces/slot-not-freed.ded").replace("report(W, _, ok)", "report(W, _, _)");
+    let output = with_input(&["check", "-"], &program);
+    assert!(output.stdout.starts_with("holds") && !output.stderr.contains("W2130"), "{output:#?}");
+}
+
+#[test]
 fn a_false_goal_cites_its_closest_rule_and_the_steps_show_timers() {
     let program = "nodes a, b; serial; start(#a)@1; timer retry; keep tried; keep got; finally done;
         done() :- tried(#a), got(#b, 2);

@@ -399,11 +399,14 @@ impl<'w> Writer<'w> {
     }
 
     fn topics(&self) -> Vec<Topic> {
-        let mut topics = self.explanation.topics.clone();
+        let mut topics = Vec::from_iter(self.explanation.topics.iter().cloned().enumerate());
+        // If a run is stuck, the missing facts say more than those that make a node wait for them.
+        topics.sort_by_key(|(number, _)| !self.claim.wanted.iter().any(|(wanted, _)| wanted == number));
+
         let mut rules = BTreeSet::from_iter(self.claim.rule);
         let mut told = BTreeSet::new();
-        for (number, topic) in topics.iter_mut().enumerate() {
-            for citation in self.explanation.citations.iter().filter(|citation| citation.topic == number) {
+        for (number, topic) in &mut topics {
+            for citation in self.explanation.citations.iter().filter(|citation| citation.topic == *number) {
                 let label = citation.step.map_or("-", |step| &self.selection.labels[topic.run][&step]).to_string();
                 if !told.insert((label.clone(), &citation.text)) {
                     continue;
@@ -427,7 +430,6 @@ impl<'w> Writer<'w> {
                 topic.reasons.push(reason);
             }
         }
-        topics.retain(|topic| !topic.reasons.is_empty());
-        topics
+        topics.into_iter().map(|(_, topic)| topic).filter(|topic| !topic.reasons.is_empty()).collect()
     }
 }

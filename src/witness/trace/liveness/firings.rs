@@ -117,8 +117,10 @@ impl<'a> Search<'a> {
         if keeps_coming {
             return;
         }
-        let was_right =
-            run.steps.iter().any(|step| step.results().chain(&step.timers).any(|fact| wanted.matches(fact)));
+        let was_right = run
+            .steps
+            .iter()
+            .any(|step| step.results().chain(&step.timers).chain(&step.before).any(|fact| wanted.matches(fact)));
 
         for step in self.steps_back_from(window.end).filter(|step| !step.is_idle()) {
             let scope = run.scope(step.index);
@@ -159,15 +161,20 @@ impl<'a> Search<'a> {
                     let text = format!("{}, but not {instead}{comma}", clauses.sending(message));
                     let is_misaddressed = columns == [0] && !is_derivable && self.goes_astray(step, message);
                     let path = if is_misaddressed || garbles_update { path.promoted() } else { path.plus(POSSIBLE) };
+                    if kind == Kind::Link {
+                        // The message is probably right, so its causes are beside the point.
+                        let text = format!("{text}{}", clauses.on(&support.triggers));
+                        self.note(path, kind, Some(step), text, self.rules_to_cite(support.chain));
+                        continue;
+                    }
+
                     let source = support
                         .facts
                         .iter()
                         .find(|fact| fact.values[1..].contains(&message.values[columns[0]]))
                         .cloned();
                     let path = self.note_effect(path, kind, step, &text, support);
-                    if kind == Kind::Obstacle
-                        && let Some(fact) = source
-                    {
+                    if let Some(fact) = source {
                         self.ask(path, Question::Wrote { fact, moment: step.index });
                     }
                 } else if columns[0] > 0 && (!is_derivable || is_due || is_swapped && !step.received.is_empty()) {

@@ -170,9 +170,10 @@ impl<'a> Search<'a> {
         let guard = refusal.guard();
         let missing = if guard.is_positive() { guard.pattern(&refusal.binding) } else { None };
 
+        // A write would change nothing if the fact is already there, or if the rule itself needs it.
         let is_rewrite = clause.action == Action::Write
             && !effect.values.contains(&None)
-            && matching(scope.facts, effect).next().is_some();
+            && (matching(scope.facts, effect).next().is_some() || missing.as_ref() == Some(effect));
         if is_rewrite {
             return None;
         }

@@ -325,18 +325,25 @@ impl<'a> Search<'a> {
     ) -> Path {
         let step = self.run.steps.get(moment);
         if step.is_none() {
-            let read = self.clauses.with_sources(clause.reads().collect());
-            let mut repeated = self
-                .run
-                .steps
-                .iter()
-                .filter(|step| step.in_loop)
-                .flat_map(|step| step.triggers.iter().chain(step.changes()));
-            let is_passing = repeated.any(|fact| fact.values[0] == node && read.contains(&fact.relation));
-            let when = if is_passing { "at a point in the loop" } else { "in the end" };
+            let when = if self.varies_in_loop(clause, node) { "at a point in the loop" } else { "in the end" };
             text = format!("{when}, {} {text}", self.clauses.program.show_value(node));
         }
         self.note(path, kind, step, text, vec![clause])
+    }
+
+    /// Whether a step of the loop may show a rule other facts than those of the final state.
+    fn varies_in_loop(&self, clause: &Clause, node: Value) -> bool {
+        let Search { clauses, run, .. } = *self;
+        let sources = clauses.with_sources(clause.reads().collect());
+        let is_source = |fact: &Fact| sources.contains(&fact.relation);
+        run.steps.iter().filter(|step| step.in_loop && step.node == node).any(|step| {
+            let may_differ = |relation: RelationId| {
+                let any = clauses.any(relation, Some(node));
+                clauses.events.contains(&relation)
+                    || matching(run.scope(step.index).facts, &any).ne(matching(&run.last, &any))
+            };
+            step.changes().any(is_source) || step.triggers.iter().any(is_source) && clause.reads().any(may_differ)
+        })
     }
 
     /// Whether there may be such an effect at some moment, through any rule.

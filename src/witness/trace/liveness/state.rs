@@ -307,7 +307,23 @@ impl<'a> Search<'a> {
             let support = self.support_of_firing(step, clause, &Pattern::of(timer));
             self.note_effect(path, Kind::Obstacle, step, &format!("cancels {}", clauses.fact(timer)), support);
         } else if step.restarts() {
-            self.note_restart(path, step);
+            let path = self.note_restart(path, step);
+            self.note_timer_start(path, step, timer);
+        }
+    }
+
+    /// Notes the rule that started a timer which a restart erases.
+    fn note_timer_start(&mut self, path: Path, restart: &Step<'_>, timer: &Fact) {
+        let Search { clauses, run, .. } = *self;
+        for step in self.steps_back_from(restart.index + 1) {
+            if step.timers.contains(timer)
+                && !step.triggers.contains(timer)
+                && let Some(support) = clauses.support_of_effect(run, step, timer, &[Action::Send])
+            {
+                let text = format!("{}{}", clauses.sending(timer), clauses.on(&support.triggers));
+                self.note(path, Kind::Effect, Some(step), text, self.rules_to_cite(support.chain));
+                return;
+            }
         }
     }
 
