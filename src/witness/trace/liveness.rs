@@ -11,6 +11,7 @@
 //! | File | Question |
 //! |---|---|
 //! | `replicas` | On which rows do two replicas differ, and which of them is behind? |
+//! | `updates` | Does a replica tell the others what it has written? |
 //! | `state` | Why does a node have this fact, or lack it? |
 //! | `rules` | Why does this rule not have that effect? |
 //! | `guards` | Which of its guards fails, and why? |
@@ -21,6 +22,7 @@ mod guards;
 mod replicas;
 mod rules;
 mod state;
+mod updates;
 
 use super::claim::Claim;
 use super::clauses::{Action, Clause, Clauses};
@@ -141,7 +143,7 @@ impl Finding<'_> {
 
         if !has_same_rule || shown.citation.is_fault {
             Some(penalty)
-        } else if self.refusal.is_some() == shown.refusal.is_some() {
+        } else if self.refusal.is_some() == shown.refusal.is_some() && self.path.topic == shown.path.topic {
             Some(penalty + REPETITION)
         } else {
             Some(penalty + REPETITION / 2)
@@ -156,6 +158,8 @@ struct Search<'a> {
     end: usize,
     /// Whether the claim is that two nodes disagree.
     is_convergence: bool,
+    /// The steps in which a replica, without a message, has written or deleted a row on which it differs from another.
+    updates: Vec<&'a Step<'a>>,
     /// The keys of the rows whose final value is being explained. A rule that waits for another value there leads in a circle.
     stuck: Vec<Pattern>,
     /// The open questions, by their distance.
@@ -174,27 +178,27 @@ pub fn explain(explanation: &mut Explanation<'_>, claim: &Claim) {
         run,
         end: run.steps.len(),
         is_convergence: convergence.is_some(),
+        updates: Vec::new(),
         stuck: Vec::new(),
         open: BTreeMap::new(),
         answered: BTreeSet::new(),
         findings: Vec::new(),
     };
 
-    let rows = search.compare_replicas(explanation, claim);
+    let rows = search.compare_replicas(explanation, claim.closest.as_deref().unwrap_or(claim));
     search.answer_questions();
-    if !search.findings.iter().any(|finding| finding.kind == Kind::Obstacle && finding.path.distance <= UNLIKELY) {
-        for (topic, fact) in &claim.unwanted {
-            search.ask(Path::root(*topic), Question::Has { fact: fact.clone(), moment: search.end });
-            if !search.is_convergence && clauses.slot(fact) == Pattern::of(fact) {
-                search.note_missing_delete(Path::root(*topic).plus(POSSIBLE), fact);
-                search.note_persistence(Path::root(*topic), fact);
-            }
+    if rows.is_empty() {
+        search.ask_about_conditions(claim);
+    } else {
+        search.note_reused_counter(rows[0].path);
+        if !search.has_near_obstacle() {
+            search.note_unused_message(&rows);
         }
-        for (topic, pattern) in &claim.wanted {
-            search.ask(Path::root(*topic), Question::Lacks { pattern: pattern.clone(), moment: search.end });
+        if !search.has_near_obstacle() {
+            search.note_views(claim.closest.as_deref().unwrap_or(claim));
         }
-        search.answer_questions();
     }
+    search.answer_questions();
     for row in &rows {
         search.note_spared(row);
     }
@@ -215,6 +219,24 @@ pub fn explain(explanation: &mut Explanation<'_>, claim: &Claim) {
 impl<'a> Search<'a> {
     fn ask(&mut self, path: Path, question: Question) {
         self.open.entry((path.distance, question)).or_insert(path);
+    }
+
+    fn ask_about_conditions(&mut self, claim: &Claim) {
+        for (topic, fact) in &claim.unwanted {
+            let path = Path::root(*topic);
+            self.ask(path, Question::Has { fact: fact.clone(), moment: self.end });
+            if !self.is_convergence && self.clauses.slot(fact) == Pattern::of(fact) {
+                self.note_missing_delete(path.plus(POSSIBLE), fact);
+                self.note_persistence(path, fact);
+            }
+        }
+        for (topic, pattern) in &claim.wanted {
+            self.ask(Path::root(*topic), Question::Lacks { pattern: pattern.clone(), moment: self.end });
+        }
+    }
+
+    fn has_near_obstacle(&self) -> bool {
+        self.findings.iter().any(|finding| finding.kind == Kind::Obstacle && finding.path.distance <= UNLIKELY)
     }
 
     fn answer_questions(&mut self) {

@@ -117,8 +117,10 @@ impl<'a> Search<'a> {
         if keeps_coming {
             return;
         }
-        let was_right =
-            run.steps.iter().any(|step| step.results().chain(&step.timers).any(|fact| wanted.matches(fact)));
+        let was_right = run
+            .steps
+            .iter()
+            .any(|step| step.results().chain(&step.timers).chain(&step.before).any(|fact| wanted.matches(fact)));
 
         for step in self.steps_back_from(window.end).filter(|step| !step.is_idle()) {
             let scope = run.scope(step.index);
@@ -133,6 +135,12 @@ impl<'a> Search<'a> {
                 }
 
                 let support = self.support_of_firing(step, clause, &head);
+                let is_swapped =
+                    matches!(columns[..], [one, other] if one > 0 && head.values[one] == wanted.values[other]);
+                let is_lost_update = self.is_convergence
+                    && step.record.input.is_some()
+                    && matching(&step.before, &head).next().is_some();
+                let is_due = has_trigger && (!step.received.is_empty() || is_lost_update);
                 let comma = if support.triggers.is_empty() { "" } else { "," };
                 if clause.action == Action::Send {
                     let Some(message) = step.outgoing().find(|message| head.matches(message)) else { continue };
@@ -141,29 +149,35 @@ impl<'a> Search<'a> {
                             format!("to {}", clauses.program.show_value(to))
                         }
                         (&[column], _) if column > 0 => clauses.pattern(wanted),
-                        // Two columns are swapped.
-                        (&[one, other], _) if one > 0 && head.values[one] == wanted.values[other] => {
-                            clauses.pattern(wanted)
-                        }
+                        _ if is_swapped => clauses.pattern(wanted),
                         _ => continue,
                     };
-                    let kind =
-                        if !is_derivable || self.goes_astray(step, message) { Kind::Obstacle } else { Kind::Link };
+                    let garbles_update = columns != [0] && self.is_update(step);
+                    let kind = if !is_derivable || garbles_update || self.goes_astray(step, message) {
+                        Kind::Obstacle
+                    } else {
+                        Kind::Link
+                    };
                     let text = format!("{}, but not {instead}{comma}", clauses.sending(message));
                     let is_misaddressed = columns == [0] && !is_derivable && self.goes_astray(step, message);
-                    let path = if is_misaddressed { path.promoted() } else { path.plus(POSSIBLE) };
+                    let path = if is_misaddressed || garbles_update { path.promoted() } else { path.plus(POSSIBLE) };
+                    if kind == Kind::Link {
+                        // The message is probably right, so its causes are beside the point.
+                        let text = format!("{text}{}", clauses.on(&support.triggers));
+                        self.note(path, kind, Some(step), text, self.rules_to_cite(support.chain));
+                        continue;
+                    }
+
                     let source = support
                         .facts
                         .iter()
                         .find(|fact| fact.values[1..].contains(&message.values[columns[0]]))
                         .cloned();
                     let path = self.note_effect(path, kind, step, &text, support);
-                    if kind == Kind::Obstacle
-                        && let Some(fact) = source
-                    {
+                    if let Some(fact) = source {
                         self.ask(path, Question::Wrote { fact, moment: step.index });
                     }
-                } else if columns[0] > 0 && (!is_derivable || has_trigger && !step.received.is_empty()) {
+                } else if columns[0] > 0 && (!is_derivable || is_due || is_swapped && !step.received.is_empty()) {
                     let is_write = clauses.stored.contains(&clause.target);
                     let verb = if is_write { "writes" } else { "derives" };
                     let kind = if is_write || !is_derivable { Kind::Obstacle } else { Kind::Link };

@@ -6,6 +6,7 @@ use crate::provenance::Pattern;
 use crate::trace::claim::Claim;
 use crate::trace::clauses::{Action, Clause, Facts, matching};
 use crate::trace::reasons::Explanation;
+use crate::trace::steps::Step;
 use crate::trace::words::distinct;
 use dedalus::program::{Fact, Value};
 
@@ -14,8 +15,11 @@ const MAX_ROWS: usize = 2;
 
 /// The row of one replica, where another has a different one or none.
 pub struct DifferingRow {
-    fact: Fact,
-    path: Path,
+    pub fact: Fact,
+    pub path: Path,
+    /// The other replica, and the index of the topic about it.
+    pub peer: Value,
+    pub peer_topic: usize,
     is_ahead: bool,
 }
 
@@ -30,7 +34,7 @@ fn row<'f>(facts: &'f Facts, slot: &Pattern, node: Value) -> Option<&'f [Value]>
     matching(facts, &at_node(slot, node)).next().map(|fact| &fact.values[1..])
 }
 
-impl Search<'_> {
+impl<'a> Search<'a> {
     /// If the claim is that two nodes disagree, starts a topic for each side of the rows on which they differ.
     pub(super) fn compare_replicas(&mut self, explanation: &mut Explanation<'_>, claim: &Claim) -> Vec<DifferingRow> {
         let Some((fact, peer)) = self.disagreement(claim) else { return Vec::new() };
@@ -41,11 +45,22 @@ impl Search<'_> {
         for (number, slot) in self.differing_slots(fact, peer).iter().take(MAX_ROWS).enumerate() {
             let mut sides = [(peer, node), (node, peer)];
             sides.sort_by_key(|&(own, other)| (self.is_ahead(slot, own, other), self.credibility(slot, own, other)));
-            for (own, other) in sides {
+            let first_topic = explanation.topics.len();
+            for (side, (own, other)) in sides.into_iter().enumerate() {
                 let path = Path::root(explanation.topics.len()).plus(number * POSSIBLE);
                 self.ask_about_side(explanation, path, slot, own, other);
+                if self.is_origin(slot, own) {
+                    self.updates.extend(self.last_change(slot, own));
+                }
                 if let Some(fact) = matching(&self.run.last, &at_node(slot, own)).next() {
-                    rows.push(DifferingRow { fact: fact.clone(), path, is_ahead: self.is_ahead(slot, own, other) });
+                    self.note_wrong_copy(path, fact);
+                    rows.push(DifferingRow {
+                        fact: fact.clone(),
+                        peer: other,
+                        peer_topic: first_topic + 1 - side,
+                        path,
+                        is_ahead: self.is_ahead(slot, own, other),
+                    });
                 }
             }
         }
@@ -97,7 +112,7 @@ impl Search<'_> {
     }
 
     /// Whether a node has moved on from the row with which another ends. If both have, the one that did so without a
-    /// message is the origin of the update.
+    /// message is the origin of the update. If both got their rows from one sender, the later message is the newer one.
     fn is_ahead(&self, slot: &Pattern, node: Value, other: Value) -> bool {
         let run = self.run;
         let program = self.clauses.program;
@@ -112,15 +127,25 @@ impl Search<'_> {
             let theirs = row(&run.last, slot, other);
             run.steps.iter().any(|step| step.node == node && row(&step.before, slot, node) == theirs)
         };
+        let sender = |node| Some(&run.steps[self.last_change(slot, node)?.received.first()?.1]);
+        if has_passed(node, other) == has_passed(other, node)
+            && let (Some(own), Some(theirs)) = (sender(node), sender(other))
+            && own.node == theirs.node
+        {
+            return own.index > theirs.index;
+        }
+
         let is_only_origin = self.is_origin(slot, node) && !self.is_origin(slot, other);
         has_passed(node, other) && (!has_passed(other, node) || is_only_origin)
     }
 
+    fn last_change(&self, slot: &Pattern, node: Value) -> Option<&'a Step<'a>> {
+        self.run.steps.iter().rfind(|step| row(&step.before, slot, node) != row(&step.after, slot, node))
+    }
+
     /// Whether a node has made the last change to its row without a message.
     fn is_origin(&self, slot: &Pattern, node: Value) -> bool {
-        let last_change =
-            self.run.steps.iter().rfind(|step| row(&step.before, slot, node) != row(&step.after, slot, node));
-        last_change.is_some_and(|step| step.received.is_empty() && !step.restarts())
+        self.last_change(slot, node).is_some_and(|step| step.received.is_empty() && !step.restarts())
     }
 
     /// Returns the distance at which to doubt the row of a node. If neither is ahead, the majority is probably right, or else the origin.
@@ -138,8 +163,21 @@ impl Search<'_> {
         if self.is_origin(slot, node) && !self.is_origin(slot, other) { POSSIBLE } else { 0 }
     }
 
+    /// Cites the views that a claim compares, in case they read rows on which replicas are meant to differ.
+    pub(super) fn note_views(&mut self, claim: &Claim) {
+        let Search { clauses, run, .. } = *self;
+        for (topic, fact) in claim.unwanted.iter().filter(|(_, fact)| !clauses.stored.contains(&fact.relation)) {
+            if let Some((clause, _)) = clauses.derivations(run.snapshot(), fact, &[Action::Derive]).next()
+                && !clause.observes()
+            {
+                let text = format!("derives {}", clauses.fact(fact));
+                self.note_at(Path::root(*topic).plus(UNLIKELY), Kind::Effect, self.end, fact.values[0], text, clause);
+            }
+        }
+    }
+
     /// Looks for a missing rule: a message changes the state on which a row depends, but leaves the row alone.
-    pub(super) fn note_spared(&mut self, DifferingRow { fact: row, path, is_ahead }: &DifferingRow) {
+    pub(super) fn note_spared(&mut self, DifferingRow { fact: row, path, is_ahead, .. }: &DifferingRow) {
         let path = path.plus(LIKELY);
         let Search { clauses, run, .. } = *self;
         if clauses.keys(row.relation).is_none() {
@@ -175,6 +213,14 @@ impl Search<'_> {
                     path.plus(LIKELY),
                     Question::Receives { message: step.triggers[0].clone(), step: step.index },
                 );
+            }
+            let is_explained = self.findings.iter().any(|finding| {
+                finding.citation.step == Some(step.index)
+                    && finding.path.distance <= UNLIKELY
+                    && finding.refusal.as_ref().is_some_and(|refusal| refusal.clause.target == row.relation)
+            });
+            if is_explained {
+                return;
             }
             if !is_ahead {
                 self.note(path, Kind::Obstacle, Some(step), kept, chain);

@@ -5,7 +5,7 @@ use crate::provenance::Pattern;
 use crate::trace::clauses::{Action, Clause, Literal, matching};
 use crate::trace::steps::Step;
 use crate::trace::support::Refusal;
-use dedalus::program::{Fact, Value};
+use dedalus::program::{Fact, RelationId, Value};
 use semantics::eval::naive::Binding;
 use std::collections::BTreeSet;
 
@@ -30,10 +30,31 @@ impl<'a> Search<'a> {
         if clause.is_carrying() && self.clauses.keys(clause.target).is_none() {
             return;
         }
+        if let Some(missing) = self.undefined(clause) {
+            let place = self.clauses.quote(clause.span).place;
+            let text = format!("{place} needs {}, which no rule sends or derives", self.clauses.name(missing));
+            self.note(path.plus(LIKELY), Kind::Obstacle, None, text, vec![clause]);
+            return;
+        }
         match self.trigger(clause).and_then(|trigger| trigger.pattern(&start)) {
             Some(event) => self.why_not_handled(path, clause, wanted, &event, window),
             None => self.why_not_enabled(path, clause, wanted, window.end),
         }
+    }
+
+    /// Returns a relation that a rule needs, although it has neither rules nor facts.
+    fn undefined(&self, clause: &Clause) -> Option<RelationId> {
+        let clauses = self.clauses;
+        let program = clauses.program;
+        let mut needed = clause.body.iter().filter(|literal| literal.is_positive()).filter_map(Literal::relation);
+        needed.find(|&relation| {
+            clauses.is_constant(relation)
+                && !clauses.is_generated(relation)
+                && !clause.observes()
+                && clauses.of(relation).next().is_none()
+                && program.facts.iter().all(|given| given.fact.relation != relation)
+                && self.run.last.iter().all(|fact| fact.relation != relation)
+        })
     }
 
     pub(super) fn trigger(&self, clause: &'a Clause) -> Option<&'a Literal> {
@@ -55,11 +76,20 @@ impl<'a> Search<'a> {
             // Each such message has done its job, so it is only a guess that there should be another.
             to_trigger += POSSIBLE;
         }
+        let is_futile = |attempt: &Attempt<'_>| {
+            attempt.refusals.first().is_some_and(|refusal| self.is_final(refusal, attempt.step))
+        };
+        if !attempts.is_empty() && attempts.iter().all(is_futile) && self.clauses.is_tick(event.relation) {
+            // It would not help if the timer fired again.
+            to_trigger = to_trigger.max(UNLIKELY + POSSIBLE);
+        }
 
         for (number, Attempt { step, trigger, refusals }) in attempts.iter().enumerate() {
             let mut path = path.plus(number * LIKELY);
             if refusals.is_empty() {
                 path = self.note_firing(path, step, clause, wanted, window);
+            } else if wanted.values.contains(&None) && self.is_stale(&refusals[0], step) {
+                path = path.plus(2 * UNLIKELY);
             } else if step.index < window.begin {
                 path = path.plus(POSSIBLE);
             }
@@ -78,6 +108,7 @@ impl<'a> Search<'a> {
         let path = path.plus(to_trigger);
         if !is_tried {
             self.note_other_trigger(path, clause, wanted, window);
+            self.note_silent_update(path, clause, wanted, &event);
             let path = self.note_waiting(path, clause, &event, window);
             self.ask(path, Question::Misses { event, window });
         } else if event.values.contains(&None) {
@@ -215,8 +246,10 @@ impl<'a> Search<'a> {
         let Search { clauses, run, .. } = *self;
         let is_optional = clauses.is_optional(clause.target);
         let reads_state = clause.body.iter().any(|literal| literal.needs(&clauses.varying));
+        // Replicas have to converge without further updates.
+        let could_help = is_optional && if self.is_convergence { self.propagates(clause) } else { reads_state };
         let nodes: Vec<Option<Value>> = match run.steps.get(moment) {
-            _ if is_optional && (self.is_convergence || moment < self.end || !reads_state) => return,
+            _ if is_optional && (moment < self.end || !could_help) => return,
             Some(_) if clause.observes() => return,
             Some(step) => vec![Some(step.node)],
             None if clause.observes() => vec![None],
@@ -242,12 +275,24 @@ impl<'a> Search<'a> {
             return;
         }
 
+        let path = if self.is_other_case(clause, wanted) { path.plus(UNLIKELY) } else { path };
         let best = failures.iter().map(|(implausibility, ..)| *implausibility).min();
         for (_, node, refusals) in failures.iter().filter(|(implausibility, ..)| Some(*implausibility) == best) {
             for refusal in refusals {
                 self.note_refusal(path, moment, *node, refusal);
             }
         }
+    }
+
+    /// Whether a rule over the final state fails at its first literal, while another for the same fact gets further.
+    fn is_other_case(&self, clause: &Clause, wanted: &Pattern) -> bool {
+        let fails_at = |rule: &Clause| {
+            let (at, _) = self.clauses.solve(rule, rule.start(wanted, None)?, &self.run.last).err()?;
+            Some(at)
+        };
+        clause.observes()
+            && fails_at(clause) == Some(0)
+            && self.clauses.of(clause.target).filter_map(fails_at).any(|at| at > 0)
     }
 
     /// A body holds without giving the wanted head, as when a count is too low. This asks for more or other facts.
@@ -280,18 +325,25 @@ impl<'a> Search<'a> {
     ) -> Path {
         let step = self.run.steps.get(moment);
         if step.is_none() {
-            let read = self.clauses.with_sources(clause.reads().collect());
-            let mut repeated = self
-                .run
-                .steps
-                .iter()
-                .filter(|step| step.in_loop)
-                .flat_map(|step| step.triggers.iter().chain(step.changes()));
-            let is_passing = repeated.any(|fact| fact.values[0] == node && read.contains(&fact.relation));
-            let when = if is_passing { "at a point in the loop" } else { "in the end" };
+            let when = if self.varies_in_loop(clause, node) { "at a point in the loop" } else { "in the end" };
             text = format!("{when}, {} {text}", self.clauses.program.show_value(node));
         }
         self.note(path, kind, step, text, vec![clause])
+    }
+
+    /// Whether a step of the loop may show a rule other facts than those of the final state.
+    fn varies_in_loop(&self, clause: &Clause, node: Value) -> bool {
+        let Search { clauses, run, .. } = *self;
+        let sources = clauses.with_sources(clause.reads().collect());
+        let is_source = |fact: &Fact| sources.contains(&fact.relation);
+        run.steps.iter().filter(|step| step.in_loop && step.node == node).any(|step| {
+            let may_differ = |relation: RelationId| {
+                let any = clauses.any(relation, Some(node));
+                clauses.events.contains(&relation)
+                    || matching(run.scope(step.index).facts, &any).ne(matching(&run.last, &any))
+            };
+            step.changes().any(is_source) || step.triggers.iter().any(is_source) && clause.reads().any(may_differ)
+        })
     }
 
     /// Whether there may be such an effect at some moment, through any rule.

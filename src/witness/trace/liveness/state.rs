@@ -176,22 +176,36 @@ impl<'a> Search<'a> {
         }
 
         let mut window = Window { begin: 0, end: moment };
+        let mut to_rules = path;
         if clauses.stored.contains(&pattern.relation) {
             if let Some(step) = self.note_removal(path, pattern, moment) {
                 window.begin = step + 1;
+                // If a message has undone an update, that matters more than why nothing repairs the damage.
+                if self.is_convergence
+                    && path.parent.is_none()
+                    && !run.steps[step].received.is_empty()
+                    && !run.steps[step].restarts()
+                {
+                    to_rules = path.plus(UNLIKELY);
+                }
             }
 
             let any = clauses.any(pattern.relation, pattern.values[0]);
             let mut rows = matching(run.scope_at(moment).facts, &any);
             if let Some(rival) = rows.find(|row| !pattern.matches(row) && clauses.slot(row).overlaps(pattern)) {
-                self.ask(path, Question::Wrote { fact: rival.clone(), moment });
+                // A row that another replica has had too is probably just out of date, unless it has come back.
+                let is_back =
+                    run.steps[..moment].iter().any(|step| step.before.contains(rival) && !step.after.contains(rival));
+                let is_outdated = self.is_convergence && path.parent.is_none() && self.was_shared(rival) && !is_back;
+                let to_writer = if is_outdated { path.plus(UNLIKELY) } else { path };
+                self.ask(to_writer, Question::Wrote { fact: rival.clone(), moment });
                 self.ask(path.plus(UNLIKELY + LIKELY), Question::Stays { fact: rival.clone(), moment });
                 if moment == self.end {
                     self.stuck.push(clauses.slot(rival));
                 }
             }
         }
-        self.misses(path, pattern, window);
+        self.misses(to_rules, pattern, window);
     }
 
     /// Notes the last step that derives a fact which should last, although it only holds together with its trigger.
@@ -214,7 +228,8 @@ impl<'a> Search<'a> {
         let Search { clauses, run, .. } = *self;
         let is_gone = |fact: &&Fact| pattern.matches(fact) && !run.scope_at(moment).facts.contains(fact);
         let (step, fact) = run.steps[..moment].iter().rev().find_map(|step| {
-            Some((step, step.before.difference(&step.written).chain(step.forgotten()).find(is_gone)?))
+            let gone = step.before.difference(&step.written).chain(step.forgotten()).filter(is_gone);
+            Some((step, gone.min_by_key(|fact| self.enables_input(step, fact))?))
         })?;
 
         let slot = clauses.slot(fact);
@@ -233,7 +248,7 @@ impl<'a> Search<'a> {
             let support = support(new, &[Action::Write, Action::Derive])?;
             let counts_up = self.is_counter(fact) && new > fact;
             let kind = if counts_up { Kind::Effect } else { Kind::Obstacle };
-            self.note_effect(path, kind, step, &format!("overwrites {}", clauses.fact(fact)), support);
+            self.note_effect(path, kind, step, &clauses.replacement(fact, new), support);
         } else {
             let chain = Vec::from_iter(clauses.carrying(fact));
             if chain.is_empty() {
@@ -246,7 +261,7 @@ impl<'a> Search<'a> {
         Some(step.index)
     }
 
-    fn is_counter(&self, row: &Fact) -> bool {
+    pub(super) fn is_counter(&self, row: &Fact) -> bool {
         self.clauses.keys(row.relation).is_some_and(|keys| matches!(row.values[1 + keys..], [Value::Int(_)]))
     }
 
@@ -292,7 +307,23 @@ impl<'a> Search<'a> {
             let support = self.support_of_firing(step, clause, &Pattern::of(timer));
             self.note_effect(path, Kind::Obstacle, step, &format!("cancels {}", clauses.fact(timer)), support);
         } else if step.restarts() {
-            self.note_restart(path, step);
+            let path = self.note_restart(path, step);
+            self.note_timer_start(path, step, timer);
+        }
+    }
+
+    /// Notes the rule that started a timer which a restart erases.
+    fn note_timer_start(&mut self, path: Path, restart: &Step<'_>, timer: &Fact) {
+        let Search { clauses, run, .. } = *self;
+        for step in self.steps_back_from(restart.index + 1) {
+            if step.timers.contains(timer)
+                && !step.triggers.contains(timer)
+                && let Some(support) = clauses.support_of_effect(run, step, timer, &[Action::Send])
+            {
+                let text = format!("{}{}", clauses.sending(timer), clauses.on(&support.triggers));
+                self.note(path, Kind::Effect, Some(step), text, self.rules_to_cite(support.chain));
+                return;
+            }
         }
     }
 
@@ -329,9 +360,12 @@ impl<'a> Search<'a> {
     ) -> Path {
         let clauses = self.clauses;
         let chain = self.rules_to_cite(support.chain);
+        // A value that makes a guard fail may already be wrong in the message that brings it.
+        let is_send = chain.first().is_some_and(|clause| clause.action == Action::Send);
+        let is_suspect = kind == Kind::Obstacle || !is_send && self.follows_obstacle(path);
         let path = self.note(path, kind, Some(step), format!("{text}{}", clauses.on(&support.triggers)), chain);
 
-        let to_sender = path.plus(if kind == Kind::Obstacle || step.in_loop { LIKELY } else { POSSIBLE });
+        let to_sender = path.plus(if is_suspect || step.in_loop { LIKELY } else { POSSIBLE });
         for message in support.triggers {
             self.ask(to_sender, Question::Receives { message, step: step.index });
         }
