@@ -93,16 +93,19 @@ impl<'f> Family<'f> {
             storage: Storage::Memory,
             watch: &mut |progress| watcher.borrow_mut().progress(progress),
             on_interim: Some(&mut |answer| {
-                if answer.verdict == Verdict::Violated || answer.verdict == Verdict::Diffluent && self.found.is_none() {
-                    watcher.borrow_mut().counterexample(&self.interim(answer), text, read);
-                }
                 if !answer.violations.is_empty() {
+                    watcher.borrow_mut().counterexample(&self.interim(answer), text, read);
                     violated = Some(Box::new(answer.clone()));
                 }
             }),
         };
         let decided = decide_in(&self.problem.instance(program, analysis), self.plan, context);
-        decided.map(|(answer, _)| answer).map_err(|error| (error, violated))
+        let (answer, _) = decided.map_err(|error| (error, violated))?;
+
+        if self.found.is_none() && matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated) {
+            watcher.borrow_mut().counterexample(&self.interim(&answer), text, read);
+        }
+        Ok(answer)
     }
 
     /// Returns what the counterexamples of one case say about the family. Nothing holds yet, since later cases may refute it.

@@ -52,7 +52,7 @@ pub fn program(text: &str) -> Result<Program, String> {
     let loaded = loaded(text);
     let (program, diagnostics) = resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
     program.iter().for_each(|program| laws::prove(program, &mut Vec::new()));
-    match loaded.diagnostics.first() {
+    match loaded.diagnostics.iter().find(|finding| finding.is_error()) {
         Some(mistake) => Err(mistake.message.clone()),
         None => program.ok_or_else(|| {
             let errors: Vec<String> = diagnostics.iter().map(|d| format!("{}: {}", d.code.0, d.message)).collect();

@@ -54,12 +54,15 @@ fn reworded(file: &Path, shift: usize) -> String {
 fn meaning(file: &Path, text: String) -> Option<String> {
     let loaded =
         verify::read::with_facts(load(&[Input::Text { name: file.display().to_string(), text }]), &Default::default());
+    if dedalus::diagnostic::any_error(&loaded.diagnostics) {
+        return None;
+    }
     let (unknowns, _) = Unknowns::collect(&loaded.trees);
     let trees = unknowns.stand_ins(&loaded.trees).apply(&loaded.trees);
-    let program = resolve(&loaded.sources, &trees, &Options::default()).0.filter(|_| loaded.diagnostics.is_empty())?;
+    let program = resolve(&loaded.sources, &trees, &Options::default()).0?;
     let assumed: Vec<String> = unknowns.assumptions.iter().map(ToString::to_string).collect();
     let mut text = format!("{program:?} {unknowns} {assumed:?}");
-    for (start, end) in [("Span {", '}'), ("variables: [", ']'), ("constant_names: [", ']')] {
+    for (start, end) in [("Span {", '}'), ("variables: [", ']'), ("constant_names: [", ']'), (" constants: [", ']')] {
         let mut pieces = text.split(start);
         let first = pieces.next();
         text = first.into_iter().chain(pieces.filter_map(|piece| Some(piece.split_once(end)?.1))).collect();
