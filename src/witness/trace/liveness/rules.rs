@@ -179,6 +179,10 @@ impl<'a> Search<'a> {
         let mut seen = BTreeSet::new();
         let mut attempts = Vec::new();
         for step in self.steps_back_from(window.end).filter(|step| !step.is_idle() || step.record.step == 1) {
+            // A message can come too early to delete a row, but an earlier input was never meant for that row.
+            if clause.action == Action::Delete && step.index < window.begin && step.record.input.is_some() {
+                continue;
+            }
             let Some(start) = clause.start(wanted, Some(step.node)) else { continue };
             for trigger in matching(self.run.scope(step.index).facts, event) {
                 if !clause.observes()
