@@ -9,7 +9,7 @@ const extension = require("../dist/extension.js");
 
 const uri = "file:///nowhere/register.ded";
 const text = `nodes c1, c2, reg;
-output value;
+output value, got;
 client(#c1, red)@1;
 client(#c2, blue)@1;
 write(#reg, V)@async :- client(#C, V);
