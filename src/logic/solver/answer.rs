@@ -6,7 +6,6 @@ pub enum Answer {
     /// The assertions are satisfiable.
     Possible,
     /// The assertions are unsatisfiable.
-    #[cfg_attr(not(feature = "z3"), expect(dead_code, reason = "only a solver can find that out"))]
     Impossible,
     /// The solver found no answer within its limits.
     Unknown,
