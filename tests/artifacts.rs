@@ -5,8 +5,8 @@
 
 use crate::seeds::{is_full, sample};
 use dedalus::source::SourceMap;
-use questions::reproduce::reproduced::{Reproduced, line};
-use questions::reproduce::{Artifact, Executable, Row, Status, file_name, find, read, run_figure, run_rows};
+use reproduce::reproduced::{Reproduced, line};
+use reproduce::{Artifact, Executable, Row, Status, file_name, find, read, run_figure, run_rows};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
@@ -26,8 +26,8 @@ fn directory() -> PathBuf {
 }
 
 fn artifacts() -> Vec<Artifact> {
-    let tool = watershed::commands::command();
-    let commands = watershed::commands::reproduce::answering(&tool);
+    let tool = cli::commands::command();
+    let commands = cli::commands::reproduce::answering(&tool);
     let names = find(&directory(), file_name(None)).expect("paper-artifacts");
     assert!(names.len() >= 5, "{names:?}");
     let read = |name: &String| {

@@ -4,7 +4,7 @@
 use crate::seeds;
 use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
-use engine::reduce::{Mutation, Reductions};
+use explorer::reduction::{Mutation, Reductions};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};

@@ -9,10 +9,9 @@
 
 use crate::seeds::{is_full, size};
 use crate::serve::Served;
-use std::env;
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::{env, fs};
 
 /// The variable that makes this test fail if there is no browser.
 const REQUIRE: &str = "WATERSHED_REQUIRE_BROWSER";

@@ -7,9 +7,11 @@ mod mixed;
 
 use crate::cli::invocation::{Output, watershed};
 use crate::seeds;
+use cli::commands::test::walk;
+use conform::log::Log;
+use conform::question::{Conformance, conform};
 use dedalus::program::{Fact, Kind, Program, When, resolve};
 use dedalus::syntax::load::Input;
-use questions::conform::question::{Conformance, conform};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -20,8 +22,6 @@ use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
 use verify::read::read;
-use watershed::commands::test::walk;
-use witness::log::Log;
 use witness::run::{Policy, run};
 
 /// Returns a line for each step of a run. It has the messages that arrive, and some or all of the facts and

@@ -5,14 +5,14 @@
 
 use crate::seeds;
 use analysis::{Analysis, Class};
+use blazes::coordinate::answer::named;
+use blazes::coordinate::rewrite::{Acknowledge, Channels, Plan, rewrite};
+use blazes::coordinate::{
+    Aim, Answered, Coordinated, Failure, Measured, PlanResult, Prices, coordinate, everything, full,
+};
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::Input;
-use questions::coordinate::answer::named;
-use questions::coordinate::rewrite::{Acknowledge, Channels, Plan, rewrite};
-use questions::coordinate::{
-    Aim, Answered, Coordinated, Failure, Measured, PlanResult, Prices, coordinate, everything, full,
-};
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::fmt::Write as _;
@@ -300,7 +300,7 @@ fn rules_wait_for_one_sender_if_that_is_enough() {
     let subject = Subject { name: "all.ded".to_string(), program, analysis, trees };
     let channels = Channels::of(&subject.program, &subject.analysis.dependencies);
     assert_eq!(channels.points.len(), 1);
-    assert!(questions::coordinate::rewrite::seal::named_sender(&subject.program, &channels, 0).is_none());
+    assert!(blazes::coordinate::rewrite::seal::named_sender(&subject.program, &channels, 0).is_none());
 }
 
 fn sealed_text(name: &str, how: Acknowledge) -> (Subject, String) {

@@ -6,14 +6,14 @@
 //! `WATERSHED_FULL=1 cargo test corpus:: -- --nocapture` prints all of it.
 
 use crate::seeds;
-use engine::reduce::Reductions;
+use cli::commands::test::examine::{Examined, examine};
+use cli::commands::test::walk;
+use explorer::reduction::Reductions;
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::path::Path;
 use verify::instance::Options;
 use verify::statistics::SearchStatistics;
-use watershed::commands::test::examine::{Examined, examine};
-use watershed::commands::test::walk;
 
 /// The programs that take longest without theorems and reductions. The sample checks only their answer with both.
 const SLOW: &[&str] = &[

@@ -3,6 +3,7 @@
 
 use crate::properties::generator::{self, Fragment};
 use crate::seeds;
+use cli::commands::test::walk;
 use serde_json::Value;
 use std::io::Write as _;
 use std::net::{TcpListener, TcpStream};
@@ -11,7 +12,6 @@ use std::process::{Child, Command, Output, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 use tempfile::NamedTempFile;
-use watershed::commands::test::walk;
 
 /// Returns the files of the corpus.
 fn corpus() -> Vec<PathBuf> {

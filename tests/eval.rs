@@ -8,7 +8,7 @@ pub mod random;
 mod text;
 
 use crate::seeds;
-use engine::eval::seminaive::SemiNaive;
+use explorer::eval::seminaive::SemiNaive;
 use incremental::Stepper;
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;

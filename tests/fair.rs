@@ -5,8 +5,8 @@ use crate::seeds;
 use crate::unreduced::{Verified, compare};
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::load::Input;
-use engine::fair::monotonicity::needs_every_snapshot;
-use engine::reduce::{Mutation, Reductions};
+use explorer::liveness::monotonicity::needs_every_snapshot;
+use explorer::reduction::{Mutation, Reductions};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
@@ -219,7 +219,7 @@ const BUGS: [Mutation; 35] = {
 
 #[test]
 fn every_deliberate_bug_of_the_search_is_listed() {
-    let folder = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/engine/fair")).expect("a folder");
+    let folder = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/explorer/fair")).expect("a folder");
     let code: String = folder.filter_map(|entry| std::fs::read_to_string(entry.ok()?.path()).ok()).collect();
     let names = code.split("Mutation::").skip(1).filter_map(|rest| rest.split(|c: char| !c.is_alphabetic()).next());
     let planted: BTreeSet<String> = names.map(str::to_string).collect();

@@ -3,10 +3,10 @@
 use crate::cli::invocation::{directory, file, watershed};
 use crate::pages::commands::compare;
 use crate::seeds;
-use dedalus::program::Feature;
 use dedalus::program::environment::Word;
 use dedalus::program::feature::Supports;
-use dedalus::program::gap::{self, Construct, Gap};
+use dedalus::program::unsupported::{Construct, Gap};
+use dedalus::program::{Feature, unsupported};
 use std::fs;
 use std::path::Path;
 use verify::{Plan, simplify};
@@ -52,7 +52,7 @@ fn the_book_says_which_features_each_shortcut_supports() {
     let jobs = jobs.filter(|job| !Feature::ALL.iter().all(|&feature| (job.supports)(feature)));
     let table: String = (jobs.filter(|job| seen.insert(job.name)).map(|job| row(job.name, "job", job.supports)))
         .chain(simplify::SUPPORT.iter().map(|&(name, supports)| row(name, "simplification", supports)))
-        .chain(engine::reduce::SUPPORT.iter().map(|&(name, supports)| row(name, "reduction", supports)))
+        .chain(explorer::reduction::SUPPORT.iter().map(|&(name, supports)| row(name, "reduction", supports)))
         .collect();
     write_table("docs/book/src/methods.md", HEADER, &table);
 }
@@ -67,7 +67,7 @@ fn write_table(page: &str, header: &str, table: &str) {
 
 #[test]
 fn the_interface_lists_each_gap_with_its_reason() {
-    let rows = gap::ALL.iter().flat_map(|gap| {
+    let rows = unsupported::ALL.iter().flat_map(|gap| {
         gap.lacks.iter().map(|(constructs, reason)| {
             let names = Vec::from_iter(constructs.iter().map(|construct| construct.name())).join(", ");
             format!("| {} | {names} | {} | {reason} |\n", gap.subject, constructs[0].code().0)
@@ -99,14 +99,14 @@ fn each_command_refuses_exactly_its_gaps() {
         ("run P", "", &[]),
         ("replay P --schedule a", "", &[]),
         ("classify P", "", &[]),
-        ("coordinate P", "", &[&gap::COORDINATE]),
+        ("coordinate P", "", &[&unsupported::COORDINATE]),
         ("conform P LOG", "", &[]),
-        ("faults P", "", &[&gap::ROUNDS]),
-        ("reclaim P", "", &[&gap::RECLAIM]),
-        ("equiv P -- P", "", &[&gap::EQUIV]),
-        ("flow GRAPH", "", &[&gap::FLOW]),
-        ("run P --semantics stratified", "", &[&gap::STRATIFIED]),
-        ("check P", "go(#a, ?v)@1;", &[&gap::UNKNOWN_INPUTS, &gap::UNKNOWN_CONSTANTS]),
+        ("faults P", "", &[&unsupported::ROUNDS]),
+        ("reclaim P", "", &[&unsupported::RECLAIM]),
+        ("equiv P -- P", "", &[&unsupported::EQUIV]),
+        ("flow GRAPH", "", &[&unsupported::FLOW]),
+        ("run P --semantics stratified", "", &[&unsupported::STRATIFIED]),
+        ("check P", "go(#a, ?v)@1;", &[&unsupported::UNKNOWN_INPUTS, &unsupported::UNKNOWN_CONSTANTS]),
     ];
     let directory = directory();
     let written = |name, text: &str| file(directory.path(), name, text).display().to_string();
@@ -138,7 +138,7 @@ fn each_command_refuses_exactly_its_gaps() {
 #[test]
 fn the_book_lists_all_options_and_codes() {
     let cell = |text: &str| text.replace('|', "\\|");
-    let tool = watershed::commands::command();
+    let tool = cli::commands::command();
     let mut options = std::collections::BTreeMap::<_, Vec<&str>>::new();
     for command in tool.get_subcommands() {
         for option in command.get_arguments().filter(|option| !option.is_hide_set() && option.get_id() != "help") {

@@ -4,10 +4,10 @@
 mod white_box;
 
 use crate::seeds;
+use blazes::flow::strategy::Measure;
+use blazes::flow::{Answer, Graph, Label, analyse, read};
 use dedalus::syntax::load::Input;
 use proptest::prelude::*;
-use questions::flow::strategy::Measure;
-use questions::flow::{Answer, Graph, Label, analyse, read};
 
 fn graph_of(text: &str) -> Graph {
     let read = read(&Input::Text { name: "graph.yaml".to_string(), text: text.to_string() });

@@ -9,12 +9,11 @@ use dedalus::diagnostic::render::render;
 use dedalus::program::{Program, resolve};
 use dedalus::source::SourceMap;
 use dedalus::syntax::parser;
-use engine::reduce::Reductions;
+use explorer::reduction::Reductions;
 use family::{Family, Receiver, Votes};
 use semantics::budget::Budget;
 use std::path::Path;
-use verify::instance;
-use verify::{Answer, Plan, Problem, decide};
+use verify::{Answer, Plan, Problem, decide, instance};
 
 fn resolved(text: &str) -> Program {
     let mut sources = SourceMap::new();

@@ -98,7 +98,7 @@ const ABSENCES: &[Absence] = &[
     Absence {
         of: &["report/", "questions/answer", "questions/sarif", "questions/view"],
         except: &[],
-        absent: &["search::explore", "search::system", "engine::eval", "engine::system", "semantics::eval"],
+        absent: &["search::explore", "search::system", "explorer::eval", "explorer::system", "semantics::eval"],
         reason: "output shows what a question answered, and computes nothing",
     },
     Absence {

@@ -45,16 +45,15 @@ use analysis::{Class, Dependencies, classify};
 use brute::{Excess, Explored, Limits, Refused, Ultimate};
 use campaign::{Tally, campaign, each_seed};
 use dedalus::program::{LocatedFact, Order, Program};
-use engine::reduce;
+use explorer::reduction;
 use generator::Fragment;
 use model::Model;
 use rayon::prelude::*;
 use semantics::replay::check_claim;
 use semantics::violation::check_violation;
 use std::collections::BTreeSet;
-use verify::datalog_model;
 use verify::knowledge::{Divergence, Status};
-use verify::{Evidence, Verdict};
+use verify::{Evidence, Verdict, datalog_model};
 
 /// The maximum number of copies of a message that brute force counts. The first number is enough for most programs that
 /// do not resend messages. If it is not, the second one is tried.
@@ -431,7 +430,7 @@ fn what_is_pumped_among_nodes_alike_is_noticed() {
 /// programs.
 #[test]
 fn a_planted_mistake_in_a_reduction_is_caught() {
-    use reduce::Mutation;
+    use reduction::Mutation;
     // Each mutation has the seed of a program that reveals it. The other programs are tried only if this one no longer
     // does.
     let plain = [(Mutation::EarlyLatches, 14), (Mutation::Steady, 67), (Mutation::Senders, 130)];

@@ -2,11 +2,11 @@
 
 use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
-use questions::check::race::first_race;
-use questions::check::view::race::describe;
 use semantics::budget::Budget;
 use verify::read::{Model, read};
 use verify::{Plan, Problem, Verdict, decide};
+use watershed::check::race::first_race;
+use watershed::check::view::race::describe;
 
 /// Returns the literal and the messages of the race in a diffluent program.
 fn race(input: Input) -> Option<String> {

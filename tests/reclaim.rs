@@ -9,14 +9,14 @@ mod replaced;
 
 use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
-use questions::equiv::question::Comparison;
-use questions::reclaim::question::{Answer, Options, attempt};
-use questions::reclaim::relations::Relations;
-use questions::reclaim::storage::{Stored, stored};
-use questions::reclaim::uses::Mutation;
+use edelweiss::question::{Answer, Options, attempt};
+use edelweiss::relations::Relations;
+use edelweiss::storage::{Stored, stored};
+use edelweiss::uses::Mutation;
 use semantics::budget::Budget;
 use std::path::{Path, PathBuf};
 use verify::read::{Read, read_trees};
+use watershed::equiv::question::Comparison;
 
 // After the rewrite, `kvs.ded` has 185,212 states. That is too many for a test.
 const FOLDER: &str = "benchmarks/programs/reclamation";

@@ -3,7 +3,7 @@
 use crate::unreduced::{Verified, compare};
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::load::{Input, load};
-use engine::reduce::{Mutation, Reductions};
+use explorer::reduction::{Mutation, Reductions};
 use semantics::budget::Budget;
 use verify::Evidence;
 use verify::instance::{Options, explore_instance};
@@ -62,7 +62,7 @@ fn limits_are_checked_while_levels_are_narrow() {
     let (program, _) = verify::read::read(&[input], &Default::default()).program.expect("a program");
     let budget = Budget { max_states: 20_000, ..Budget::default() };
     let counting = Default::default();
-    let mut system = engine::system::asynchronous::Asynchronous::new(&program, &budget, &counting);
+    let mut system = explorer::system::asynchronous::Asynchronous::new(&program, &budget, &counting);
     let mut search = search::explore::ReferenceSearch::new(&mut system, budget.clone(), None);
     while search.progress().expanded < 1_000 {
         assert!(search.step(&mut system));

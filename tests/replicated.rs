@@ -9,7 +9,6 @@ use analysis::Class;
 use analysis::{Analysis, analyse};
 use dedalus::program::{Fact, InitialFact, Kind, Program, RelationId, Value, When, resolve};
 use dedalus::syntax::load::Input;
-use questions::prove::question::{Found, prove};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
@@ -24,6 +23,7 @@ use verify::instance;
 use verify::instance::explore_instance;
 use verify::knowledge::StopReason;
 use verify::read::read;
+use watershed::prove::question::{Found, prove};
 
 /// The name of each data type, its file, and whether it is proved.
 const TYPES: [(&str, &str, bool); 24] = [

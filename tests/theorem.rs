@@ -7,9 +7,8 @@ use dedalus::syntax::load::{Input, load};
 use semantics::budget::Budget;
 use std::fs;
 use std::path::{Path, PathBuf};
-use verify::datalog_model;
-use verify::instance;
 use verify::instance::explore_instance;
+use verify::{datalog_model, instance};
 
 fn programs(directory: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(directory).expect("the corpus is there") {

@@ -1,7 +1,7 @@
 //! Checks the theories for proofs: each has a model, and the arguments that rely on a theory follow from it.
 #![cfg(feature = "z3")]
 
-use logic::solver::smt::{Answer, WORK, satisfiable};
+use prover::smt::script::{Answer, WORK, satisfiable};
 use semantics::budget::Budget;
 
 const SEMILATTICE: &str = include_str!("../theories/semilattice.smt2");

@@ -419,6 +419,6 @@ fn an_interrupted_proof_still_gets_values() {
     budget.interrupted.store(true, Ordering::Relaxed);
 
     let goals = Problem::new(&open.program, &open.analysis).goals;
-    let (text, _) = questions::prove::question::choose_values(&open, goals, &budget).expect("values");
+    let (text, _) = watershed::prove::question::choose_values(&open, goals, &budget).expect("values");
     assert_eq!(text, "?n == 4");
 }

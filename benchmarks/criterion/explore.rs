@@ -7,8 +7,8 @@ mod reading;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use dedalus::program::{Fact, NodeId, Program, When};
-use engine::eval::seminaive::SemiNaive;
-use engine::system::asynchronous::{Asynchronous, Counting};
+use explorer::eval::seminaive::SemiNaive;
+use explorer::system::asynchronous::{Asynchronous, Counting};
 use family::Family;
 use search::explore::explore;
 use semantics::budget::Budget;

@@ -228,7 +228,7 @@ impl View<'_> {
         let program = self.program;
         let unkept: Vec<String> = distinct(transient)
             .filter(|&relation| !program.is_table(relation))
-            .map(|relation| format!("`{};`", super::classify::persistence_rule(program, relation)))
+            .map(|relation| format!("`{};`", crate::classify::persistence_rule(program, relation)))
             .take(Channels::SHOWN)
             .collect();
         let mut changes = Vec::new();

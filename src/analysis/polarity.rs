@@ -33,7 +33,7 @@
 //!
 //! A column of counts or maximum values over a body that is up only grows, and over a body that is down it only
 //! shrinks. So `∃N: r(Ḡ, N), N >= k` is up or down, respectively, if N occurs nowhere else. The same is true for
-//! `r(Ḡ, _)`, and for minimum values with `<=` ([`super::polarity::thresholds`]). `N < k` is neither up nor down,
+//! `r(Ḡ, _)`, and for minimum values with `<=` ([`crate::polarity::thresholds`]). `N < k` is neither up nor down,
 //! because an empty group has no row.
 //!
 //! # Relations
@@ -109,7 +109,7 @@
 //! settled:
 //!
 //! 1. Relations that are up, down or timed.
-//! 2. Relations that *end*: they hold at finitely many steps only ([`super::recurrence`]).
+//! 2. Relations that *end*: they hold at finitely many steps only ([`crate::recurrence`]).
 //! 3. Relations whose recurrent rules are deductive or inductive and read only settled relations. Negation and
 //!    aggregation are allowed. But no cycle of relations of this third kind may contain an inductive rule.
 //!
@@ -122,7 +122,7 @@
 //! Assume that no local step is infinite, and that each output relation meets one of these conditions:
 //!
 //! - It is up, down or timed, or it ends.
-//! - It is settled and does not depend on a counter ([`super::infinite`]).
+//! - It is settled and does not depend on a counter ([`crate::infinite`]).
 //!
 //! Then every instance in which no rule fails with a runtime error is confluent.
 //!
@@ -357,7 +357,7 @@ impl Polarity {
         let typed = fixpoint::types(program, dependencies, granted, mutation);
         let counting = Counting { dependencies, recurrence, counters };
         let standing = settled::standings(program, counting, &typed, mutation);
-        let infinite = counters.iter().find(|counter| counter.extent == super::infinite::Extent::OneStep);
+        let infinite = counters.iter().find(|counter| counter.extent == crate::infinite::Extent::OneStep);
         Polarity {
             flags: typed.relations,
             derived: typed.derived,

@@ -6,13 +6,13 @@
 //! 1. A component of the dependency graph that depends on itself through `@next` or `@async`, and whose facts never
 //!    stop changing.
 //! 2. A message that is sent forever to a relation that does not persist it. Its fact comes and goes.
-//! 3. A value that grows forever ([`super::infinite`]).
+//! 3. A value that grows forever ([`crate::infinite`]).
 //!
 //! **Claim.** If none of these is reported, every node stabilizes in every fair run.
 //!
 //! The proof is by induction over the components. Consider a component C. From some step T on, the facts that C reads
 //! from outside are constant. The same is true for the carried facts from rules whose bodies are outside C. The
-//! messages of such rules either end ([`super::recurrence`]), or their relation is persisted exactly, so that it only
+//! messages of such rules either end ([`crate::recurrence`]), or their relation is persisted exactly, so that it only
 //! grows.
 //!
 //! Let p in C be the head of an inductive or async rule that reads C. The relation p is *kept* if one of these
@@ -170,7 +170,7 @@ fn bounded_moves(program: &Program, rule: &Rule) -> BTreeSet<(usize, bool)> {
 /// Returns the instabilities that deserve a warning.
 ///
 /// Timers and inputs are meant to keep a node busy, so the retries and replies that they cause are left out. So is a cycle
-/// with a counter, which [`super::infinite`] judges.
+/// with a counter, which [`crate::infinite`] judges.
 pub fn unintended(program: &Program, analysis: &Analysis) -> Vec<Instability> {
     let Analysis { dependencies, counters, instabilities, .. } = analysis;
     let head = |rule: RuleId| program.rules[rule.0 as usize].head.relation;
@@ -221,7 +221,7 @@ pub fn warning(program: &Program, instability: &Instability) -> Diagnostic {
             for &other in rules[1..].iter().take(SHOWN) {
                 warning = warning.with(span(other), "and here");
             }
-            let rule = super::classify::persistence_rule(program, *relation);
+            let rule = crate::classify::persistence_rule(program, *relation);
             warning
                 .help(format!("if `{name}` should stay true once it has arrived, write `{rule};`"))
                 .help("if each copy is an event that counts on its own, nothing is missing")

@@ -19,7 +19,7 @@
 //! step may derive infinitely many facts; the search handles them. A rule fails with a runtime error in every fair run
 //! or in none, because its bindings consist of facts of that same set.
 //!
-//! **Temporal polarity**: [`super::polarity`] states and proves this theorem. It does not cover instances in which a
+//! **Temporal polarity**: [`crate::polarity`] states and proves this theorem. It does not cover instances in which a
 //! rule fails with a runtime error.
 
 use crate::classify::{Class, Classification};
@@ -86,7 +86,7 @@ pub const DEDALUS_PLUS: Theorem = Theorem {
     argument: "The program is monotonic, so a late message can never retract a conclusion.",
 };
 
-/// The theorem of [`super::polarity`].
+/// The theorem of [`crate::polarity`].
 pub const TEMPORAL_POLARITY: Theorem = Theorem {
     name: "temporal-polarity",
     known: Known::Form,

@@ -28,7 +28,6 @@ mod run;
 mod serve;
 pub mod test;
 
-use crate::Error;
 use crate::session::console::{Color, Verbosity};
 use crate::session::format::Request;
 use crate::session::{Session, checkpoint, outputs, usage};
@@ -37,6 +36,7 @@ use dedalus::diagnostic::codes;
 use semantics::budget::Bound;
 use std::ffi::OsString;
 use std::io::Write as _;
+use watershed::Error;
 
 /// Model-check and prove distributed programs written in Dedalus
 #[derive(Debug, Parser)]

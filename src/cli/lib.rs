@@ -1,42 +1,5 @@
-//! Watershed checks whether a distributed program reaches the same outcome no matter when its messages arrive.
-//!
-//! Programs are written in Dedalus: Datalog rules, with `@async` to send a fact to a node and `@next` to keep a fact
-//! for the next step. Here, two clients write to a register, and the last write wins:
-//!
-//! ```
-//! use watershed::{Checker, Verdict};
-//!
-//! let checker = Checker::from_text(
-//!     "nodes c1, c2, reg;
-//!      output value;
-//!      client(#c1, red)@1;
-//!      client(#c2, blue)@1;
-//!      write(#reg, V)@async :- client(#C, V);
-//!      overwritten() :- write(_);
-//!      value(V)@next :- write(V);
-//!      value(V)@next :- value(V), notin overwritten();",
-//! );
-//! let answer = checker.check()?;
-//! assert_eq!(answer.verdict, Verdict::Diffluent);
-//! assert_eq!(answer.contested, ["value(#reg, blue)", "value(#reg, red)"]);
-//! assert!(answer.warnings.is_empty());
-//! println!("{answer}"); // two runs with different outcomes
-//! # Ok::<(), watershed::Error>(())
-//! ```
-//!
-//! Start with [`Checker`], which also sets constants, faults and limits. The book has a longer example, under *In your Rust tests*.
+//! The `watershed` command line. This is a library only so that the tests can inspect it: users depend on the crate [`watershed`].
 
-#[doc(hidden)]
 pub mod commands;
-mod library;
-#[doc(hidden)]
+pub mod schema;
 pub mod session;
-
-pub use dedalus::program::Order;
-pub use library::Checker;
-pub use library::answer::{Answer, Divergence, Property, Replay, Run, Warning};
-pub use library::error::Error;
-pub use questions::answer::Statistics;
-pub use semantics::budget::Bound;
-pub use verify::{Basis, Scope, Verdict};
-pub use witness::file::StepObject as Step;

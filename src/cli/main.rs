@@ -2,8 +2,9 @@
 
 #![forbid(unsafe_code)]
 
+use cli::commands;
+use cli::commands::Meter;
 use std::process::ExitCode;
-use watershed::commands::{self, Meter};
 
 fn main() -> ExitCode {
     std::panic::set_hook(Box::new(commands::panic_report));

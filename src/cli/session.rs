@@ -15,21 +15,17 @@ pub(crate) mod usage;
 mod watchdog;
 
 use crate::commands::{Exit, Meter};
-use crate::library::load::Subject;
-use crate::library::machine;
 use crate::session::console::{Color, Verbosity, width, write_stderr, write_stdout};
 use crate::session::format::Request;
 use crate::session::options::ProgramOptions;
 use crate::session::outputs::Output as OutputFile;
 use crate::session::watchdog::{Output, Watchdog};
-use crate::{Checker, Error};
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Code, Diagnostic, codes};
-use dedalus::program::gap::Gap;
 use dedalus::program::resolve;
+use dedalus::program::unsupported::Gap;
 use dedalus::source::SourceMap;
 use dedalus::{escape, files};
-use questions::answer::{DiagnosticObject, Statistics};
 use report::style::Style;
 use search::explore::Progress;
 use serde::Serialize;
@@ -40,6 +36,9 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
+use watershed::json::{DiagnosticObject, Statistics};
+use watershed::load::Subject;
+use watershed::{Checker, Error, machine};
 
 /// The state of one invocation.
 #[derive(Debug)]

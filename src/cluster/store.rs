@@ -7,7 +7,7 @@
 use crate::cluster::Command;
 use crate::dataflow::{Letter, Mail};
 use crate::{Cluster, Layout};
-use engine::driver::SharedStore;
+use explorer::driver::SharedStore;
 use search::cover::{Added, Address, Fetched, Offer, Order, Shards, Store, Word};
 use semantics::budget::{Bound, Budget};
 use serde::de::DeserializeOwned;

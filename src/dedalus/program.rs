@@ -13,7 +13,6 @@ pub mod environment;
 mod fact;
 mod faults;
 pub mod feature;
-pub mod gap;
 mod names;
 mod order;
 pub mod premises;
@@ -22,6 +21,7 @@ mod relation;
 pub mod resolve;
 pub mod rule;
 pub mod scalar;
+pub mod unsupported;
 mod visibility;
 
 use crate::diagnostic::{Diagnostic, codes};

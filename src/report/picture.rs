@@ -11,7 +11,7 @@
 use crate::rounds::RecordedRounds;
 use crate::wrap::{pad, shorten, width_of, wrap};
 use dedalus::program::Program;
-use rounds::rounds::Sent;
+use semantics::rounds::Sent;
 
 /// The maximum number of messages that are drawn for one round.
 const MAX_MESSAGES: usize = 24;

@@ -3,14 +3,12 @@
 //! A claim that is used more than once has a number. It is explained where it first appears.
 
 mod asynchronous;
-mod rounds;
 
 pub use asynchronous::brief;
-pub use rounds::{of_rounds, sentence as sentence_about_round};
 
 use crate::document::Text;
-use ::rounds::why::Pattern;
 use dedalus::program::{Program, RuleKind, Spelling};
+use witness::provenance::Pattern;
 
 /// The maximum depth of a tree that is not shown in full.
 const MAX_DEPTH: usize = 40;
@@ -63,7 +61,7 @@ pub fn tree(reasons: &Reasons, in_full: bool) -> (Vec<Branch>, bool) {
 }
 
 /// Returns why no fact matches a pattern if no rule explains it further.
-fn nothing_derives(program: &Program, pattern: &Pattern) -> &'static str {
+pub fn nothing_derives(program: &Program, pattern: &Pattern) -> &'static str {
     if program.is_history(pattern.relation) {
         return ": no step has recorded it so far";
     }
@@ -76,7 +74,7 @@ fn nothing_derives(program: &Program, pattern: &Pattern) -> &'static str {
 
 /// Returns a pattern with `_` for open columns, and with one variable for columns that must be equal. Returns `None`
 /// for a relation that no program can write.
-fn show_pattern(program: &Program, pattern: &Pattern) -> Option<String> {
+pub fn show_pattern(program: &Program, pattern: &Pattern) -> Option<String> {
     let input = program.input_rule(pattern.relation).map(|rule| program.environment.inputs[rule].relation);
     let relation = program.relations.get(input.unwrap_or(pattern.relation).0 as usize)?;
     let column = |value: &Option<_>| value.map_or_else(|| "_".to_string(), |value| program.show_value(value));

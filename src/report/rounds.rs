@@ -2,8 +2,8 @@
 
 use crate::words::listed;
 use dedalus::program::{Fact, Kind, NodeId, Program, RuleKind};
-use rounds::rounds::{Run, Sent};
-use rounds::{CrashMode, FaultSet};
+use semantics::rounds::specification::{CrashMode, FaultSet};
+use semantics::rounds::{Run, Sent};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use witness::trace::{Effect, Row, Section, Trace};

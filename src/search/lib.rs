@@ -3,7 +3,6 @@
 //! An *ultimate model* is the set of output facts that become permanently true in a run. This crate knows nothing
 //! about Datalog: it sees states as words, and choices as numbers.
 
-pub mod best_first;
 pub mod checkpoint;
 pub mod cover;
 pub mod explore;

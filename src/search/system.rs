@@ -24,7 +24,7 @@ dedalus::define_id! {
 /// The number of copies of one message in flight. [`OMEGA`] means "more than the cap".
 pub type Copies = u32;
 
-/// The number of copies of a message if there are more than the cap. See `engine::network`.
+/// The number of copies of a message if there are more than the cap. See `explorer::system::network`.
 pub const OMEGA: Copies = u32::MAX;
 
 /// The number of a message: an addressee and a fact. The system numbers messages in the order in which the analysis

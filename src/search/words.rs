@@ -5,11 +5,9 @@
 
 mod index;
 mod lists;
-mod maps;
 
 pub use index::{Index, equal, hash};
 pub use lists::Lists;
-pub use maps::{Map, Maps};
 use serde::{Deserialize, Serialize};
 
 /// The number of bytes that a vector allocates if it grows soon. The new memory has twice the capacity, and the old

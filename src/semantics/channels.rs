@@ -3,7 +3,7 @@
 //! Each copy is stored with its sender and the sender's local step. A delivery is valid if no older copy from the same
 //! sender to the same addressee stays in flight. This simple definition serves as the reference for the search.
 
-use super::simulate::Impossible;
+use crate::simulate::Impossible;
 use dedalus::program::{Fact, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use std::collections::{BTreeMap, BTreeSet};

@@ -11,6 +11,7 @@ pub mod divergence;
 pub mod eval;
 pub mod log;
 pub mod replay;
+pub mod rounds;
 pub mod simulate;
 pub mod snapshot;
 pub mod threads;

@@ -70,9 +70,9 @@
 
 mod errors;
 
-use super::channels::{Channel, Contents};
-use super::simulate::{Buffer, Impossible, Simulation, StepRecord};
 use crate::budget::Budget;
+use crate::channels::{Channel, Contents};
+use crate::simulate::{Buffer, Impossible, Simulation, StepRecord};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 pub use errors::{ClaimError, ImpossibleStep, LassoError};
@@ -119,7 +119,7 @@ pub fn replay(program: &Program, schedule: &Schedule, budget: &Budget) -> Result
 }
 
 /// Takes steps of a schedule. `first` is the index of the first one.
-pub(super) fn take<'s>(
+pub(crate) fn take<'s>(
     simulation: &mut Simulation<'_>,
     steps: impl Iterator<Item = &'s ScheduledStep>,
     first: usize,

@@ -7,13 +7,13 @@
 //! sent      = what the async rules derive from D: one copy per addressee, fact and step
 //! ```
 //!
-//! With ordered channels, each copy in flight is known by its sender and the sender's step ([`super::channels`]). The
+//! With ordered channels, each copy in flight is known by its sender and the sender's step ([`crate::channels`]). The
 //! simulation uses no abstraction: local steps and copies are counted exactly.
 
 mod environment;
 
-use super::channels::{Channels, Contents};
 use crate::budget::{Bound, Budget};
+use crate::channels::{Channels, Contents};
 use crate::eval::naive::Naive;
 use crate::eval::{EvalError, LocalStep, StepResult};
 use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Order, Program, When};

@@ -1,8 +1,8 @@
 //! Checks that a run violates a property of the program.
 
-use super::replay::{ClaimError, ImpossibleStep, LassoRun, lasso, take};
-use super::simulate::{Impossible, Simulation, StepRecord};
 use crate::budget::Budget;
+use crate::replay::{ClaimError, ImpossibleStep, LassoRun, lasso, take};
+use crate::simulate::{Impossible, Simulation, StepRecord};
 use dedalus::program::{Difference, Program, Property, PropertyKind};
 use dedalus::schedule::Schedule;
 

@@ -297,11 +297,11 @@ pub(crate) fn judge(problem: &Problem<'_>, known: &Evidence, budget: &Budget) ->
     let may_fail = known.error_free < ErrorFree::required(&problem.program);
     let is_open = statuses().any(|status| status.is_open()) || may_fail && (!is_any || known.bound().is_some());
     let theorem = theorem(problem, known).filter(|_| is_any || !may_fail);
-    let uses_axioms = statuses().any(|status| status == Status::Holds(Reason::Theorem(logic::runs::THEOREM)));
+    let uses_axioms = statuses().any(|status| status == Status::Holds(Reason::Theorem(prover::THEOREM)));
     let is_plain =
         goals.properties.is_empty() && problem.program.choices.is_empty() && !problem.program.compares_inputs();
     let has_assumptions =
-        uses_axioms && !(is_plain && known.findings.last().is_some_and(logic::runs::Findings::is_unconditional));
+        uses_axioms && !(is_plain && known.findings.last().is_some_and(prover::Findings::is_unconditional));
     match (known.bound(), theorem) {
         (Some(Bound::Law), _) => inconclusive(Bound::Law),
         // These proofs are about unbounded values. Only `prove` lists their assumptions. Its theorems are about unbounded values

@@ -4,8 +4,8 @@ use crate::answer::{ReplayedViolation, replay_violation};
 use crate::knowledge::{Evidence, Reason, Status};
 use crate::problem::{Goals, Problem};
 use dedalus::program::{Program, PropertyKind};
-use logic::runs::Findings;
-use logic::runs::audit::cross_examine;
+use prover::Findings;
+use prover::audit::cross_examine;
 use semantics::budget::Budget;
 
 /// The replayed runs for properties.
@@ -57,7 +57,7 @@ pub(crate) fn cross_examined(found: Evidence, problem: &Problem<'_>, budget: &Bu
         return found;
     }
 
-    let uses_axioms = !properties.is_empty() || of_outcome == Some(logic::runs::THEOREM);
+    let uses_axioms = !properties.is_empty() || of_outcome == Some(prover::THEOREM);
     let proved = Goals { outcome: of_outcome.is_some(), properties };
     let budget = budget.with_grace_period();
     match (cross_examine(problem.proof_task(&proved), uses_axioms, &budget), budget.check()) {

@@ -16,7 +16,7 @@ use dedalus::program::{
     Atom, Destination, Expr, Fact, Head, HeadTerm, LocatedFact, NegatedTerm, NodeId, Program, Relation, RelationId,
     Rule, RuleId, RuleKind, Term, VariableId,
 };
-use engine::eval::seminaive::SemiNaive;
+use explorer::eval::seminaive::SemiNaive;
 use semantics::budget::Budget;
 use semantics::eval::EvalError;
 use std::collections::BTreeSet;

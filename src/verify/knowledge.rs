@@ -9,9 +9,9 @@ use analysis::faultless::{are_faultless, is_faultless};
 use dedalus::program::{LocatedFact, Program, Property, PropertyKind, RelationId, Rule};
 use dedalus::schedule::Schedule;
 use dedalus::source::Span;
-pub use engine::fair::Ending;
-pub use engine::system::asynchronous::profile::StateProfile;
-use engine::tables::End;
+use explorer::driver::End;
+pub use explorer::liveness::Ending;
+pub use explorer::system::asynchronous::profile::StateProfile;
 use search::system::Stop;
 use semantics::budget::Bound;
 use semantics::replay::ImpossibleStep;
@@ -300,7 +300,7 @@ pub struct Evidence {
     /// A run with the requested ultimate model ([`crate::instance::run_with_model`]).
     pub run: Option<Schedule>,
     /// The attempts at proofs from the axioms about runs, in their order.
-    pub findings: Vec<logic::runs::Findings>,
+    pub findings: Vec<prover::Findings>,
     /// What contradicts the first proof that was withdrawn. That is a bug in Watershed.
     pub withdrawn: Option<String>,
     /// The rules whose translation the audit of a proof could not test.
@@ -337,7 +337,7 @@ impl Evidence {
     }
 
     /// Returns what the latest attempt from the axioms about runs has found for a goal.
-    pub fn finding(&self, goal: Goal) -> Option<&logic::runs::Finding> {
+    pub fn finding(&self, goal: Goal) -> Option<&prover::Finding> {
         self.findings.iter().rev().find_map(|findings| findings.of(goal.property()))
     }
 

@@ -8,7 +8,7 @@ use crate::knowledge::{Evidence, Knowledge, Status};
 use crate::problem::{Goals, Problem};
 use crate::task::{Algorithm, Detail, Options, Programs, Task};
 use dedalus::program::feature::Supports;
-use engine::driver::Storage;
+use explorer::driver::Storage;
 use search::explore::Progress;
 use semantics::budget::Budget;
 use std::fmt;
@@ -50,7 +50,7 @@ pub struct Plan {
     pub until: Until,
     /// Whether to look for a proof for all instances, although a search has shown that this instance is confluent.
     pub generalizes: bool,
-    /// Whether a proof must pass [`logic::runs::audit`] before it counts.
+    /// Whether a proof must pass [`prover::audit`] before it counts.
     pub cross_examines: bool,
     /// The options of the exhaustive search.
     pub search: Options,

@@ -20,8 +20,8 @@ use dedalus::program::{
     RuleKind, Value, VariableId,
 };
 use dedalus::schedule::Schedule;
-use engine::reduce::Reductions;
-use engine::sample::Sampler;
+use explorer::reduction::Reductions;
+use explorer::simulation::Sampler;
 use semantics::budget::Budget;
 use semantics::replay::replay;
 use semantics::simulate::Simulation;

@@ -3,7 +3,7 @@
 use crate::read::bare::Bare;
 use analysis::Analysis;
 use dedalus::program::{Feature, Program, Promise, Property, PropertyKind};
-use logic::runs::obstacle::{Obstacle, obstacle};
+use prover::obstacle::{Obstacle, obstacle};
 use semantics::assumptions::is_excluded;
 use std::borrow::Cow;
 
@@ -115,13 +115,13 @@ impl<'p> Problem<'p> {
     }
 
     /// Returns the task of proving some goals for all instances.
-    pub fn proof_task<'t>(&'t self, goals: &'t Goals) -> logic::runs::Task<'t> {
-        logic::runs::Task {
+    pub fn proof_task<'t>(&'t self, goals: &'t Goals) -> prover::Task<'t> {
+        prover::Task {
             program: &self.program,
             analysis: self.analysis,
             properties: &goals.properties,
             outcome: goals.outcome,
-            theory: logic::theory::RUNS,
+            theory: prover::theory::RUNS,
         }
     }
 

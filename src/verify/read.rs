@@ -13,7 +13,7 @@ use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
 use dedalus::syntax::load::{Input, Loaded, load};
 use dedalus::syntax::unknowns::{Unknowns, Valuation};
-use logic::laws;
+use prover::lattice_laws;
 use rustc_hash::FxHashMap;
 use semantics::assumptions;
 
@@ -123,7 +123,7 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
     let broken = broken || !ambiguous.is_empty() || excluded.is_some();
     diagnostics.extend(ambiguous.into_iter().chain(excluded));
     let mut program = program.filter(|_| !broken).map(|program| {
-        laws::prove(&program, &mut diagnostics);
+        lattice_laws::prove(&program, &mut diagnostics);
         let analysis = analyse(&program);
         diagnostics.extend(convergence::warnings(&program, &analysis.dependencies));
         (program, analysis)

@@ -6,7 +6,7 @@
 use crate::knowledge::{Evidence, Reason, Status};
 use crate::problem::{Goal, Goals};
 use dedalus::program::{Expr, Feature, Program, RelationId, Rule};
-use logic::runs::Assumption;
+use prover::Assumption;
 use std::collections::BTreeSet;
 
 /// A condition on instances or runs, beyond which an answer claims nothing.

@@ -11,7 +11,7 @@ use crate::knowledge::{Evidence, Knowledge, Status, StopReason};
 use crate::plan::{Clock, Found, Job, Kind, Lead, Method, Plan, Report, Request, Resources, Share};
 use crate::problem::{Goal, Problem};
 use crate::task::{Programs, Task};
-pub use engine::driver::Storage;
+pub use explorer::driver::Storage;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;

@@ -32,7 +32,7 @@ pub(crate) fn simplified<'d>(mut task: Task<'d>, programs: &'d Programs) -> Task
         task.program = programs.alloc(smaller);
     }
     // The safety search has no partial-order reduction, and tries all batches.
-    if task.is_about_safety() && !engine::fair::reduces_batches(task.program, task.options.reductions) {
+    if task.is_about_safety() && !explorer::liveness::reduces_batches(task.program, task.options.reductions) {
         task.algorithm = Algorithm::Safety;
     }
     task

@@ -1,7 +1,7 @@
 //! Search statistics: how much work an answer took.
 
 use dedalus::program::NodeId;
-use engine::tables::Savings;
+use explorer::reduction::Savings;
 use search::explore::{Exploration, Progress};
 
 /// The statistics of one or several searches.

@@ -1,9 +1,9 @@
 //! What an exhaustive search is asked to do.
 
 use dedalus::program::{Program, RelationId};
-pub use engine::fair::Detail;
-use engine::fair::Ending;
-use engine::reduce::Reductions;
+pub use explorer::liveness::Detail;
+use explorer::liveness::Ending;
+use explorer::reduction::Reductions;
 use semantics::budget::Budget;
 
 /// What to compute of an instance.
@@ -18,7 +18,7 @@ pub struct Options {
     /// The number of transitions that a search seems to have at its start. With it, tests get the other searches that only
     /// large ones have beside them.
     pub head_start: usize,
-    /// Whether searches on tables start as if they were large ([`engine::fair::Options::is_large`]), for tests.
+    /// Whether searches on tables start as if they were large ([`explorer::liveness::Options::is_large`]), for tests.
     pub is_large: bool,
 }
 
@@ -53,9 +53,9 @@ pub(crate) const LARGE: usize = 1 << 18;
 /// The ways to search all runs. Each falls back on the next one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Algorithm {
-    /// [`engine::tables`], for `never` properties only.
+    /// [`explorer::safety`], for `never` properties only.
     Safety,
-    /// [`engine::fair`].
+    /// [`explorer::liveness`].
     Fair,
     /// [`search::explore`].
     Reference,
@@ -82,9 +82,9 @@ pub(crate) struct Task<'d> {
     pub algorithm: Algorithm,
     /// The number of open goals of the problem. `None` if the task is for models or runs, so that a violation does not end it.
     pub goals: Option<usize>,
-    /// See [`engine::fair::Options::choices`].
+    /// See [`explorer::liveness::Options::choices`].
     pub choices: Option<&'d [RelationId]>,
-    /// See [`engine::fair::Options::wanted`].
+    /// See [`explorer::liveness::Options::wanted`].
     pub wanted: Option<(Ending, bool)>,
     /// The names of the simplifications that led to it.
     pub simplifications: Vec<&'static str>,
@@ -100,6 +100,6 @@ impl<'d> Task<'d> {
     pub fn is_about_safety(&self) -> bool {
         let Task { program, options, goals, .. } = self;
         let has_goals = goals.is_some() && !program.properties.is_empty() && !program.nodes.is_empty();
-        has_goals && options.reductions.tables && program.is_within(engine::tables::supports)
+        has_goals && options.reductions.tables && program.is_within(explorer::safety::supports)
     }
 }

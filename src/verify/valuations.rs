@@ -1,4 +1,4 @@
-//! Answers for all values of unknown inputs. [`logic::symbolic`] divides the values into cases, so that runs cannot
+//! Answers for all values of unknown inputs. [`prover::path_conditions`] divides the values into cases, so that runs cannot
 //! distinguish the values of a case. Each case is decided with one valuation.
 
 mod cases;
@@ -14,9 +14,9 @@ use crate::scheduler::decide_by_rules;
 use cases::{Case, Cases, Next};
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
-use logic::runs::Assumption;
-use logic::symbolic::condition::Line;
-use logic::symbolic::oracle::Counts;
+use prover::Assumption;
+use prover::path_conditions::condition::Line;
+use prover::path_conditions::oracle::Counts;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
 

@@ -2,7 +2,6 @@
 //! to files, and it reads the logs of real systems. It executes runs with [`semantics`] alone.
 
 pub mod file;
-pub mod log;
 pub mod provenance;
 pub mod reorder;
 pub mod run;

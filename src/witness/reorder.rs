@@ -11,8 +11,8 @@ mod closest;
 
 pub use closest::{are_close, neighbors};
 
-use super::run::{Choice, Chooser, NodeChoices};
-use super::why::readings::Arrival;
+use crate::run::{Choice, Chooser, NodeChoices};
+use crate::why::readings::Arrival;
 use dedalus::program::{Fact, NodeId, Program};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use semantics::simulate::StepRecord;

@@ -3,7 +3,7 @@
 
 use crate::answer_sets::asp::{fact_term, value_term};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, When};
-use engine::system::asynchronous::{Asynchronous, Counting};
+use explorer::system::asynchronous::{Asynchronous, Counting};
 use search::system::{Effect, Outcomes as _, System};
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;

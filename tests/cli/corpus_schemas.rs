@@ -5,13 +5,13 @@
 use crate::cli::invocation::{corpus, directory, watershed};
 use crate::cli::schemas::{errors, strict};
 use crate::seeds;
+use cli::commands::test::walk;
 use jsonschema::Validator;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use watershed::commands::test::walk;
 
 /// Commands with limits. `F` stands for the program, and `W` for a witness file if `check` has written one.
 const COMMANDS: [&str; 11] = [

@@ -84,7 +84,7 @@ fn call_sites() -> BTreeSet<String> {
     let mut open = vec![Path::new("src").to_path_buf()];
     while let Some(path) = open.pop() {
         // `tests/lsp.rs` tests the calls of the language server.
-        if path.ends_with("src/editor") {
+        if path.ends_with("src/lsp") {
             continue;
         }
         if path.is_dir() {

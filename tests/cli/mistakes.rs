@@ -247,7 +247,7 @@ fn the_help_lists_everyday_commands_first_and_omits_those_for_packagers() {
     let listed: Vec<&str> = first_words.filter(|name| !name.is_empty()).collect();
     let everyday = "check prove test run replay serve conform explore equiv fmt expand explain lsp help";
     assert_eq!(listed.join(" "), format!("{everyday} classify faults coordinate flow reclaim reproduce"));
-    let tool = watershed::commands::command();
+    let tool = cli::commands::command();
     let names = tool.get_subcommands().map(clap::Command::get_name);
     let omitted: Vec<&str> = names.filter(|name| !listed.contains(name)).collect();
     assert_eq!(omitted, ["completions", "man"], "every other command needs a group");
@@ -255,7 +255,7 @@ fn the_help_lists_everyday_commands_first_and_omits_those_for_packagers() {
 
 #[test]
 fn only_the_long_help_lists_advanced_options() {
-    let tool = watershed::commands::command();
+    let tool = cli::commands::command();
     for advanced in ["reduce", "max-transitions", "max-facts"] {
         let has_it = |command: &&clap::Command| command.get_arguments().any(|one| one.get_long() == Some(advanced));
         let commands: Vec<&str> = tool.get_subcommands().filter(has_it).map(clap::Command::get_name).collect();

@@ -11,7 +11,7 @@ use std::path::Path;
 #[test]
 fn the_schema_of_the_repository_is_that_of_the_types() {
     let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/schema.json");
-    let text = serde_json::to_string_pretty(&questions::answer::schema::schema()).expect("a schema is JSON") + "\n";
+    let text = serde_json::to_string_pretty(&cli::schema::schema()).expect("a schema is JSON") + "\n";
     let found = std::fs::read_to_string(&kept).unwrap_or_default();
     crate::pages::commands::compare(&kept, &found, &text).unwrap_or_else(|wrong| panic!("{wrong}"));
 }
@@ -22,7 +22,7 @@ fn validator(name: &str) -> Validator {
 
 fn schema(name: &str) -> Value {
     let name = if name == "explore" { "check" } else { name };
-    let mut all = questions::answer::schema::schema();
+    let mut all = cli::schema::schema();
     all.insert("anyOf".to_string(), serde_json::json!([{ "$ref": format!("#/$defs/{name}") }]));
     all.to_value()
 }

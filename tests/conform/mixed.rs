@@ -4,10 +4,10 @@
 
 use super::{logged, steps};
 use crate::seeds;
+use conform::question::{Conformance, Explanation, conform};
 use dedalus::program::{Affected, Fault, FaultKind, Kind, NodeId, Program, resolve};
 use dedalus::schedule::ScheduledStep;
 use dedalus::syntax::load::Input;
-use questions::conform::question::{Conformance, Explanation, conform};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -16,9 +16,9 @@ use semantics::budget::Budget;
 use semantics::log::{Ending, LoggedStep, Options};
 use semantics::{Simulation, StepRecord};
 use serde_json::{Value, json};
-use serve::offers::{offers, step};
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use verify::read::read;
+use web::offers::{offers, step};
 
 /// The maximum number of steps that the plain search tries.
 const MAX_STEPS: usize = 2_500;

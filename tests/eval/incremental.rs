@@ -1,9 +1,9 @@
 //! Compares the incremental evaluator with the reference evaluator, on steps that follow each other in any order.
 
 use crate::seeds;
+use conform::incremental::{Incremental, Rules, Store};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, When, resolve};
 use dedalus::syntax::load::Input;
-use engine::eval::incremental::{Incremental, Rules, Store};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -57,7 +57,7 @@ impl<'p> Stepper<'p> {
 #[test]
 fn parts_of_the_steps_of_the_corpus_have_the_same_results() {
     let (mut files, mut compared) = (Vec::new(), 0);
-    watershed::commands::test::walk(Path::new("benchmarks/programs"), &mut files).expect("the corpus can be read");
+    cli::commands::test::walk(Path::new("benchmarks/programs"), &mut files).expect("the corpus can be read");
     for file in files {
         let Some((program, _)) = verify::read::read(&[Input::Path(file.clone())], &resolve::Options::default()).program
         else {

@@ -2,8 +2,8 @@
 
 use super::text::{given, node, program};
 use dedalus::program::{Fact, NodeId, Program, Value};
-use engine::eval::seminaive::SemiNaive;
-use engine::eval::store::FactId;
+use explorer::eval::seminaive::SemiNaive;
+use explorer::eval::store::FactId;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::{EvalError, LocalStep};
 use std::collections::BTreeSet;

@@ -3,7 +3,7 @@
 use dedalus::program::resolve::{Options, resolve};
 use dedalus::program::{Fact, NodeId, Program, When};
 use dedalus::syntax::load::{Input, load};
-use engine::eval::seminaive::SemiNaive;
+use explorer::eval::seminaive::SemiNaive;
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
 use semantics::eval::{EvalError, LocalStep, StepResult};

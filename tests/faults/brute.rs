@@ -2,11 +2,11 @@
 //! in the number of faults.
 
 use dedalus::program::Program;
-use rounds::global::Global;
-use rounds::judge::Judgement;
-use rounds::rounds::{RunError, run};
-use rounds::specification::{Fault, FaultSet, Specification};
+use ldfi::judge::Judgement;
 use semantics::budget::Budget;
+use semantics::rounds::global::Global;
+use semantics::rounds::specification::{Fault, FaultSet, Specification};
+use semantics::rounds::{RunError, run};
 
 /// Iterates over all fault sets that a specification allows. The empty set comes first.
 pub fn fault_sets(specification: &Specification, nodes: usize) -> impl Iterator<Item = FaultSet> + use<> {

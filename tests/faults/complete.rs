@@ -6,12 +6,10 @@ use crate::faults::random::{self, Choices, Fragment};
 use crate::faults::text::program;
 use crate::seeds;
 use dedalus::program::Program;
+use ldfi::{Answer, CrashMode, FaultSet, Judgement, Question, Specification, Verdict, VerdictRule, investigate, run};
 use proptest::prelude::*;
-use questions::faults::global::Global;
-use questions::faults::{
-    Answer, CrashMode, FaultSet, Judgement, Question, Specification, Verdict, VerdictRule, investigate, run,
-};
 use semantics::budget::{Bound, Budget};
+use semantics::rounds::global::Global;
 use std::collections::BTreeMap;
 
 /// Compares both methods, and returns what they found.

@@ -6,13 +6,13 @@ use crate::faults::random::{self, Choices, Fragment};
 use crate::faults::text::{node, outcome, program, round, run_of, specification};
 use crate::seeds;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, When};
+use ldfi::{Crash, CrashMode, FaultSet, Judgement, Omission, Specification, VerdictRule, run};
 use proptest::prelude::*;
-use questions::faults::global::Global;
-use questions::faults::specification::Fault;
-use questions::faults::{Crash, CrashMode, FaultSet, Judgement, Omission, Specification, VerdictRule, run};
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
 use semantics::eval::{EvalError, LocalStep};
+use semantics::rounds::global::Global;
+use semantics::rounds::specification::Fault;
 use std::collections::BTreeSet;
 
 /// One node sends its facts to its peers in every round.

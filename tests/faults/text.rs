@@ -1,13 +1,12 @@
 //! Reads programs from text, and runs them in synchronous rounds.
 
-use dedalus::program::resolve;
 use dedalus::program::resolve::Options;
-use dedalus::program::{NodeId, Program};
+use dedalus::program::{NodeId, Program, resolve};
 use dedalus::source::SourceMap;
 use dedalus::syntax::parser;
-use questions::faults::global::Global;
-use questions::faults::{CrashMode, FaultSet, Run, Specification, run};
+use ldfi::{CrashMode, FaultSet, Run, Specification, run};
 use semantics::budget::Budget;
+use semantics::rounds::global::Global;
 
 /// Reads a program that must have no errors.
 pub fn program(text: &str) -> Program {

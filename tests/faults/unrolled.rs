@@ -4,13 +4,13 @@ use crate::faults::random::{self, Choices, Fragment};
 use crate::faults::text::program;
 use crate::seeds;
 use dedalus::program::{Fact, Program};
+use ldfi::circuit::Bounds;
+use ldfi::unroll::unroll;
+use ldfi::{CrashMode, FaultSet, Specification, run};
 use proptest::prelude::*;
-use questions::faults::circuit::Bounds;
-use questions::faults::global::Global;
-use questions::faults::unroll::unroll;
-use questions::faults::{CrashMode, FaultSet, Specification, run};
 use semantics::budget::Budget;
 use semantics::eval::{EvalError, RuntimeError};
+use semantics::rounds::global::Global;
 use std::collections::BTreeSet;
 
 /// Compares one run with the circuit. Also checks the bounds that the circuit gives if only some faults are known.
@@ -68,7 +68,7 @@ fn pick(spec: &Specification, program: &Program, mut chosen: u64) -> FaultSet {
         if chosen & 3 != 3 {
             continue;
         }
-        if let questions::faults::specification::Fault::Crash(crash) = fault {
+        if let semantics::rounds::specification::Fault::Crash(crash) = fault {
             if crashed.contains(&crash.node) || crashed.len() == spec.crashes {
                 continue;
             }

@@ -6,13 +6,14 @@ use crate::faults::text::{node, program, run_of, specification};
 use crate::seeds;
 use dedalus::program::{Fact, Program, RelationId};
 use dedalus::source::SourceMap;
+use ldfi::view::reasons::of_rounds;
+use ldfi::why::{Claim, How, When, Why, why};
+use ldfi::{Crash, CrashMode, FaultSet, Omission, Run, Specification};
 use proptest::prelude::*;
-use questions::faults::global::Global;
-use questions::faults::specification::Fault;
-use questions::faults::why::{Claim, How, When, Why, why};
-use questions::faults::{Crash, CrashMode, FaultSet, Omission, Run, Specification};
-use report::reasons::{of_rounds, tree};
+use report::reasons::tree;
 use semantics::budget::Budget;
+use semantics::rounds::global::Global;
+use semantics::rounds::specification::Fault;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
@@ -169,7 +170,7 @@ fn explained(
             .entry(if sent { "run again" } else { "run again, alone" })
             .or_default() += 1;
         let rest = all_other_losses(program, &found, spec.eot);
-        let again = questions::faults::run(program, &Global::new(program), spec, &rest, &budget).expect("fewer facts");
+        let again = ldfi::run(program, &Global::new(program), spec, &rest, &budget).expect("fewer facts");
         prop_assert!(again.outcome.contains(fact), "{} is gone", program.show_global_fact(fact));
     }
     Ok(())
@@ -194,7 +195,7 @@ proptest! {
         let faults = FaultSet::new(all.iter().enumerate().filter(|(at, _)| chosen >> at & 7 == 7).map(|(_, &fault)| fault));
         let budget = Budget { max_facts: 150, ..Budget::default() };
         let global = Global::new(&program);
-        let Ok(run) = questions::faults::run(&program, &global, &spec, &faults, &budget) else { return Ok(()) };
+        let Ok(run) = ldfi::run(&program, &global, &spec, &faults, &budget) else { return Ok(()) };
         for fact in run.outcome.iter().take(40) {
             explained(&program, &spec, (&run, &faults), fact, !full)?;
         }

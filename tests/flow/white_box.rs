@@ -3,11 +3,10 @@
 
 use super::{graph_of, label};
 use crate::seeds;
+use blazes::flow::contents::{Claim, Difference, Found};
+use blazes::flow::question::{Described, Examined, Read, Verdict, WhiteBox, examine};
+use blazes::flow::{analyse, question};
 use dedalus::syntax::load::Input;
-use questions::flow::analyse;
-use questions::flow::contents::{Claim, Difference, Found};
-use questions::flow::question;
-use questions::flow::question::{Described, Examined, Read, Verdict, WhiteBox, examine};
 use semantics::budget::Budget;
 use semantics::replay::check_lasso;
 use std::path::PathBuf;
@@ -54,7 +53,7 @@ impl Written {
     /// Returns the annotations of the paths from one stream to another.
     fn paths(&self, from: &str, to: &str) -> Vec<String> {
         let graph = self.described().graph();
-        let between = |component: &questions::flow::Component| {
+        let between = |component: &blazes::flow::Component| {
             let paths = component.paths.iter();
             let mine = paths.filter(|path| component.inputs[path.from] == from && component.outputs[path.to] == to);
             mine.map(|path| path.annotation.to_string()).collect::<Vec<_>>()

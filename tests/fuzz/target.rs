@@ -9,8 +9,6 @@ use dedalus::source::{FileId, SourceMap};
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::expand::expand;
 use dedalus::syntax::{parser, print};
-use questions::answer::Statistics;
-use questions::check::{Case, view};
 use report::page;
 use semantics::budget::Budget;
 use semantics::replay;
@@ -19,6 +17,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use verify::{Answer, Basis, Plan, Problem, decide};
+use watershed::check::{Case, view};
+use watershed::json::Statistics;
 use witness::file;
 
 /// Separates the program from the witness file or schedule in an input of [`Target::Replay`].

@@ -5,7 +5,7 @@ use crate::sampling::runs_only;
 use crate::seeds;
 use dedalus::program::{Order, Program, resolve};
 use dedalus::syntax::load::Input;
-use engine::sample::Sampler;
+use explorer::simulation::Sampler;
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use semantics::divergence::check_faults;

@@ -4,8 +4,8 @@ use super::programs::Sample;
 use super::task;
 use analysis::{Analysis, analyse};
 use dedalus::program::Program;
-use logic::runs::audit::cross_examine;
-use logic::theory::RUNS;
+use prover::audit::cross_examine;
+use prover::theory::RUNS;
 use semantics::budget::Budget;
 use verify::{Plan, Problem, Verdict, decide};
 

@@ -1,7 +1,7 @@
 //! Checks that a limit loses nothing that was known, even if the process has to be ended.
 
 use super::programs::Sample;
-use logic::runs::Finding;
+use prover::Finding;
 use semantics::budget::Budget;
 use std::sync::atomic::Ordering;
 use verify::knowledge::Reason;

@@ -3,8 +3,8 @@
 use super::programs::Sample;
 use super::{is_refuted, task};
 use dedalus::program::resolve::Faults;
-use logic::runs::{Finding, Limits, prove};
-use logic::theory::RUNS;
+use prover::theory::RUNS;
+use prover::{Finding, Limits, prove};
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use verify::Goal;

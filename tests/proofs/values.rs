@@ -4,8 +4,8 @@
 use super::programs::Sample;
 use super::task;
 use crate::seeds;
-use logic::runs::{Limits, audit, prove};
-use logic::theory::RUNS;
+use prover::theory::RUNS;
+use prover::{Limits, audit, prove};
 use rayon::prelude::*;
 use semantics::Simulation;
 use semantics::budget::Budget;
@@ -98,7 +98,7 @@ fn the_solver_allows_each_result_of_the_evaluator() {
             let all: String = results.iter().map(|(y, _)| format!(", seen{y}()")).collect();
             let sample = read(&format!("{text} never right; right() :- up(){all};")).expect("a program");
             assert!(!is_proved(&sample), "the solver excludes what the evaluator derives:\n{}", sample.text);
-            let unproved = logic::runs::Task { properties: &[], ..task(&sample, RUNS) };
+            let unproved = prover::Task { properties: &[], ..task(&sample, RUNS) };
             let examined = audit::cross_examine(unproved, true, &Budget::default());
             assert!(examined.is_ok(), "{examined:?}\n{}", sample.text);
             compared += results.len();

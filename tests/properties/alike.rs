@@ -3,7 +3,7 @@
 
 use super::model::{Atom, Constant, Literal, Model, Place, Rule, Term, When};
 use super::{apart, generator, library, relays};
-use engine::tables::symmetry::classes;
+use explorer::reduction::symmetry::classes;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 

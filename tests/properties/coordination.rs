@@ -8,9 +8,9 @@ use super::model::Model;
 use super::{datalog, library};
 use crate::seeds;
 use analysis::{Class, analyse};
+use blazes::coordinate::{Failure, PlanResult, Prices, coordinate, full};
 use dedalus::program::resolve;
 use dedalus::syntax::load::Input;
-use questions::coordinate::{Failure, PlanResult, Prices, coordinate, full};
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use verify::instance::Options;
@@ -50,7 +50,7 @@ fn in_full(model: &Model, tally: &mut Tally) -> Result<(), String> {
         return Err("no stratified model".to_string());
     };
     let points = match &found.plan {
-        questions::coordinate::rewrite::Plan::Seals(sealing) => sealing.points.len(),
+        blazes::coordinate::rewrite::Plan::Seals(sealing) => sealing.points.len(),
         _ => 0,
     };
     tally.count_if(points > 0, "some rule waits");
@@ -108,16 +108,16 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
         PlanResult::NotFound(Some(_)) => tally.count("no plan passed, some were cut"),
         PlanResult::Found(found) => {
             tally.count(match &found.plan {
-                questions::coordinate::rewrite::Plan::Nothing => "nothing",
-                questions::coordinate::rewrite::Plan::Once(_) => "sent once",
-                questions::coordinate::rewrite::Plan::Seals(sealing) if sealing.points.is_empty() => "kept only",
-                questions::coordinate::rewrite::Plan::Seals(_) => "sealed",
-                questions::coordinate::rewrite::Plan::Order(..) => "ordered",
+                blazes::coordinate::rewrite::Plan::Nothing => "nothing",
+                blazes::coordinate::rewrite::Plan::Once(_) => "sent once",
+                blazes::coordinate::rewrite::Plan::Seals(sealing) if sealing.points.is_empty() => "kept only",
+                blazes::coordinate::rewrite::Plan::Seals(_) => "sealed",
+                blazes::coordinate::rewrite::Plan::Order(..) => "ordered",
             });
             // Reads the rewritten program again from its text, and searches it without reductions.
             let again = library::program(&found.trial.text)?;
             let again_analysed = analyse(&again);
-            let unreduced = Options { reductions: engine::reduce::Reductions::NONE, ..Options::default() };
+            let unreduced = Options { reductions: explorer::reduction::Reductions::NONE, ..Options::default() };
             let checking = verify::Plan::CHECK.without_theorems().searching(unreduced);
             let checked =
                 verify::decide(&verify::Problem::new(&again, &again_analysed), checking, &budget, &mut |_| ());

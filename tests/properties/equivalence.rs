@@ -8,12 +8,12 @@ use super::model::Model;
 use super::{Facts, random};
 use crate::seeds;
 use dedalus::program::Program;
-use questions::equiv::question::{Comparison, align, compare};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use std::collections::BTreeSet;
 use std::hash::BuildHasher;
 use verify::instance::Options;
+use watershed::equiv::question::{Comparison, align, compare};
 
 /// Returns a model without one of its rules, or without one literal of a rule. The same model gives the same variant.
 fn variant(model: &Model) -> Option<Model> {

@@ -6,16 +6,15 @@ use super::library;
 use super::model::Model;
 use crate::seeds;
 use analysis::analyse;
+use blazes::flow::contents::{Asked, Found, contents};
+use blazes::flow::graph::Gate;
+use blazes::flow::read::program::{ComponentRules, Description};
+use blazes::flow::{Coordination, Derived, Label, derive, infer};
 use dedalus::program::{Program, RelationId};
 use dedalus::source::{FileId, Span};
-use engine::reduce::Reductions;
-use questions::flow::contents::{Asked, Found, contents};
-use questions::flow::graph::Gate;
-use questions::flow::read::program::{ComponentRules, Description};
-use questions::flow::{Coordination, Derived, Label, derive, infer};
+use explorer::reduction::Reductions;
 use semantics::budget::Budget;
-use verify::Plan;
-use verify::instance;
+use verify::{Plan, instance};
 
 /// The maximum number of transitions in one search.
 const TRANSITIONS: usize = 2_000;

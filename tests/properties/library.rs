@@ -4,14 +4,13 @@ use super::model::Constant;
 use dedalus::program::{LocatedFact, Program, Value, resolve};
 use dedalus::syntax::load::{Input, Loaded, load};
 use dedalus::syntax::print::print;
-use engine::reduce::Reductions;
-use logic::laws;
+use explorer::reduction::Reductions;
+use prover::lattice_laws;
 use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
-use verify::Evidence;
-use verify::instance;
 use verify::instance::explore_instance;
 use verify::knowledge::Status;
+use verify::{Evidence, instance};
 
 /// A fact with the names of its relation, node and values.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -51,7 +50,7 @@ pub fn printed(text: &str) -> String {
 pub fn program(text: &str) -> Result<Program, String> {
     let loaded = loaded(text);
     let (program, diagnostics) = resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
-    program.iter().for_each(|program| laws::prove(program, &mut Vec::new()));
+    program.iter().for_each(|program| lattice_laws::prove(program, &mut Vec::new()));
     match loaded.diagnostics.iter().find(|finding| finding.is_error()) {
         Some(mistake) => Err(mistake.message.clone()),
         None => program.ok_or_else(|| {

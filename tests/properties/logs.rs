@@ -8,9 +8,8 @@ use crate::seeds;
 use dedalus::program::resolve;
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::Input;
-use questions::equiv::question::Comparison;
-use questions::reclaim::question::{Answer, Options, attempt, recheck};
-use questions::reclaim::uses::Use;
+use edelweiss::question::{Answer, Options, attempt, recheck};
+use edelweiss::uses::Use;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
@@ -18,6 +17,7 @@ use semantics::budget::Budget;
 use std::fmt::Write as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use verify::read::{Read, read_trees};
+use watershed::equiv::question::Comparison;
 
 /// The stores of a program, with their columns.
 const STORES: [(&str, &str); 5] = [("log", "X, Y"), ("item", "X, Y"), ("gone", "X"), ("done", "X"), ("pair", "X, Y")];

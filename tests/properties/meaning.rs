@@ -5,12 +5,12 @@ use super::library;
 use super::model::Model;
 use analysis::{Analysis, analyse};
 use dedalus::program::Program;
-use logic::runs::{Limits, Proof, Task, prove};
+use prover::{Limits, Proof, Task, prove};
 use semantics::budget::Budget;
 
 /// Returns the result of a short attempt, if it is a proof without assumptions.
 pub fn proof(program: &Program, analysis: &Analysis) -> Option<Proof> {
-    let task = Task { program, analysis, properties: &[], outcome: true, theory: logic::theory::RUNS };
+    let task = Task { program, analysis, properties: &[], outcome: true, theory: prover::theory::RUNS };
     let limits = Limits { work: 100_000, query: 200_000, commuting: 600_000, simulates: false, ..Limits::FIRST };
     let findings = prove(task, limits, &Budget::default());
     findings.of(None)?.proof().filter(|_| findings.is_unconditional()).cloned()

@@ -10,7 +10,7 @@ use super::{library, polarity, reductions};
 use crate::seeds;
 use analysis::polarity::Mutation as Weakened;
 use dedalus::program::{Fact, LocatedFact, Order, Program};
-use engine::reduce::Mutation;
+use explorer::reduction::Mutation;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use rayon::iter::{IntoParallelIterator, ParallelIterator};

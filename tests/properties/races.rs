@@ -4,9 +4,9 @@ use super::campaign::{Tally, campaign};
 use super::model::Model;
 use super::{library, random};
 use analysis::analyse;
-use questions::check::race::first_race;
-use questions::check::view::race::describe;
 use verify::{Plan, Problem, decide};
+use watershed::check::race::first_race;
+use watershed::check::view::race::describe;
 
 /// Each message of a race must be sent to the node of the race, by the sender that it names, in a run of the answer.
 fn racing_messages_are_sent(model: &Model, tally: &mut Tally) -> Result<(), String> {

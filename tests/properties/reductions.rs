@@ -5,13 +5,12 @@ use super::library;
 use super::model::Model;
 use crate::unreduced::{Verified, compare};
 use dedalus::program::Program;
-use engine::reduce::{Mutation, Reductions};
+use explorer::reduction::{Mutation, Reductions};
 use semantics::replay::check_claim;
 use semantics::violation::check_violation;
-use verify::Evidence;
-use verify::instance;
 use verify::instance::explore_instance;
 use verify::knowledge::Status;
+use verify::{Evidence, instance};
 
 /// Searches a program with these reductions.
 pub fn explore(program: &Program, reductions: Reductions) -> Evidence {

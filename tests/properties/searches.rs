@@ -7,10 +7,11 @@ use super::model::Model;
 use super::restricted::{Extra, with};
 use super::{alike, apart, library, random, relays};
 use crate::seeds;
+use cli::commands::test::walk;
 use dedalus::program::{Order, Program, resolve};
 use dedalus::syntax::load::Input;
-use engine::driver::SharedStore;
-use engine::reduce::Reductions;
+use explorer::driver::SharedStore;
+use explorer::reduction::Reductions;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -23,7 +24,6 @@ use verify::instance::{Detail, Options, explore_instance_in};
 use verify::knowledge::Status;
 use verify::read::read;
 use verify::scheduler::{Context, Storage};
-use watershed::commands::test::walk;
 
 /// Returns an error that shows the first difference of two texts.
 fn same(expected: &str, found: &str, setting: &str) -> Result<(), String> {

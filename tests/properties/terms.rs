@@ -4,7 +4,7 @@
 use super::library;
 use crate::seeds;
 use dedalus::program::Program;
-use engine::reduce::Reductions;
+use explorer::reduction::Reductions;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use verify::instance::{self, explore_instance};

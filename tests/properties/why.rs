@@ -2,11 +2,10 @@
 //! itself.
 
 use super::campaign::Tally;
-use super::library;
 use super::model::Model;
-use super::reductions;
+use super::{library, reductions};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, Rule, RuleKind, Value, When};
-use engine::reduce::Reductions;
+use explorer::reduction::Reductions;
 use semantics::StepRecord;
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;

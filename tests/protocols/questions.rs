@@ -6,8 +6,7 @@
 
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, Relation, Value, When};
 use dedalus::value::Shape;
-use engine::tables::symmetry::exchange;
-use engine::tables::symmetry::{classes, renamed};
+use explorer::reduction::symmetry::{classes, exchange, renamed};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom, IteratorRandom};

@@ -4,10 +4,9 @@
 use crate::seeds;
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::load::Input;
-use engine::driver::{Driver, Storage};
-use engine::reduce::Reductions;
-use engine::tables::Search as _;
-use engine::tables::{End, TableSearch};
+use explorer::driver::{Driver, End, Search as _, Storage};
+use explorer::reduction::Reductions;
+use explorer::safety::TableSearch;
 use rayon::prelude::*;
 use search::checkpoint::Checkpoints;
 use semantics::budget::{Bound, Budget};

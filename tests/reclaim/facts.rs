@@ -3,9 +3,9 @@
 
 use super::{read, reclaimed};
 use dedalus::program::Program;
-use questions::equiv::question::Comparison;
-use questions::reclaim::question::{Options, recheck};
+use edelweiss::question::{Options, recheck};
 use semantics::budget::Budget;
+use watershed::equiv::question::Comparison;
 
 /// What is special about each program, its rules and declarations, its own facts, and other facts.
 const PROGRAMS: [(&str, &str, &str, &str); 19] = [

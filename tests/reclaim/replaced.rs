@@ -2,15 +2,15 @@
 
 use super::{read, reclaimed};
 use crate::seeds;
-use questions::equiv::question::Comparison;
-use questions::reclaim::relations::Relations;
-use questions::reclaim::storage::stored;
-use questions::reclaim::uses::Mutation;
+use edelweiss::relations::Relations;
+use edelweiss::storage::stored;
+use edelweiss::uses::Mutation;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
 use semantics::budget::Budget;
+use watershed::equiv::question::Comparison;
 
 /// Ways for writes and deletions to reach the logs `w` and `d`.
 const TRANSPORTS: [&str; 5] = [
@@ -125,7 +125,7 @@ fn entries_stay_that_are_read_in_unusual_ways() {
     let frees = |rules: &str| {
         let (read, trees) = read(&format!("{STORE} {rules}"));
         let (program, _) = read.program.expect("a valid program");
-        questions::reclaim::question::write(&program, &trees, None).plan.freed.contains_key("w")
+        edelweiss::question::write(&program, &trees, None).plan.freed.contains_key("w")
     };
     assert!(frees(LATEST));
     let sent =

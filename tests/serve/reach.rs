@@ -7,9 +7,9 @@ use dedalus::syntax::load::Input;
 use semantics::Simulation;
 use semantics::budget::Budget;
 use semantics::violation::check_violation;
-use serve::reach::{Goal, Reach, reach};
 use verify::read::read;
 use verify::{Plan, Problem, Verdict, decide};
+use web::reach::{Goal, Reach, reach};
 use witness::run::{Policy, run};
 
 fn limited(max_transitions: usize) -> Budget {

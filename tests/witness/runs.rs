@@ -122,7 +122,7 @@ fn the_fast_simulator_takes_the_same_runs() {
         let read = verify::read::read(&[input], &Default::default());
         let Some((program, _)) = read.program else { continue };
         compared += 1;
-        let fast = witness::run::run_with(engine::eval::FAST, &program, Policy::Seeded(seed), &budget);
+        let fast = witness::run::run_with(explorer::eval::FAST, &program, Policy::Seeded(seed), &budget);
         assert_eq!(fast, run(&program, Policy::Seeded(seed), &budget), "seed {seed}: {text}");
     }
     seeds::share("valid", compared, count).at_least(1, 2);

@@ -4,19 +4,14 @@ pub(super) mod show;
 mod sizes;
 
 use crate::commands::Exit;
-use crate::library::decide::Host;
-use crate::library::error::both;
 use crate::session::Session;
 use crate::session::checkpoint::{CheckpointOptions, resumed};
 use crate::session::cluster::{Cluster, ClusterOptions, Role, Shape, join};
 use crate::session::console::Verbosity;
 use crate::session::format::{Format, PageOptions};
 use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
-use crate::{Checker, Error};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
-use questions::check::Case;
-use questions::check::sizes::Sizes;
 use search::explore::Progress;
 use semantics::budget::Budget;
 use show::{secure, show};
@@ -25,6 +20,11 @@ use verify::family::{Watcher, readable};
 use verify::read::{Model, Read};
 use verify::scheduler::{Context, decide_in};
 use verify::{Answer, Plan, Problem};
+use watershed::check::Case;
+use watershed::check::sizes::Sizes;
+use watershed::decide::Host;
+use watershed::error::both;
+use watershed::{Checker, Error};
 
 /// The arguments of `watershed check`.
 #[derive(Debug, clap::Args)]
@@ -126,7 +126,7 @@ impl<'a> Asking<'a> {
             session.request.format = Format::Text;
             session.request.denied.clear();
         }
-        let budget = limits.budget(session);
+        let budget = session.budget(&limits);
         let checker = Checker { limits, ..session.checker(&program) };
         Ok(Asking { command, program, question, plan, budget, checker, shape, sizes: None })
     }

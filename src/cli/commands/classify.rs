@@ -1,17 +1,17 @@
 //! `watershed classify`: the smallest sublanguage that contains a program, with the reasons why it is not smaller.
 
-use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::GraphOptions;
 use crate::session::options::{ProgramOptions, ResourceOptions};
 use analysis::dot::to_dot;
-use questions::answer::{ClassificationObject, DiagnosticObject, Statistics};
-use questions::view::classification;
 use report::document::Document;
 use serde::Serialize;
 use verify::read::Model;
+use watershed::Error;
+use watershed::json::{ClassificationObject, DiagnosticObject, Statistics};
+use watershed::view::classification;
 
 /// The arguments of `watershed classify`.
 #[derive(Debug, clap::Args)]

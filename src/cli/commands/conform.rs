@@ -1,25 +1,26 @@
 //! `watershed conform`: is there a run of the program that explains what a real system logged?
 
-use crate::Error;
 use crate::commands::Exit;
-use crate::library::error::both;
-use crate::library::load::Subject;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::FormatOptions;
 use crate::session::options::{FaultOptions, RunLimitOptions, SourceOptions, parsed};
+use conform::json::ConformObject;
+use conform::log::Log;
+use conform::question::{Conformance, Failure, conform, violation_in_order};
+use conform::view::{ConformCase, document};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::syntax::load::{Input, read_text};
-use questions::answer::{ConformObject, DiagnosticObject, Statistics};
-use questions::conform::question::{Conformance, Failure, conform, violation_in_order};
-use questions::conform::view::{ConformCase, document};
 use report::document::Document;
 use semantics::log::{LoggedStep, Options};
 use serde::Serialize;
 use std::ffi::OsString;
 use verify::statistics::SearchStatistics;
-use witness::log::Log;
+use watershed::Error;
+use watershed::error::both;
+use watershed::json::{DiagnosticObject, Statistics};
+use watershed::load::Subject;
 
 /// The arguments of `watershed conform`.
 #[derive(Debug, clap::Args)]
@@ -64,7 +65,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     }
     let settings = both(parsed(|wrong| arguments.limits.parse(wrong)), arguments.faults.apply(&given));
     let ((limits, mut options), (log_name, log)) = both(settings, read_log(&arguments.log, session))?;
-    let budget = limits.budget(session);
+    let budget = session.budget(&limits);
     options.reading.symbols = log.symbols();
     let mut subject = Subject::closed(session.checker(&options).read()?)?;
     // The log can refer to a relation that no rule reads, such as a reply to a client.
@@ -137,7 +138,7 @@ impl Answer for ConformCase<'_> {
 
 /// Returns the diagnostic for a rule that fails, with what `replay` needs to repeat the error.
 fn failure_diagnostic(failure: &Failure, steps: &[LoggedStep], log_name: &str) -> Diagnostic {
-    let mut finding = crate::library::error::runtime_error_diagnostic(&failure.program, &failure.report);
+    let mut finding = watershed::error::runtime_error_diagnostic(&failure.program, &failure.report);
     if let Some(instance) = &failure.instance {
         finding = finding
             .help(format!("to replay it with the inputs of the log, add --instance {}", escape::shell(instance)));

@@ -1,25 +1,22 @@
 //! `watershed coordinate`: the cheapest coordination that makes a program confluent.
 
-use crate::Error;
 use crate::commands::Exit;
-use crate::library::limits::Limits;
-use crate::library::load::Subject;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::Format;
 use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
 use analysis::Analysis;
+use blazes::coordinate;
+use blazes::coordinate::answer::CoordinateCase;
+use blazes::coordinate::json::CoordinateObject;
+use blazes::coordinate::rewrite::{Plan, rewrite};
+use blazes::coordinate::{PlanResult, Prices, view};
+use blazes::keywords::CoordinateVerdict;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Program, gap, resolve};
+use dedalus::program::{Program, resolve, unsupported};
 use dedalus::schedule::parse::parse_fact;
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::{Input, read_text};
-use questions::answer::{CoordinateObject, DiagnosticObject, Statistics};
-use questions::coordinate;
-use questions::coordinate::answer::CoordinateCase;
-use questions::coordinate::rewrite::{Plan, rewrite};
-use questions::coordinate::{PlanResult, Prices, view};
-use questions::keywords::CoordinateVerdict;
 use report::document::{Document, Headline};
 use semantics::budget::Bound;
 use serde::Serialize;
@@ -27,6 +24,10 @@ use std::path::{Path, PathBuf};
 use verify::Basis;
 use verify::read::{Model, read_trees};
 use verify::statistics::SearchStatistics;
+use watershed::Error;
+use watershed::json::{DiagnosticObject, Statistics};
+use watershed::limits::Limits;
+use watershed::load::Subject;
 
 /// The arguments of `watershed coordinate`.
 #[derive(Debug, clap::Args)]
@@ -64,8 +65,8 @@ pub struct Arguments {
 pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
     let (limits, prices, faults) = parsed(arguments)?;
-    let budget = limits.budget(session);
-    session.gap = Some(&gap::COORDINATE);
+    let budget = session.budget(&limits);
+    session.gap = Some(&unsupported::COORDINATE);
     let resolving = resolve::Options { faults, ..session.resolving(&arguments.program) };
     let (read, trees) = read_trees(&arguments.program.inputs(), &resolving);
     let Model { sources, program, analysis } = session.accept(Subject::closed(read)?)?.runnable()?;

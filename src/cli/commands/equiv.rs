@@ -1,23 +1,23 @@
 //! `watershed equiv P… -- Q…`: whether two programs have the same ultimate models.
 
-use crate::Error;
 use crate::commands::Exit;
-use crate::library::error::both;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::FormatOptions;
 use crate::session::options::{LimitOptions, ProgramOptions, ReadingOptions};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::gap;
-use questions::answer::{DiagnosticObject, EquivObject, Statistics};
-use questions::equiv::question::{Comparison, NotComparable, align, compare};
-use questions::equiv::{EquivCase, view};
+use dedalus::program::unsupported;
 use report::document::Document;
 use serde::Serialize;
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
+use watershed::Error;
+use watershed::equiv::question::{Comparison, NotComparable, align, compare};
+use watershed::equiv::{EquivCase, view};
+use watershed::error::both;
+use watershed::json::{DiagnosticObject, EquivObject, Statistics};
 
 /// The arguments of `watershed equiv`.
 #[derive(Debug, clap::Args)]
@@ -43,14 +43,14 @@ pub struct Arguments {
 /// Runs `watershed equiv`.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     Error::if_any(arguments.second.iter().filter_map(|word| misplaced_option(word)).collect())?;
-    session.gap = Some(&gap::EQUIV);
+    session.gap = Some(&unsupported::EQUIV);
     let programs = [&arguments.first, &arguments.second].map(|files| ProgramOptions {
         files: files.clone(),
         compare: arguments.compare.clone(),
         reading: arguments.reading.clone(),
     });
     let limits = arguments.limits.limits()?;
-    let budget = limits.budget(session);
+    let budget = session.budget(&limits);
     let [first, second] = programs.each_ref().map(|program| session.load_instance(program));
     let mut sides: [Model; 2] = both(first, second)?.into();
     align(&mut sides).map_err(|why| not_comparable(&why))?;

@@ -1,8 +1,6 @@
 //! `watershed expand`: prints the plain program that shorthands stand for.
 
-use crate::Error;
 use crate::commands::Exit;
-use crate::library::load::Subject;
 use crate::session::Session;
 use crate::session::options::{ProgramOptions, ReadingOptions, ResourceOptions};
 use dedalus::program::{Program, RuleKind};
@@ -12,6 +10,8 @@ use dedalus::syntax::print::print;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use verify::read::{Model, read_trees};
+use watershed::Error;
+use watershed::load::Subject;
 
 /// The arguments of `watershed expand`.
 #[derive(Debug, Clone, clap::Args)]
@@ -50,9 +50,9 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     );
     let is_deduced = |id| program.rules.iter().any(|rule| rule.head.relation == id && rule.kind == RuleKind::Deductive);
     if program.keys.iter().any(|key| is_deduced(key.relation)) {
-        questions::rewrite::locate_heads(&program, &mut items);
+        watershed::rewrite::locate_heads(&program, &mut items);
     }
-    questions::rewrite::anonymize_singletons(&mut items);
+    watershed::rewrite::anonymize_singletons(&mut items);
     let closing_comments = trees.into_iter().flat_map(|tree| tree.closing_comments).collect();
     Ok(session.print_exactly(&print(&Ast { items, closing_comments, ..Ast::default() }), Exit::Yes))
 }

@@ -1,13 +1,13 @@
 //! `watershed explain`: the meaning of an error code, with a wrong and a right example, or the list of all codes.
 
-use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::format::Format;
 use clap::Args;
 use dedalus::diagnostic::Diagnostic;
 use dedalus::diagnostic::codes::{Code, TABLE, UNKNOWN_CODE, lookup};
-use questions::answer::{CodeObject, ExplanationObject};
+use watershed::Error;
+use watershed::json::{CodeObject, ExplanationObject};
 
 /// The arguments of `watershed explain`.
 #[derive(Debug, Clone, Args)]

@@ -1,11 +1,11 @@
 //! `watershed explore`: all ultimate models of an instance, by exhaustive search.
 
-use crate::Error;
 use crate::commands::Exit;
 use crate::commands::check::{Asking, QuestionOptions};
 use crate::session::Session;
 use crate::session::options::ProgramOptions;
 use verify::Plan;
+use watershed::Error;
 
 /// The arguments of `watershed explore`.
 #[derive(Debug, clap::Args)]

@@ -1,9 +1,6 @@
 //! `watershed faults`: lineage-driven fault injection in synchronous rounds.
 
-use crate::Error;
 use crate::commands::Exit;
-use crate::library::error::{no_nodes, rule_failure};
-use crate::library::load::Subject;
 use crate::session::format::{Format, PageOptions};
 use crate::session::options::{RoundLimitOptions, SourceOptions, count};
 use crate::session::{Session, answer};
@@ -12,16 +9,16 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Expr, Fact, HeadTerm, NegatedTerm, Program, Rule, Spelling, Term, Value};
 use dedalus::schedule::parse::parse_global_fact;
 use dedalus::source::SourceMap;
-use questions::answer::{DiagnosticObject, FaultsObject, Statistics, WhyObject};
-use questions::faults::judge::Tuple;
-use questions::faults::view;
-use questions::faults::view::FaultsCase;
-use questions::faults::why::{Why, why};
-use questions::faults::{
+use ldfi::json::FaultsObject;
+use ldfi::json::why::WhyObject;
+use ldfi::judge::Tuple;
+use ldfi::keywords::RoundsRun;
+use ldfi::view::FaultsCase;
+use ldfi::why::{Why, why};
+use ldfi::{
     Answer, CrashMode, Failure, FaultSet, MAX_LINEAGE_RUNS, Question, Specification, Sweep, Verdict, VerdictRule,
-    investigate, sweep,
+    investigate, sweep, view,
 };
-use questions::keywords::RoundsRun;
 use report::document::Document;
 use report::formats::Drawable;
 use semantics::budget::Budget;
@@ -29,6 +26,10 @@ use semantics::eval::EvalError;
 use serde::Serialize;
 use std::collections::BTreeSet;
 use verify::read::Model;
+use watershed::Error;
+use watershed::error::{no_nodes, rule_failure};
+use watershed::json::{DiagnosticObject, Statistics};
+use watershed::load::Subject;
 
 /// The default of `--eot` for a sweep.
 const SWEPT_ROUNDS: u64 = 10;
@@ -106,7 +107,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let specification = specification(arguments, &mut wrong);
     let limits = arguments.limits.limits(&mut wrong);
     let specification = specification.filter(|_| wrong.is_empty()).ok_or(wrong)?;
-    let budget = limits.budget(session);
+    let budget = session.budget(&limits);
     let Model { sources, program, .. } = load(arguments, session)?;
     let asked = arguments.why.as_deref().map(|text| parse_global_fact(&program, "--why", text)).transpose()?;
     let rule = match arguments.verdict {

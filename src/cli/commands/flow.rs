@@ -1,24 +1,25 @@
 //! `watershed flow`: the labels of a component graph, and where the graph needs coordination.
 
-use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::console::Verbosity;
 use crate::session::format::GraphOptions;
 use crate::session::options::LimitOptions;
+use blazes::flow::dot::to_dot;
+use blazes::flow::json::FlowObject;
+use blazes::flow::question::{Described, Examined, Read, Verdict, examine, read};
+use blazes::flow::view;
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::Input;
-use questions::answer::{DiagnosticObject, FlowObject, Statistics};
-use questions::flow::dot::to_dot;
-use questions::flow::question::{Described, Examined, Read, Verdict, examine, read};
-use questions::flow::view;
 use report::document::Document;
 use serde::Serialize;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use verify::Plan;
 use verify::statistics::SearchStatistics;
+use watershed::Error;
+use watershed::json::{DiagnosticObject, Statistics};
 
 /// The arguments of `watershed flow`.
 #[derive(Debug, clap::Args)]
@@ -44,7 +45,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let input = Input::from_argument(&arguments.file);
     let mut limits = arguments.limits.limits()?;
     limits.max_transitions.get_or_insert(TRANSITIONS);
-    let budget = limits.budget(session);
+    let budget = session.budget(&limits);
     let Read { sources, described, diagnostics } = read(&input, &arguments.include);
     let Some(described) = described else { return Err(Error::new(&sources, diagnostics)) };
     session.report(&sources, &diagnostics);

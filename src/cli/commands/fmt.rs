@@ -1,6 +1,5 @@
 //! `watershed fmt`: formats files, each on its own. Comments are kept, and included files are not read.
 
-use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::options::ResourceOptions;
@@ -10,6 +9,7 @@ use dedalus::source::SourceFile;
 use dedalus::syntax::load::{Input, load_alone};
 use std::ffi::OsString;
 use std::path::Path;
+use watershed::Error;
 
 /// The arguments of `watershed fmt`.
 #[derive(Debug, Clone, Args)]

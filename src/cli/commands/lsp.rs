@@ -1,13 +1,14 @@
 //! `watershed lsp`: the language server for editors.
 
-use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::options::ResourceOptions;
 use clap::Args;
 use dedalus::diagnostic::{Diagnostic, codes};
-use editor::worker::{self, Worker};
+use lsp::worker;
+use lsp::worker::Worker;
 use std::io::{BufReader, IsTerminal as _};
+use watershed::Error;
 
 /// The arguments of `watershed lsp`.
 #[derive(Debug, Clone, Args)]
@@ -42,7 +43,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     }
     let served = std::env::current_exe().and_then(|executable| {
         let worker = Worker { executable, timeout, max_memory };
-        editor::server::serve(Box::new(BufReader::new(std::io::stdin())), &mut std::io::stdout(), worker)
+        lsp::server::serve(Box::new(BufReader::new(std::io::stdin())), &mut std::io::stdout(), worker)
     });
     let failed = |error| Diagnostic::new(codes::CANNOT_WRITE, format!("cannot answer the editor: {error}"));
     Ok(if served.map_err(failed)? { Exit::Yes } else { Exit::No })

@@ -1,11 +1,11 @@
 //! `watershed man`: the manual page of the tool or of a command, from the same definitions as `--help`.
 
-use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use clap::Args;
 use clap_mangen::Man;
 use dedalus::diagnostic::{Diagnostic, codes};
+use watershed::Error;
 
 /// The arguments of `watershed man`.
 #[derive(Debug, Clone, Args)]

@@ -7,14 +7,7 @@ use crate::session::answer::Answer;
 use crate::session::cluster::read_option;
 use crate::session::format::PageOptions;
 use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
-use crate::{Checker, Error};
 use dedalus::source::SourceMap;
-use questions::answer::{DiagnosticObject, ProofObject, RecheckObject, Statistics};
-use questions::prove::proof::Proof;
-use questions::prove::question::Found;
-use questions::prove::recheck::{Objection, recheck};
-use questions::prove::view::{self, obstacles};
-use questions::view::runs;
 use report::document::Document;
 use report::formats::Drawable;
 use semantics::budget::Bound;
@@ -23,6 +16,14 @@ use std::path::PathBuf;
 use verify::Verdict;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
+use watershed::json::{DiagnosticObject, ProofObject, RecheckObject, Statistics};
+use watershed::prove::proof::Proof;
+use watershed::prove::question::Found;
+use watershed::prove::recheck::{Objection, recheck};
+use watershed::prove::view;
+use watershed::prove::view::obstacles;
+use watershed::view::runs;
+use watershed::{Checker, Error};
 use witness::file::WitnessFile;
 
 /// The arguments of `watershed prove`.
@@ -64,7 +65,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let names = arguments.program.names();
     let limits = arguments.limits.limits()?;
     let mut described = arguments.faults.apply(&arguments.program)?;
-    let budget = limits.budget(session);
+    let budget = session.budget(&limits);
     let checker = Checker { limits, ..session.checker(&described) };
     let mut checker = arguments.property.iter().fold(checker, Checker::property);
     let subject = session.accept(checker.load_for_proof(&budget)?)?;

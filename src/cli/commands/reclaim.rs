@@ -1,22 +1,24 @@
 //! `watershed reclaim`: rules by which a program that only adds facts drops those that can no longer matter.
 
-use crate::Error;
 use crate::commands::Exit;
-use crate::library::load::Subject;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::FormatOptions;
 use crate::session::options::{LimitOptions, ProgramOptions, count};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::gap;
-use questions::answer::{DiagnosticObject, ReclaimObject, Statistics};
-use questions::keywords::ReclaimVerdict;
-use questions::reclaim::question::{Options, reclaim};
-use questions::reclaim::view::{self, ReclaimCase};
+use dedalus::program::unsupported;
+use edelweiss::json::ReclaimObject;
+use edelweiss::keywords::ReclaimVerdict;
+use edelweiss::question::{Options, reclaim};
+use edelweiss::view;
+use edelweiss::view::ReclaimCase;
 use report::document::{Document, Headline};
 use serde::Serialize;
 use std::path::PathBuf;
 use verify::read::{Model, read_trees};
+use watershed::Error;
+use watershed::json::{DiagnosticObject, Statistics};
+use watershed::load::Subject;
 
 /// The arguments of `watershed reclaim`.
 #[derive(Debug, clap::Args)]
@@ -59,8 +61,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         wrong.push(Diagnostic::new(codes::USAGE, message).help("write the facts into a file of the program"));
     }
     Error::if_any(wrong)?;
-    let budget = limits.budget(session);
-    session.gap = Some(&gap::RECLAIM);
+    let budget = session.budget(&limits);
+    session.gap = Some(&unsupported::RECLAIM);
     let (read, trees) = read_trees(&arguments.program.inputs(), &session.resolving(&arguments.program));
     let Model { sources, program, analysis } = session.accept(Subject::closed(read)?)?.runnable()?;
     let options = Options { faults, instance: limits.instance(), mutation: None };

@@ -4,22 +4,15 @@
 //! but does not prove what the file claims, the check fails (exit code 1).
 
 use crate::commands::Exit;
-use crate::library::replay::{Replayed, Stop, alone, read_schedule, stop};
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::PageOptions;
 use crate::session::options::{ProgramOptions, StepLimitOptions, parsed};
-use crate::{Error, Run};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, PropertyKind};
 use dedalus::schedule::Schedule;
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::{Input, read_text};
-use questions::answer::{DiagnosticObject, ReplayObject, ReplayedRun, Statistics, nodes, outputs};
-use questions::keywords::ReplayVerdict;
-use questions::view;
-use questions::view::advice;
-use questions::view::runs::{Requested, document};
 use report::document::{Document, Headline, Row};
 use report::formats::Drawable;
 use report::style::Tone;
@@ -31,6 +24,12 @@ use serde::Serialize;
 use std::ffi::OsString;
 use std::path::Path;
 use verify::read::Model;
+use watershed::json::{DiagnosticObject, ReplayObject, ReplayedRun, Statistics, nodes, outputs};
+use watershed::keywords::ReplayVerdict;
+use watershed::replay::{Replayed, Stop, alone, read_schedule, stop};
+use watershed::view::advice;
+use watershed::view::runs::{Requested, document};
+use watershed::{Error, Run, view};
 use witness::file;
 use witness::file::restrictions::Restrictions;
 use witness::file::{Claims, check_claimed_violation, read};
@@ -62,7 +61,7 @@ enum Given {
 pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
     let limits = parsed(|wrong| arguments.limits.parse(wrong))?;
-    let budget = limits.budget(session);
+    let budget = session.budget(&limits);
     let mut model = session.load_instance(&with_instance(arguments))?;
     let given = given(arguments, &mut model.program, session)?;
     let replayed = match given {

@@ -1,6 +1,5 @@
 //! `watershed reproduce`: published results of papers compared with the results of this executable.
 
-use crate::Error;
 use crate::commands::Exit;
 use crate::session::answer::Answer;
 use crate::session::console::Verbosity;
@@ -12,16 +11,18 @@ use dedalus::files;
 use dedalus::program::resolve::nearest;
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::{Input, read_text};
-use questions::answer::{DiagnosticObject, ReproduceObject, Statistics};
-use questions::reproduce::reproduced::Reproduced;
-use questions::reproduce::{Artifact, Executable, Verdict, file_name, find, read, run_figure, run_rows, view};
 use report::document::Document;
 use report::terminal;
+use reproduce::json::ReproduceObject;
+use reproduce::reproduced::Reproduced;
+use reproduce::{Artifact, Executable, Verdict, file_name, find, read, run_figure, run_rows, view};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use verify::statistics::SearchStatistics;
+use watershed::Error;
+use watershed::json::{DiagnosticObject, Statistics};
 
 /// The arguments of `watershed reproduce`.
 #[derive(Debug, Clone, Args)]

@@ -2,21 +2,15 @@
 
 mod stratified;
 
-use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::format::{Format, PageOptions};
 use crate::session::options::{ProgramOptions, RunLimitOptions, count};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Program, Property, PropertyKind, gap};
+use dedalus::program::{Program, Property, PropertyKind, unsupported};
 use dedalus::source::SourceMap;
-use engine::eval::FAST;
-use questions::answer::{CostObject, DiagnosticObject, RunObject, Statistics, nodes, outputs};
-use questions::keywords::{RunSemantics, RunVerdict};
-use questions::view;
-use questions::view::advice;
-use questions::view::runs::{Requested, document};
+use explorer::eval::FAST;
 use report::document::{Document, Headline, Row};
 use report::formats::Drawable;
 use report::style::Tone;
@@ -31,6 +25,11 @@ use serde::Serialize;
 use verify::RuntimeFailure;
 use verify::answer::ReplayedViolation;
 use verify::read::Model;
+use watershed::json::{CostObject, DiagnosticObject, RunObject, Statistics, nodes, outputs};
+use watershed::keywords::{RunSemantics, RunVerdict};
+use watershed::view::advice;
+use watershed::view::runs::{Requested, document};
+use watershed::{Error, view};
 use witness::file::{InvariantObject, StepObject};
 use witness::run::{End, Policy, Run, run_with};
 use witness::trace::{Recorded, Subject};
@@ -89,8 +88,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         wrong.push(Diagnostic::new(codes::USAGE, message).help("choose the format `text`, `json` or `html`"));
     }
     Error::if_any(wrong)?;
-    let budget = limits.budget(session);
-    session.gap = stratified.then_some(&gap::STRATIFIED);
+    let budget = session.budget(&limits);
+    session.gap = stratified.then_some(&unsupported::STRATIFIED);
     let model = session.load_instance(&arguments.program)?;
     if stratified {
         return stratified::run(arguments, &model, &budget, session);

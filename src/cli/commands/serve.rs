@@ -2,7 +2,6 @@
 
 pub(super) mod answer;
 
-use crate::Error;
 use crate::commands::Exit;
 use crate::session::options::ResourceOptions;
 use crate::session::{Session, quantity};
@@ -10,13 +9,14 @@ use clap::Args;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::syntax::load::{Input, load};
 use dedalus::syntax::ready_made::is_ready_made;
-use serve::page::EXAMPLE;
-use serve::server::Server;
 use std::ffi::OsString;
 use std::io::{self, IsTerminal as _};
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
+use watershed::Error;
+use web::page::EXAMPLE;
+use web::server::Server;
 
 /// The arguments of `watershed serve`.
 #[derive(Debug, Clone, Args)]

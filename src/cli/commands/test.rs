@@ -7,7 +7,6 @@ pub mod examine;
 mod expectation;
 mod faults;
 
-use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::Answer;
@@ -17,9 +16,6 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::syntax::load::Input;
 use dedalus::{escape, files};
 use examine::{Examined, examine};
-use questions::answer::{DiagnosticObject, FailureObject, SpanObject, Statistics, TestObject, TestedProgram};
-use questions::keywords::{ProgramVerdict, TestResult, TestVerdict};
-use questions::sarif;
 use report::document::{Document, Headline};
 use report::style::{Style, Tone};
 use semantics::budget::Bound;
@@ -29,6 +25,9 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 use verify::statistics::SearchStatistics;
+use watershed::json::{DiagnosticObject, FailureObject, SpanObject, Statistics, TestObject, TestedProgram};
+use watershed::keywords::{ProgramVerdict, TestResult, TestVerdict};
+use watershed::{Error, sarif};
 
 /// The arguments of `watershed test`.
 #[derive(Debug, clap::Args)]
@@ -60,7 +59,7 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let directories = arguments.files.iter().map(PathBuf::from).filter(|path| path.is_dir());
     let includes: Vec<Input> = directories.map(Input::Includes).collect();
     for file in &files {
-        let budget = limits.budget_from(Instant::now(), session);
+        let budget = session.budget_from(&limits, Instant::now());
         let examined = examine(file, &includes, &budget, limits.instance(), !arguments.no_theorems);
         broken |= !examined.broken.is_empty();
         session.report(&examined.sources, &examined.broken);

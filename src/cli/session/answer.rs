@@ -10,14 +10,15 @@ use crate::session::{Session, json_text, quantity};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::source::SourceMap;
-use questions::answer::{DiagnosticObject, Refusal, SizesObject, Statistics};
-use questions::sarif::{self, Finding};
 use report::document::{Block, Document, Headline, Part, Piece, Shown, Target, Text};
 use report::formats::{Drawable, FORMATS, Write};
 use report::{page, terminal};
 use semantics::budget::Bound;
 use serde::Serialize;
 use verify::statistics::SearchStatistics;
+use watershed::json::{DiagnosticObject, Refusal, SizesObject, Statistics};
+use watershed::sarif;
+use watershed::sarif::Finding;
 
 /// The answer of a command, in the forms that the formats are made from.
 pub trait Answer {

@@ -1,6 +1,5 @@
 //! `--checkpoint`: saves a search, so that the same command can resume it after an interruption.
 
-use crate::Error;
 use crate::session::options::{parsed, seconds};
 use dedalus::diagnostic::{Diagnostic, codes};
 use search::checkpoint::Checkpoints;
@@ -9,6 +8,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use verify::read::Model;
+use watershed::Error;
 
 /// Options that save a search.
 #[derive(Debug, Clone, clap::Args)]

@@ -4,7 +4,6 @@
 //! `-h` of timely. All processes are started with the same program and options. Process 0 prints the answer. The other
 //! processes work for it, print nothing on standard output, and end with its exit code.
 
-use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::options::count;
@@ -17,6 +16,7 @@ use semantics::budget::Budget;
 use std::path::{Path, PathBuf};
 use verify::read::Model;
 use verify::scheduler::Storage;
+use watershed::Error;
 
 /// Options that distribute a search among processes and machines.
 #[derive(Debug, Clone, Default, clap::Args)]
@@ -207,9 +207,8 @@ pub fn join(
     budget: &Budget,
     session: &mut Session,
 ) -> Result<Role, Error> {
-    use cluster::Workers;
     use cluster::connect::{Greeting, Unconnected, connect};
-    use cluster::{Layout, Left};
+    use cluster::{Layout, Left, Workers};
     use semantics::budget::Bound;
     let number = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
     let greeting = Greeting {

@@ -3,9 +3,9 @@
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{ArgMatches, Args};
 use dedalus::diagnostic::{Code, Severity};
-use questions::answer::Envelope;
 use report::formats::{FORMATS, Write};
 use std::path::PathBuf;
+use watershed::json::Envelope;
 
 /// An output format.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

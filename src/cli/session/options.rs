@@ -1,8 +1,5 @@
 //! Options that several commands share (docs/interface.md, *Commands*).
 
-use crate::Error;
-use crate::library::limits::{Limits, MAX_FAULTS, faulty_without_faults};
-use crate::library::machine;
 use crate::session::{Session, list, quantity};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -10,12 +7,14 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::program::{Order, resolve};
 use dedalus::syntax::load::Input;
-use engine::reduce::Reductions;
+use explorer::reduction::Reductions;
 use semantics::budget::Budget;
 use std::ffi::OsString;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
+use watershed::limits::{Limits, MAX_FAULTS, faulty_without_faults};
+use watershed::{Error, machine};
 
 /// Options that name a program and change how it is read.
 #[derive(Debug, Clone, Args)]
@@ -225,7 +224,7 @@ pub struct ResourceOptions {
 impl ResourceOptions {
     /// Returns a budget with these limits, or an error if one is invalid.
     pub fn budget(&self, session: &Session) -> Result<Budget, Error> {
-        Ok(parsed(|wrong| self.limits(wrong))?.budget(session))
+        Ok(session.budget(&parsed(|wrong| self.limits(wrong))?))
     }
 
     fn limits(&self, wrong: &mut Vec<Diagnostic>) -> Limits {
@@ -424,24 +423,24 @@ fn malformed(option: &str, text: &str, expected: &str) -> Diagnostic {
     Diagnostic::new(codes::MALFORMED_LIMIT, format!("expected {expected} after `{option}`, found `{text}`"))
 }
 
-impl Limits {
+impl Session {
     /// Returns a budget whose time starts with the command. The watchdog enforces it.
-    pub fn budget(&self, session: &Session) -> Budget {
-        self.budget_from(session.started, session)
+    pub fn budget(&self, limits: &Limits) -> Budget {
+        self.budget_from(limits, self.started)
     }
 
     /// Returns a budget whose time starts at `start`. The watchdog enforces it.
-    pub fn budget_from(&self, start: Instant, session: &Session) -> Budget {
-        let budget = self.starting_at(start);
-        let max_memory = self.max_memory.or_else(|| machine::memory().map(|all| all / 4 * 3)).unwrap_or(usize::MAX);
-        let mut output = session.output();
+    pub fn budget_from(&self, limits: &Limits, start: Instant) -> Budget {
+        let budget = limits.starting_at(start);
+        let max_memory = limits.max_memory.or_else(|| machine::memory().map(|all| all / 4 * 3)).unwrap_or(usize::MAX);
+        let mut output = self.output();
         output.deadline = budget.deadline;
         output.max_memory = Some(max_memory);
         Budget {
             // `memory` does not count the executable, Z3 and the gaps between allocations. The rest is for these.
             max_memory: max_memory / 8 * 7,
-            interrupted: session.interrupted.clone(),
-            memory: session.meter.allocated,
+            interrupted: self.interrupted.clone(),
+            memory: self.meter.allocated,
             ..budget
         }
     }

@@ -1,6 +1,5 @@
 //! Checks the output files of a command before it starts, so that no command replaces a file that it reads.
 
-use crate::Error;
 use crate::session::Session;
 use crate::session::format::Request;
 use clap::parser::ValueSource;
@@ -10,6 +9,7 @@ use dedalus::files;
 use dedalus::source::SourceMap;
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
+use watershed::Error;
 
 /// The IDs of the arguments that name output files, for all commands.
 pub const OUTPUTS: [&str; 4] = ["output_file", "witness", "certificate", "checkpoint"];

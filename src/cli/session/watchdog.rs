@@ -9,15 +9,10 @@
 #![expect(clippy::disallowed_methods, reason = "the watchdog prints when a command does not")]
 
 use crate::commands::{Exit, Meter};
-use crate::library::machine;
 use crate::session::console::Verbosity;
 use crate::session::format::{Format, Request};
 use crate::session::{console, json_text, progress};
 use dedalus::diagnostic::codes;
-use questions::answer::{DiagnosticObject, Refusal, SizesObject};
-use questions::check::sizes::Sizes;
-use questions::view::advice;
-use questions::{sarif, view};
 use report::document::Headline;
 use report::style::{Style, Tone};
 use report::terminal;
@@ -30,6 +25,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError};
 use std::thread;
 use std::time::{Duration, Instant};
 use verify::statistics::SearchStatistics;
+use watershed::check::sizes::Sizes;
+use watershed::json::{DiagnosticObject, Refusal, SizesObject};
+use watershed::view::advice;
+use watershed::{machine, sarif, view};
 
 /// How long a command may take to stop by itself after the time limit or a signal.
 const GRACE: Duration = Duration::from_millis(700);

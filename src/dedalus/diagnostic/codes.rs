@@ -112,11 +112,24 @@ mod shorthands;
 mod table;
 mod unknowns;
 
-pub use {
-    artifacts::*, coordination::*, environment::*, faults::*, files::*, flow::*, large_searches::*, lattices::*,
-    lints::*, logs::*, pictures::*, premises::*, roles::*, searching::*, serving::*, shorthands::*, table::Entry,
-    table::TABLE, unknowns::*,
-};
+pub use artifacts::*;
+pub use coordination::*;
+pub use environment::*;
+pub use faults::*;
+pub use files::*;
+pub use flow::*;
+pub use large_searches::*;
+pub use lattices::*;
+pub use lints::*;
+pub use logs::*;
+pub use pictures::*;
+pub use premises::*;
+pub use roles::*;
+pub use searching::*;
+pub use serving::*;
+pub use shorthands::*;
+pub use table::{Entry, TABLE};
+pub use unknowns::*;
 
 table! {
     UNEXPECTED_CHARACTER = "E0101", "an invalid character",

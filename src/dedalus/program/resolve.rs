@@ -57,7 +57,8 @@ mod user_types;
 use super::{Environment, Kind, Order, Premises, Program, Relation, RelationId, Rule, RuleKind, Spelling};
 use crate::diagnostic::{Diagnostic, any_error, codes};
 use crate::lattice::Lattice;
-use crate::program::gap::{self, Gap};
+use crate::program::unsupported;
+use crate::program::unsupported::Gap;
 use crate::source::SourceMap;
 use crate::syntax::ast::{self, Ast, TermKind};
 use crate::syntax::expand::Definitions;
@@ -295,7 +296,7 @@ fn check_whole(program: &Program, drafts: &Drafts<'_>, options: &Options, diagno
     {
         diagnostics.extend(lattices::without_sets(program));
     }
-    let gap = if options.synchronous { Some(&gap::ROUNDS) } else { options.gap };
+    let gap = if options.synchronous { Some(&unsupported::ROUNDS) } else { options.gap };
     diagnostics.extend(gap.and_then(|gap| gap.refusal(program)));
     diagnostics.extend(environment::unlimited_inputs(program).chain(unlocated::unequal_conditions(program)));
     if any_error(diagnostics) {

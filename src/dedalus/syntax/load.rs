@@ -9,9 +9,8 @@
 
 use super::ast::{Ast, ItemKind, StringLiteral};
 use super::expand::{self, Rank};
-use super::parser;
 use super::print::print;
-use super::{ready_made, singletons};
+use super::{parser, ready_made, singletons};
 use crate::diagnostic::{Diagnostic, any_error, codes};
 use crate::files::{self, File};
 use crate::source::{FileId, SourceMap, Span};

@@ -1,13 +1,12 @@
-//! Starts the search for fair runs ([`engine::fair`]), and turns its findings into evidence.
+//! Starts the search for fair runs ([`explorer::liveness`]), and turns its findings into evidence.
 
 use crate::knowledge::{Divergence, Evidence, Status, StopReason};
 use crate::statistics::SearchStatistics;
 use crate::task::Task;
 use analysis::faultless::is_faultless;
 use dedalus::program::{Program, RelationId};
-use engine::driver::{Driver, Storage};
-use engine::fair::{Comparison, FAILURE, FairSearch, Findings, Options};
-use engine::tables::{End, Search as _};
+use explorer::driver::{Driver, End, Search as _, Storage};
+use explorer::liveness::{Comparison, FAILURE, FairSearch, Findings, Options};
 use semantics::budget::Bound;
 
 /// Starts the search for a task, or returns `None` if it is switched off or does not support the program.

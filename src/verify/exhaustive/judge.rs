@@ -6,15 +6,14 @@ use crate::task::{LARGE, Task};
 use bitvec::vec::BitVec;
 use dedalus::program::{LocatedFact, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-use engine::system::asynchronous::Asynchronous;
-use engine::system::asynchronous::profile::StateProfile;
+use explorer::system::asynchronous::Asynchronous;
+use explorer::system::asynchronous::profile::StateProfile;
 use search::explore::{Exploration, Stopped};
 use search::system::{Choice, Counted as _, Outcomes as _, Output, Stop, System};
 use search::ultimate::fairness::{Component, Region};
-use search::ultimate::lasso;
 use search::ultimate::lasso::{Claim, Path};
 use search::ultimate::timely::waiting_loops;
-use search::ultimate::{Analysis, Models, analyse, common, keeping, with_model};
+use search::ultimate::{Analysis, Models, analyse, common, keeping, lasso, with_model};
 use semantics::budget::{Bound, Budget};
 use semantics::violation::failing_step;
 

@@ -1,7 +1,7 @@
 //! Runs the reference search with growing caps on the copies of messages.
 //!
 //! The search counts the copies of messages in flight exactly, until it finds a loop that adds copies of a message. From
-//! then on, only such a *pumped* message is counted up to a cap K ([`engine::network`]). The graph of this search is
+//! then on, only such a *pumped* message is counted up to a cap K ([`explorer::system::network`]). The graph of this search is
 //! read in two ways:
 //!
 //! - The whole graph contains all runs, and perhaps more. So what is certain there is certain.
@@ -16,9 +16,9 @@ use crate::knowledge::{Evidence, Status, StopReason};
 use crate::statistics::SearchStatistics;
 use crate::task::Task;
 use dedalus::program::Program;
-use engine::driver::Storage;
-use engine::network::MAX_DELIVERIES;
-use engine::system::asynchronous::{Asynchronous, Counting};
+use explorer::driver::Storage;
+use explorer::system::asynchronous::{Asynchronous, Counting};
+use explorer::system::network::MAX_DELIVERIES;
 use search::explore::{Exploration, Progress, ReferenceSearch, Stopped};
 use search::system::{Stored as _, System as _};
 use semantics::budget::{Bound, Budget};

@@ -1,11 +1,12 @@
-//! Turns the result of the search for violations of `never` ([`engine::tables`]) into evidence.
+//! Turns the result of the search for violations of `never` ([`explorer::safety`]) into evidence.
 
 use crate::knowledge::{Evidence, Status, StopReason};
 use crate::statistics::SearchStatistics;
 use crate::task::Task;
 use dedalus::program::{Feature, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-use engine::tables::{End, Search as _, TableSearch};
+use explorer::driver::{End, Search as _};
+use explorer::safety::TableSearch;
 use search::system::Stop;
 use semantics::budget::{Bound, Budget};
 use semantics::simulate::{Impossible, Simulation};

@@ -12,7 +12,7 @@ use crate::problem::{Inputs, Problem};
 use crate::read::bare::Bare;
 use crate::scheduler::decide;
 use analysis::analyse;
-use logic::runs::instances::{Generator, Instance};
+use prover::instances::{Generator, Instance};
 use semantics::assumptions::is_excluded;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;

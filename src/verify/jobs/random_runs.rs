@@ -1,4 +1,4 @@
-//! Takes random runs ([`engine::sample`]), because one of them may violate a property, or two may
+//! Takes random runs ([`explorer::simulation`]), because one of them may violate a property, or two may
 //! have different outcomes.
 //!
 //! A large search may never end, although one or two runs are enough to refute a goal. For example, any of forty writes
@@ -13,7 +13,7 @@ use crate::simplify::choice::compared;
 use crate::simplify::relevant::relevant;
 use crate::task::{LARGE, Programs};
 use dedalus::program::{LocatedFact, Program, PropertyKind};
-use engine::sample::{Outcome, Sampler, supports};
+use explorer::simulation::{Outcome, Sampler, supports};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub const RANDOM_RUNS: Kind = Kind {

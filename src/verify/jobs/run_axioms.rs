@@ -1,4 +1,4 @@
-//! Proves properties and confluence from axioms about whole runs ([`logic::runs`]).
+//! Proves properties and confluence from axioms about whole runs ([`prover`]).
 //!
 //! A proof covers the instances that satisfy its assumptions. Some of these come from the program's own instance, such as its
 //! roles, so it is always among them. For one instance, there is a single attempt, after a large search has given up.
@@ -11,15 +11,15 @@ use crate::statistics::SearchStatistics;
 use crate::task::LARGE;
 use analysis::faultless::is_faultless;
 use dedalus::program::PropertyKind;
-use logic::runs::audit::{Audit, cross_examine};
-use logic::runs::{self, Limits, THEOREM};
+use prover::audit::{Audit, cross_examine};
+use prover::{Limits, THEOREM};
 use semantics::assumptions::is_excluded;
 
 /// A short attempt with the lemmas that the user wrote.
 pub const RUN_AXIOMS: Kind = Kind {
     name: "run axioms",
     method: Method::Proof,
-    supports: runs::supports,
+    supports: prover::supports,
     create: |_| Box::new(Attempt(Limits::FIRST)),
 };
 
@@ -133,7 +133,7 @@ pub(super) fn unproved_goals(Request { problem, known, .. }: &Request<'_, '_>) -
 
 fn attempt(request: &Request<'_, '_>, goals: &Goals, limits: Limits) -> Evidence {
     let program = &*request.problem.program;
-    let findings = runs::prove(request.problem.proof_task(goals), limits, request.budget);
+    let findings = prover::prove(request.problem.proof_task(goals), limits, request.budget);
     let is_proved = |goal| findings.of(goal).is_some_and(|finding| finding.proof().is_some());
     let status = |index| if is_proved(Some(index)) { Status::Holds(Reason::Theorem(THEOREM)) } else { Status::Open };
     // With `choice` or inputs, there is no single ultimate model to compute.

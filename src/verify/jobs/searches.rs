@@ -9,7 +9,7 @@ use crate::plan::{Found, Job, Kind, Lead, Method, Report, Request, Resources, Un
 use crate::simplify::relaxation;
 use crate::task::{Algorithm, Detail, LARGE, Programs, Task};
 use dedalus::program::Feature;
-use engine::driver::Storage;
+use explorer::driver::Storage;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 

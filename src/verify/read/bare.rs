@@ -13,7 +13,7 @@ use dedalus::syntax::expand::Definitions;
 use dedalus::syntax::load::Loaded;
 use dedalus::syntax::parser;
 use dedalus::syntax::unknowns::Unknowns;
-use logic::laws;
+use prover::lattice_laws;
 use semantics::assumptions;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -195,7 +195,7 @@ impl Bare {
         // Warnings about the program were reported when it was read.
         diagnostics.retain(Diagnostic::is_error);
         let program = program.filter(|_| !broken).map(|program| {
-            laws::prove(&program, &mut diagnostics);
+            lattice_laws::prove(&program, &mut diagnostics);
             let analysis = analyse(&program);
             (program, analysis)
         });

@@ -1,7 +1,7 @@
 //! Decides the `never` properties by a search of their own, before the goals that are about fair runs.
 //!
 //! A `never` property across nodes can notice the order of steps, which costs reductions. The search for the other goals is
-//! smaller without it, and the search for `never` ([`engine::tables`]) is smaller than both.
+//! smaller without it, and the search for `never` ([`explorer::safety`]) is smaller than both.
 //!
 //! **Why the answer is the same.** Each goal has its own answer, and `timely` does not affect `never`. The first search also
 //! evaluates the observer rules that may fail on all snapshots. If it is complete, no such rule fails in a run. So the second search needs
@@ -11,7 +11,7 @@ use super::relevant::needed_for;
 use crate::knowledge::evaluated_observers;
 use crate::problem::Goals;
 use dedalus::program::{Feature, Program, Property, PropertyKind, Relation, Rule};
-use engine::fair::monotonicity::needs_every_snapshot;
+use explorer::liveness::monotonicity::needs_every_snapshot;
 
 pub(crate) const NAME: &str = "invariants first";
 

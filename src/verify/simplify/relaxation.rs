@@ -16,8 +16,8 @@
 
 use super::relevant::needed_for;
 use dedalus::program::{Delivery, Feature, Order, Program, Rule, RuleKind};
-use engine::fair::monotonicity::treatments;
-use engine::reduce::Reductions;
+use explorer::liveness::monotonicity::treatments;
+use explorer::reduction::Reductions;
 
 /// Returns whether the argument above covers programs with a feature.
 pub(super) fn supports(feature: Feature) -> bool {

@@ -8,13 +8,13 @@ use super::table::{Row, checked, enumerated};
 use crate::faults::brute::{fault_sets, number_of_fault_sets};
 use crate::seeds;
 use dedalus::program::{Program, Value};
-use rounds::circuit::{Aggregated, Circuit, Gate, GateId, Literal, Switch};
-use rounds::global::Global;
-use rounds::specification::Fault;
-use rounds::unroll::unroll;
-use rounds::{FaultSet, Judgement, MAX_LINEAGE_RUNS, Omission, Question, Specification, VerdictRule, investigate, run};
+use ldfi::circuit::{Aggregated, Circuit, Gate, GateId, Literal, Switch};
+use ldfi::unroll::unroll;
+use ldfi::{FaultSet, Judgement, MAX_LINEAGE_RUNS, Omission, Question, Specification, VerdictRule, investigate, run};
 use semantics::budget::Budget;
 use semantics::eval::scalar;
+use semantics::rounds::global::Global;
+use semantics::rounds::specification::Fault;
 use std::collections::BTreeSet;
 
 /// The maximum number of fault sets for each row and crash mode. In a long `make test-all`, the second number applies,

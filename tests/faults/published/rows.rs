@@ -7,9 +7,9 @@
 use super::table::{Row, checked, enumerated};
 use crate::faults::brute::{minimal_counterexamples, number_of_fault_sets};
 use crate::seeds;
-use rounds::global::Global;
-use rounds::{FaultSet, Judgement, MAX_LINEAGE_RUNS, Question, Specification, VerdictRule, investigate, run};
+use ldfi::{FaultSet, Judgement, MAX_LINEAGE_RUNS, Question, Specification, VerdictRule, investigate, run};
 use semantics::budget::Budget;
+use semantics::rounds::global::Global;
 
 /// The maximum number of fault sets for each row. In a long `make test-all`, the second number applies.
 const MOST: u64 = 1_300;

@@ -10,16 +10,16 @@ use crate::seeds;
 use dedalus::program::resolve::{Options, resolve};
 use dedalus::program::{Program, RelationId, Value};
 use dedalus::syntax::load::{Input, load};
-use rand::rngs::ChaCha8Rng;
-use rand::{RngExt, SeedableRng};
-use rounds::global::Global;
-use rounds::specification::Fault;
-use rounds::unroll::{Unrolled, unroll};
-use rounds::{
+use ldfi::unroll::{Unrolled, unroll};
+use ldfi::{
     Answer, Counterexample, CrashMode, FaultSet, Judgement, MAX_LINEAGE_RUNS, Question, Specification, VerdictRule,
     investigate,
 };
+use rand::rngs::ChaCha8Rng;
+use rand::{RngExt, SeedableRng};
 use semantics::budget::Budget;
+use semantics::rounds::global::Global;
+use semantics::rounds::specification::Fault;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Instant;

@@ -1,9 +1,7 @@
 //! Prints the answer of `check` and `explore`, with the explanations that the options request.
 
 use super::Asking;
-use crate::Error;
 use crate::commands::Exit;
-use crate::library::decide::Decided;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use crate::session::console::Verbosity;
@@ -11,14 +9,6 @@ use crate::session::format::Format;
 use crate::session::options::ProgramOptions;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
-use questions::answer::{self, CheckObject, DiagnosticObject, Statistics};
-use questions::check::environment::needs_timely;
-use questions::check::race::first_race;
-use questions::check::vacuous::{doubtful, examine, unreached};
-use questions::check::warnings::warnings;
-use questions::check::{Case, view};
-use questions::sarif;
-use questions::view::runs;
 use report::document::{Document, Headline};
 use report::formats::Drawable;
 use report::terminal;
@@ -28,6 +18,15 @@ use verify::read::Model;
 use verify::scheduler::SUDDEN_LIMITS;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Verdict, valuations};
+use watershed::check::environment::needs_timely;
+use watershed::check::race::first_race;
+use watershed::check::vacuous::{doubtful, examine, unreached};
+use watershed::check::warnings::warnings;
+use watershed::check::{Case, view};
+use watershed::decide::Decided;
+use watershed::json::{CheckObject, DiagnosticObject, Statistics};
+use watershed::view::runs;
+use watershed::{Error, json, sarif};
 use witness::file::WitnessFile;
 
 /// Returns the options that name the instance of the answer.
@@ -159,7 +158,7 @@ pub fn witness_file(case: &Case<'_>) -> Option<WitnessFile> {
     (case.answer.witness.is_some() || !case.answer.property_runs().is_empty()).then(|| WitnessFile {
         instance: case.instance.map(str::to_string),
         valuation: case.valuations.and_then(valuations::Searched::valuation).map(str::to_string),
-        ..WitnessFile::new(case.program, case.command, answer::witness(case), answer::invariants(case))
+        ..WitnessFile::new(case.program, case.command, json::witness(case), json::invariants(case))
     })
 }
 

@@ -2,17 +2,17 @@
 
 use super::show::show;
 use super::{Asking, CommandHost};
-use crate::Error;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::cluster::Cluster;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::Input;
-use questions::answer::SpanObject;
-use questions::check::sizes::{ConstantRange, Sizes, describe};
-use questions::check::warnings::warnings;
 use verify::{Scope, restriction, valuations};
+use watershed::Error;
+use watershed::check::sizes::{ConstantRange, Sizes, describe};
+use watershed::check::warnings::warnings;
+use watershed::json::SpanObject;
 
 /// Removes the ranges from the arguments of `--const`, and returns them. It is an error if one is malformed or empty.
 pub fn take_ranges(constants: &mut Vec<String>) -> Result<Vec<ConstantRange>, Error> {

@@ -2,20 +2,13 @@
 //!
 //! The model is not a run: it has no steps, and the outcome of a fair run may differ from it.
 
-use crate::Error;
 use crate::commands::Exit;
 use crate::commands::run::Arguments;
-use crate::library::error::rule_failure;
 use crate::session::Session;
 use crate::session::answer::Answer;
 use analysis::{Class, Reason, ReasonKind};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
-use questions::answer::{DiagnosticObject, RunObject, Statistics};
-use questions::keywords::RunVerdict;
-use questions::view;
-use questions::view::advice;
-use questions::view::runs::{Requested, document};
 use report::document::{Document, Headline, Row};
 use report::style::Tone;
 use report::words::shown;
@@ -24,6 +17,12 @@ use semantics::eval::EvalError;
 use serde::Serialize;
 use verify::datalog_model::stratified_model;
 use verify::read::Model;
+use watershed::error::rule_failure;
+use watershed::json::{DiagnosticObject, RunObject, Statistics};
+use watershed::keywords::RunVerdict;
+use watershed::view::advice;
+use watershed::view::runs::{Requested, document};
+use watershed::{Error, view};
 
 /// Runs `watershed run --semantics stratified`.
 pub fn run(arguments: &Arguments, model: &Model, budget: &Budget, session: &mut Session) -> Result<Exit, Error> {

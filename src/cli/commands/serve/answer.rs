@@ -1,6 +1,5 @@
 //! Answers one request of the page. A verdict takes the same path as in `watershed check`.
 
-use crate::Error;
 use crate::commands::{Exit, check};
 use crate::session::{Session, format, json_text};
 use clap::Parser;
@@ -9,15 +8,16 @@ use dedalus::escape;
 use dedalus::program::PropertyKind;
 use dedalus::schedule::Schedule;
 use dedalus::syntax::load::Input;
-use questions::answer::Statistics;
-use questions::check::{Case, view};
 use report::style::Tone;
 use semantics::budget::Budget;
 use serde::Deserialize;
 use serde_json::json;
-use serve::walk::{Walk, walk};
 use std::collections::BTreeMap;
 use verify::valuations::Searched;
+use watershed::Error;
+use watershed::check::{Case, view};
+use watershed::json::Statistics;
+use web::walk::{Walk, walk};
 
 /// The options of `check` that a request can have. None of them names a file or raises a limit.
 const OPTIONS: [&str; 7] = ["network", "delivery", "valuation", "omissions", "crashes", "restarts", "duplications"];
@@ -84,7 +84,7 @@ fn read(limits: &[String], title: &mut String) -> Result<(check::Arguments, Opti
 /// Returns the answer to a request for the verdict. `report` is the web page of `check`.
 pub fn verdict(case: &Case<'_>, statistics: &Statistics, report: &str, session: &Session) -> String {
     let run = |label: String, schedule: &Schedule, at: Option<usize>| json!({ "label": label, "schedule": schedule.show(case.program), "at": at });
-    let trace = questions::view::runs::of_case(case).first().map(|subject| subject.trace(false));
+    let trace = watershed::view::runs::of_case(case).first().map(|subject| subject.trace(false));
     let mut runs = Vec::new();
     for found in case.answer.property_runs() {
         let verb = if found.property.kind == PropertyKind::Reachable { "shows" } else { "violates" };

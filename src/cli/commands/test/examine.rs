@@ -1,20 +1,12 @@
 //! Checks one program against its expected answers.
 
 use crate::commands::test::expectation::{self, Expectation};
-use crate::library::decide::{Decided, Silent};
-use crate::library::error::no_nodes;
-use crate::library::limits::Limits;
-use crate::library::load::Subject;
-use crate::{Checker, Error};
 use analysis::Class;
 use dedalus::diagnostic::{Diagnostic, Severity};
 use dedalus::program::{Program, resolve};
 use dedalus::schedule::parse::parse_fact;
 use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::load::Input;
-use questions::check::Case;
-use questions::check::vacuous::{self, with_answer};
-use questions::check::warnings::warnings;
 use report::words::{listed, shown};
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
@@ -22,6 +14,14 @@ use std::path::Path;
 use verify::plan::Until;
 use verify::statistics::SearchStatistics;
 use verify::{Answer, Basis, Goal, GoalStatus, Plan, Verdict, instance};
+use watershed::check::vacuous::with_answer;
+use watershed::check::warnings::warnings;
+use watershed::check::{Case, vacuous};
+use watershed::decide::{Decided, Silent};
+use watershed::error::no_nodes;
+use watershed::limits::Limits;
+use watershed::load::Subject;
+use watershed::{Checker, Error};
 
 /// The result of a test: a program, its answer, and the expectations that failed.
 #[derive(Debug, Clone)]

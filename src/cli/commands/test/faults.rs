@@ -4,7 +4,7 @@
 //! answer is a verdict. The number after `counterexample` is the number of faults in the first minimal counterexample.
 
 use dedalus::program::Program;
-use questions::faults::{CrashMode, MAX_LINEAGE_RUNS, Question, Specification, VerdictRule, investigate};
+use ldfi::{CrashMode, MAX_LINEAGE_RUNS, Question, Specification, VerdictRule, investigate};
 use semantics::budget::Budget;
 
 /// An expectation about faults.

@@ -1,13 +1,23 @@
 //! The table of all codes, combined from all families.
 
-use super::{
-    ENTRIES as PROGRAMS, artifacts::ENTRIES as ARTIFACTS, coordination::ENTRIES as COORDINATION,
-    environment::ENTRIES as ENVIRONMENT, faults::ENTRIES as FAULTS, files::ENTRIES as FILES, flow::ENTRIES as GRAPHS,
-    large_searches::ENTRIES as LARGE_SEARCHES, lattices::ENTRIES as LATTICES, lints::ENTRIES as LINTS,
-    logs::ENTRIES as LOGS, pictures::ENTRIES as PICTURES, premises::ENTRIES as PREMISES, roles::ENTRIES as ROLES,
-    searching::ENTRIES as SEARCHING, serving::ENTRIES as SERVING, shorthands::ENTRIES as SHORTHANDS,
-    unknowns::ENTRIES as UNKNOWNS,
-};
+use super::ENTRIES as PROGRAMS;
+use super::artifacts::ENTRIES as ARTIFACTS;
+use super::coordination::ENTRIES as COORDINATION;
+use super::environment::ENTRIES as ENVIRONMENT;
+use super::faults::ENTRIES as FAULTS;
+use super::files::ENTRIES as FILES;
+use super::flow::ENTRIES as GRAPHS;
+use super::large_searches::ENTRIES as LARGE_SEARCHES;
+use super::lattices::ENTRIES as LATTICES;
+use super::lints::ENTRIES as LINTS;
+use super::logs::ENTRIES as LOGS;
+use super::pictures::ENTRIES as PICTURES;
+use super::premises::ENTRIES as PREMISES;
+use super::roles::ENTRIES as ROLES;
+use super::searching::ENTRIES as SEARCHING;
+use super::serving::ENTRIES as SERVING;
+use super::shorthands::ENTRIES as SHORTHANDS;
+use super::unknowns::ENTRIES as UNKNOWNS;
 
 /// A code, its title and its explanation.
 pub type Entry = (&'static str, &'static str, &'static str);

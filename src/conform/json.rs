@@ -1,0 +1,174 @@
+//! The JSON object of `conform`.
+
+use crate::keywords::ConformVerdict;
+use crate::question::{Attempt, Conformance, Explanation};
+use crate::view::ConformCase;
+use dedalus::program::Fact;
+use schemars::JsonSchema;
+use serde::Serialize;
+use std::collections::BTreeSet;
+use watershed::json::{DiagnosticObject, Statistics, nodes};
+use witness::file::StepObject;
+
+/// The answer of `conform`.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct ConformObject {
+    /// The source files of the program, as the user wrote them.
+    pub program: Vec<String>,
+    /// The name of the log.
+    pub log: String,
+    /// `accepted` if a run explains the log, `violated` if each such run violates a `never` property, `refused` if there is
+    /// none, or `inconclusive` if a limit was reached.
+    pub verdict: ConformVerdict,
+    /// `explored`, or the limit that left the question open.
+    #[schemars(regex(pattern = "^(explored|bound:.+)$"))]
+    pub basis: String,
+    /// The nodes of the network.
+    pub nodes: Vec<String>,
+    /// Warnings.
+    pub diagnostics: Vec<DiagnosticObject>,
+    /// The costs of the answer.
+    pub statistics: Statistics,
+    /// The number of steps that the log describes.
+    pub logged: usize,
+    /// A run that explains the log. `null` if none was found.
+    pub run: Option<ExplainingRunObject>,
+    /// The first line that cannot be explained. If the verdict is `inconclusive`, the first line that was not explained
+    /// so far. `null` if there is none.
+    pub refused: Option<RefusedObject>,
+    /// What the runs violate. `null` unless the verdict is `violated`.
+    pub violation: Option<LoggedViolationObject>,
+}
+
+/// A violation that no run avoids.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct LoggedViolationObject {
+    /// The first line that no run without a violation explains together with all lines before it.
+    pub line: usize,
+    /// The property that `run` violates, as it is declared.
+    pub property: String,
+    /// The facts of its relation after the last step of `run`.
+    pub facts: Vec<String>,
+    /// A run that explains the log up to a violation.
+    pub run: ExplainingRunObject,
+}
+
+/// A replayed run.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct ExplainingRunObject {
+    /// The run in the syntax of `replay`.
+    pub schedule: String,
+    /// The network and the input facts, as a text for `--instance`. `null` if the log has no inputs.
+    pub instance: Option<String>,
+    /// For each step, the line that it explains. `null` for a step that the log does not have.
+    pub lines: Vec<Option<usize>>,
+    /// The number of steps that the reference evaluator has taken. Of the later ones, it has checked only the deliveries.
+    pub evaluated: usize,
+}
+
+/// A line that cannot be explained.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct RefusedObject {
+    /// The number of the line, counted from 1.
+    pub line: usize,
+    /// The line.
+    pub text: String,
+    /// What the program could do instead. The attempts with the fewest differences come first.
+    pub attempts: Vec<AttemptObject>,
+    /// Lines of other nodes that no run explains either. The refused line may wait for one of them.
+    pub suspects: Vec<usize>,
+    /// The limit that ended the search for the first wrong line of a refused log. An earlier line may then be wrong too.
+    #[schemars(regex(pattern = "^bound:.+$"))]
+    pub limit: Option<String>,
+}
+
+/// What a node could do instead of the refused line.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct AttemptObject {
+    /// A run that explains the lines before the refused one.
+    pub run: ExplainingRunObject,
+    /// The facts that the node has kept from its last step.
+    pub carried: Vec<String>,
+    /// The messages in flight to the node.
+    pub in_flight: Vec<String>,
+    /// Logged messages that are not in flight.
+    pub absent: Vec<String>,
+    /// The step that the node could take. `null` if it cannot take one with these messages.
+    pub step: Option<StepObject>,
+    /// Logged facts that do not hold in this step.
+    pub missing: Vec<String>,
+    /// Logged messages that this step does not send.
+    pub unsent: Vec<String>,
+    /// Messages that this step sends and the log lacks. Empty without `--logged sends`.
+    pub unlogged: Vec<String>,
+}
+
+impl ConformObject {
+    /// Creates the object for an answer of `conform`.
+    pub fn new(case: &ConformCase<'_>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
+        let result = &case.answer.result;
+        ConformObject {
+            program: case.files.to_vec(),
+            log: case.log.to_string(),
+            verdict: result.into(),
+            basis: match result {
+                Conformance::Open { bound, .. } => format!("bound:{bound}"),
+                _ => "explored".to_string(),
+            },
+            nodes: nodes(case.program),
+            diagnostics,
+            statistics,
+            logged: case.steps.len(),
+            run: match result {
+                Conformance::Accepted(explanation) => Some(run(case, explanation)),
+                _ => None,
+            },
+            violation: match result {
+                Conformance::Violated { logged, violation } => Some(LoggedViolationObject {
+                    line: case.line(*logged),
+                    property: case.program.show_property(&violation.property),
+                    facts: violation.facts.clone(),
+                    run: run(case, &violation.run),
+                }),
+                _ => None,
+            },
+            refused: match result {
+                Conformance::Refused { logged, attempts, .. }
+                | Conformance::Open { logged: Some(logged), attempts, .. } => Some(RefusedObject {
+                    line: case.steps[*logged].line(),
+                    text: case.lines(*logged).last().map(|(_, text)| text.to_string()).unwrap_or_default(),
+                    attempts: attempts.iter().map(|found| attempt(case, *logged, found)).collect(),
+                    suspects: case.answer.suspects().iter().map(|&other| case.steps[other].line()).collect(),
+                    limit: case.answer.limit().map(|bound| format!("bound:{bound}")),
+                }),
+                _ => None,
+            },
+        }
+    }
+}
+
+fn run(case: &ConformCase<'_>, run: &Explanation) -> ExplainingRunObject {
+    ExplainingRunObject {
+        schedule: run.schedule.show(case.program),
+        instance: run.instance.clone(),
+        lines: run.logged.iter().map(|logged| logged.map(|logged| case.steps[logged].line())).collect(),
+        evaluated: run.evaluated,
+    }
+}
+
+fn attempt(case: &ConformCase<'_>, logged: usize, attempt: &Attempt) -> AttemptObject {
+    let (program, logged) = (case.program, &case.steps[logged]);
+    let show = |fact: &Fact| program.show_fact(logged.node, fact);
+    let all = |facts: &BTreeSet<Fact>| facts.iter().map(show).collect();
+    let step = attempt.step.as_ref().ok();
+    AttemptObject {
+        run: run(case, &attempt.before),
+        carried: all(&attempt.carried),
+        in_flight: all(&attempt.in_flight),
+        absent: all(&attempt.absent),
+        step: step.map(|step| StepObject::new(program, step)),
+        missing: step.map_or_else(Vec::new, |step| logged.holds.difference(&step.derived).map(show).collect()),
+        unsent: attempt.unsent.iter().map(|message| program.show_fact(message.node, &message.fact)).collect(),
+        unlogged: attempt.unlogged.iter().map(|message| program.show_fact(message.node, &message.fact)).collect(),
+    }
+}

@@ -1,0 +1,217 @@
+//! The JSON object of `reclaim`.
+
+use crate::clause::When;
+use crate::keywords::{KeptReason, ReclaimVerdict};
+use crate::question::Compared;
+use crate::storage::Stored;
+use crate::view::ReclaimCase;
+use dedalus::program::Property;
+use schemars::JsonSchema;
+use serde::Serialize;
+use std::collections::BTreeMap;
+use watershed::json::{DiagnosticObject, SpanObject, Statistics, nodes, outputs};
+
+/// The answer of `reclaim`.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct ReclaimObject {
+    /// The source files of the program, as the user wrote them.
+    pub program: Vec<String>,
+    /// `derived` if some logs lose entries, `nothing` if none can, `violated` if the program does not keep a declared
+    /// `key` or `seal`, or `inconclusive` if a limit stopped a check.
+    pub verdict: ReclaimVerdict,
+    /// `bound:` and the limit that stopped a check. `null` if there is none.
+    pub basis: Option<String>,
+    /// The nodes of the network.
+    pub nodes: Vec<String>,
+    /// The relations whose permanently true facts are compared.
+    pub outputs: Vec<String>,
+    /// Warnings.
+    pub diagnostics: Vec<DiagnosticObject>,
+    /// The costs of the answer.
+    pub statistics: Statistics,
+    /// The new program. `null` if there is none.
+    pub text: Option<String>,
+    /// The numbers of rules.
+    pub rules: RulesObject,
+    /// The logs that lose entries.
+    pub freed: Vec<FreedObject>,
+    /// The relations that keep their facts.
+    pub kept: Vec<KeptObject>,
+    /// The messages that rules send from the logs.
+    pub channels: Vec<ReclaimedChannelObject>,
+    /// The declared keys and seals.
+    pub declarations: Vec<DeclarationObject>,
+    /// The number of stored facts. `null` if it was not measured.
+    pub storage: Option<StorageObject>,
+    /// The relations of the new program that only grow, besides outputs. If there is none, live data bounds the storage.
+    pub grows: Vec<String>,
+    /// The comparison of the programs. `null` if there was none.
+    pub recheck: Option<ReclaimCheckObject>,
+}
+
+/// The numbers of rules.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct RulesObject {
+    /// In the program before.
+    pub before: usize,
+    /// In the new program.
+    pub after: usize,
+}
+
+/// A log that loses entries.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct FreedObject {
+    /// The log.
+    pub relation: String,
+    /// The number of conditions under which an entry stays.
+    pub uses: usize,
+    /// Whether the identifiers of its former entries are stored as ranges.
+    pub ranges: bool,
+}
+
+/// A relation that keeps its facts.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct KeptObject {
+    /// The relation.
+    pub relation: String,
+    /// Why it keeps them.
+    pub reason: KeptReason,
+    /// The rule that carries its facts on.
+    #[serde(flatten)]
+    pub place: SpanObject,
+    /// The reason in words, and what the author can do.
+    pub help: String,
+}
+
+/// A relation of messages.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct ReclaimedChannelObject {
+    /// The relation.
+    pub relation: String,
+    /// Whether the new program acknowledges the messages.
+    pub acknowledged: bool,
+}
+
+/// A declared `key` or `seal`.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct DeclarationObject {
+    /// The declaration, without its columns.
+    pub text: String,
+    /// Whether it holds in all runs. `null` if a limit stopped the check.
+    pub holds: Option<bool>,
+    /// A run that breaks it.
+    pub schedule: Option<String>,
+}
+
+/// The number of stored facts.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct StorageObject {
+    /// In the program before. `null` if it has too many states, and no simulated run repeats itself.
+    pub before: Option<StoredObject>,
+    /// In the new program.
+    pub after: Option<StoredObject>,
+}
+
+/// The number of stored facts of a program, over all nodes and without outputs.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct StoredObject {
+    /// The greatest number in a state that a fair run passes forever.
+    pub end: usize,
+    /// The greatest number in any state.
+    pub peak: usize,
+    /// Whether all runs were searched. Otherwise, the numbers are those of some simulated runs.
+    pub peak_exact: bool,
+    /// The greatest number for each relation, in a state that a fair run passes forever.
+    pub relations: BTreeMap<String, usize>,
+}
+
+/// The comparison of the programs before and after.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct ReclaimCheckObject {
+    /// Whether they have the same outcomes: `same` or `inconclusive`.
+    pub outputs: &'static str,
+    /// The number of ultimate models of the new program.
+    pub models: usize,
+    /// `same` if the new program has no other outcomes with the requested faults, or `inconclusive`. `null` if this was not
+    /// checked.
+    pub faults: Option<&'static str>,
+}
+
+impl ReclaimObject {
+    /// Creates the object for an answer of `reclaim`.
+    pub fn new(case: &ReclaimCase<'_>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
+        let (answer, written) = (case.answer, &case.answer.written);
+        let stored = |stored: &Stored| StoredObject {
+            end: stored.end,
+            peak: stored.peak,
+            peak_exact: stored.is_exact,
+            relations: stored.relations.clone(),
+        };
+        let same = |compared: &Compared| compared.comparison.name();
+        let kept = case.kept().into_iter().map(|kept| KeptObject {
+            relation: kept.relation.to_string(),
+            reason: kept.reason.keyword(),
+            place: SpanObject::new(case.sources, kept.span),
+            help: [Some(kept.why), kept.help].into_iter().flatten().collect::<Vec<_>>().join("; "),
+        });
+        let freed = written.plan.freed.iter().map(|(relation, uses)| FreedObject {
+            relation: relation.clone(),
+            uses: uses.len(),
+            ranges: written.ranges.iter().any(|name| name.starts_with(&format!("{relation}_"))),
+        });
+        let declaration = |property: &Property| {
+            let broken = answer.broken.iter().find(|found| found.property.relation == property.relation);
+            DeclarationObject {
+                text: case.program.show_property(property),
+                holds: match broken {
+                    Some(_) => Some(false),
+                    None => (answer.checks.is_some() || answer.verdict() == ReclaimVerdict::Nothing).then_some(true),
+                },
+                schedule: broken.map(|found| found.schedule.show(case.program)),
+            }
+        };
+        ReclaimObject {
+            program: case.files.to_vec(),
+            verdict: answer.verdict(),
+            basis: answer.bound.map(|bound| format!("bound:{bound}")),
+            nodes: nodes(case.program),
+            outputs: outputs(case.program),
+            diagnostics,
+            statistics,
+            text: answer.text(),
+            rules: RulesObject { before: written.rules[0], after: written.rules[1] },
+            freed: freed.collect(),
+            kept: kept.collect(),
+            channels: channels(case),
+            declarations: (case.program.properties.iter())
+                .filter(|property| property.promise.is_some())
+                .map(declaration)
+                .collect(),
+            storage: (!written.plan.freed.is_empty()).then(|| {
+                let [before, after] = answer.storage.each_ref().map(|one| one.as_ref().map(stored));
+                StorageObject { before, after }
+            }),
+            grows: written.grows.clone(),
+            recheck: answer.checks.as_ref().map(|checks| ReclaimCheckObject {
+                outputs: same(&checks.outputs),
+                models: checks.outputs.models[1],
+                faults: checks.faults.first().map(|(_, compared)| same(compared)),
+            }),
+        }
+    }
+}
+
+/// Returns the relations of messages that read a stored relation, with whether they are acknowledged.
+fn channels(case: &ReclaimCase<'_>) -> Vec<ReclaimedChannelObject> {
+    let written = &case.answer.written;
+    let mut all: BTreeMap<&String, bool> = BTreeMap::new();
+    for (index, rule) in written.relations.rules.iter().enumerate() {
+        let reads_log = rule.clause.positive().any(|atom| written.relations.relation(&atom.relation).carrier.is_some());
+        if rule.clause.when == When::Async && reads_log {
+            *all.entry(&rule.clause.head.relation).or_default() |= written.plan.acknowledged.contains_key(&index);
+        }
+    }
+    let object =
+        |(relation, acknowledged): (&String, bool)| ReclaimedChannelObject { relation: relation.clone(), acknowledged };
+    all.into_iter().map(object).collect()
+}

@@ -1,0 +1,11 @@
+//! The closed sets of words in the answers of this crate (see [`watershed::keywords`](mod@watershed::keywords)).
+
+watershed::keywords! {
+    /// The verdict of `reclaim`.
+    ReclaimVerdict { Derived = "derived", Nothing = "nothing", Violated = "violated", Inconclusive = "inconclusive" }
+    /// Why `reclaim` cannot free a relation.
+    KeptReason {
+        Output = "output", Static = "static", OwnRule = "own-rule", Seal = "seal", Aggregated = "aggregated",
+        Negated = "negated", Channel = "channel", Transient = "transient", Join = "join", Returns = "returns",
+    }
+}

@@ -1,0 +1,343 @@
+//! A Boolean circuit that computes the rounds of a program from its faults.
+//!
+//! A *gate* says whether a fact holds in a round. A *switch* is an input: it says whether a fault happens. There are
+//! two other kinds of gates:
+//!
+//! - A disjunction of rules, each of which is a conjunction of literals.
+//! - A row of aggregates, which says that the members of a group have certain aggregate values.
+//!
+//! Gates are numbered so that each comes after the gates on which it depends. The exception are *cycles* of gates with
+//! positive literals, whose meaning is the least fixpoint. There is no negation on a cycle, because deductive rules are
+//! stratified and other rules take effect in a later round.
+//!
+//! [`Circuit::evaluate`] computes the run of one fault set. [`Circuit::bounds`] needs only some of the switches. It
+//! computes which gates hold for all values of the other switches, and which may hold. This refutes explanations that
+//! claim too much.
+
+use dedalus::program::rule::{AggregateFunction, Behavior};
+use dedalus::program::{NodeId, Value};
+use semantics::eval::scalar;
+use semantics::rounds::specification::{Crash, FaultSet, Omission};
+use std::ops::Range;
+
+/// Identifies a gate by its number.
+pub type GateId = u32;
+
+/// An input of the circuit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Switch {
+    /// Whether the messages from one node to another are lost in this round, because of an omission or a crash of the
+    /// sender.
+    Lost(Omission),
+    /// Whether the node crashes in this round or earlier.
+    Crashed(Crash),
+    /// Whether the node crashes exactly in this round.
+    Crashes(Crash),
+}
+
+impl Switch {
+    /// Returns the value of the switch for a fault set.
+    pub fn is_on(self, faults: &FaultSet) -> bool {
+        match self {
+            Switch::Lost(lost) => faults.loses(lost.from, lost.to, lost.time),
+            Switch::Crashed(crash) => faults.crashed(crash.node, crash.time),
+            Switch::Crashes(crash) => faults.crashes().any(|other| other == crash),
+        }
+    }
+
+    /// Returns the node whose messages are lost, or that crashes.
+    pub fn node(self) -> NodeId {
+        match self {
+            Switch::Lost(lost) => lost.from,
+            Switch::Crashed(crash) | Switch::Crashes(crash) => crash.node,
+        }
+    }
+}
+
+/// A gate or its negation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Literal(u32);
+
+impl Literal {
+    /// Creates the literal that is true if the gate holds.
+    pub fn positive(gate: GateId) -> Self {
+        Literal(gate << 1)
+    }
+
+    /// Creates the literal that is true if the gate does not hold.
+    pub fn negative(gate: GateId) -> Self {
+        Literal(gate << 1 | 1)
+    }
+
+    /// Returns the gate of the literal.
+    pub fn gate(self) -> GateId {
+        self.0 >> 1
+    }
+
+    /// Returns whether the literal is negated.
+    pub fn is_negative(self) -> bool {
+        self.0 & 1 == 1
+    }
+}
+
+/// The function that a gate computes.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Gate {
+    /// An input of the circuit.
+    Switch(Switch),
+    /// Holds if all literals of at least one rule are true.
+    Rules(Vec<Vec<Literal>>),
+    /// Holds if each aggregate of one group has the given value. Does not hold for an empty group.
+    Row(Vec<Aggregated>),
+}
+
+/// An aggregate over the members of a group, with a value.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Aggregated {
+    /// The aggregate function.
+    pub function: AggregateFunction,
+    /// The value, or `None` if the aggregate fails with a runtime error.
+    pub value: Option<Value>,
+    /// The distinct tuples that the group may contain: the value that is aggregated, and the gate that says whether the
+    /// tuple is present.
+    pub members: Vec<(Value, GateId)>,
+}
+
+/// Partial knowledge about the value of a gate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Bounds {
+    /// Whether the gate holds for all values of the unknown switches.
+    pub certain: bool,
+    /// Whether the gate may hold for some values of the unknown switches. This is an over-approximation.
+    pub possible: bool,
+}
+
+impl Bounds {
+    /// Creates the bounds of a known value.
+    pub fn known(holds: bool) -> Self {
+        Bounds { certain: holds, possible: holds }
+    }
+
+    /// The bounds of a gate about which nothing is known.
+    pub const OPEN: Bounds = Bounds { certain: false, possible: true };
+
+    /// Returns the bounds of the negation.
+    #[must_use]
+    pub fn negated(self) -> Self {
+        Bounds { certain: !self.possible, possible: !self.certain }
+    }
+}
+
+/// A circuit, with its gates in an order in which they can be evaluated.
+#[derive(Debug, Clone, Default)]
+pub struct Circuit {
+    gates: Vec<Gate>,
+    /// The cycles: disjoint ranges of gates that must be evaluated together, in order.
+    cycles: Vec<Range<GateId>>,
+}
+
+impl Circuit {
+    /// Returns the number of gates.
+    pub fn len(&self) -> usize {
+        self.gates.len()
+    }
+
+    /// Returns whether there are no gates.
+    pub fn is_empty(&self) -> bool {
+        self.gates.is_empty()
+    }
+
+    /// Returns the function of a gate.
+    pub fn gate(&self, gate: GateId) -> &Gate {
+        &self.gates[gate as usize]
+    }
+
+    /// Iterates over all switches with their gates.
+    pub fn switches(&self) -> impl Iterator<Item = (GateId, Switch)> + '_ {
+        (0..)
+            .zip(&self.gates)
+            .filter_map(|(id, gate)| if let Gate::Switch(switch) = gate { Some((id, *switch)) } else { None })
+    }
+
+    /// Iterates over single gates and cycles in order of evaluation. The second value says whether the range is a
+    /// cycle.
+    pub fn parts(&self) -> impl Iterator<Item = (Range<GateId>, bool)> + '_ {
+        let mut cycles = self.cycles.iter().peekable();
+        let mut next = 0;
+        std::iter::from_fn(move || {
+            if next as usize == self.gates.len() {
+                return None;
+            }
+            let cycle = cycles.next_if(|cycle| cycle.start == next);
+            let part = cycle.cloned().unwrap_or(next..next + 1);
+            next = part.end;
+            Some((part, cycle.is_some()))
+        })
+    }
+
+    /// Returns the part of the circuit on which `roots` depend, and the new number of each gate that is in it.
+    pub fn cone(&self, roots: &[GateId]) -> (Circuit, Vec<Option<GateId>>) {
+        let mut needed = vec![false; self.len()];
+        let mut open = roots.to_vec();
+        while let Some(gate) = open.pop() {
+            if std::mem::replace(&mut needed[gate as usize], true) {
+                continue;
+            }
+            match self.gate(gate) {
+                Gate::Switch(_) => {}
+                Gate::Rules(rules) => open.extend(rules.iter().flatten().map(|literal| literal.gate())),
+                Gate::Row(row) => open.extend(row.iter().flat_map(|part| &part.members).map(|&(_, gate)| gate)),
+            }
+        }
+        let mut order: Vec<Vec<GateId>> = Vec::new();
+        for (part, _) in self.parts() {
+            let kept: Vec<GateId> = part.filter(|&gate| needed[gate as usize]).collect();
+            if !kept.is_empty() {
+                order.push(kept);
+            }
+        }
+        Circuit::in_order(&self.gates, &order)
+    }
+
+    /// Creates a circuit from some gates in the given order, where the gates of a cycle form one group. Also returns
+    /// the new number of each gate.
+    pub(crate) fn in_order(gates: &[Gate], order: &[Vec<GateId>]) -> (Circuit, Vec<Option<GateId>>) {
+        let mut number = vec![None; gates.len()];
+        for (new, &old) in (0..).zip(order.iter().flatten()) {
+            number[old as usize] = Some(new);
+        }
+        let renumbered = |gate: GateId| number[gate as usize].expect("internal error: a gate that is not in order");
+        let mut circuit = Circuit::default();
+        for members in order {
+            let start = circuit.gates.len() as GateId;
+            for &old in members {
+                let mut gate = gates[old as usize].clone();
+                match &mut gate {
+                    Gate::Switch(_) => {}
+                    Gate::Rules(rules) => {
+                        for literal in rules.iter_mut().flatten() {
+                            *literal = Literal(renumbered(literal.gate()) << 1 | literal.0 & 1);
+                        }
+                    }
+                    Gate::Row(row) => {
+                        let members = row.iter_mut().flat_map(|part| &mut part.members);
+                        members.for_each(|member| member.1 = renumbered(member.1));
+                    }
+                }
+                circuit.gates.push(gate);
+            }
+            if members.len() > 1 {
+                circuit.cycles.push(start..circuit.gates.len() as GateId);
+            }
+        }
+        (circuit, number)
+    }
+
+    /// Returns whether each gate holds for a fault set. The time is linear in the size of the circuit, multiplied by
+    /// the depth of its cycles.
+    pub fn evaluate(&self, faults: &FaultSet) -> Vec<bool> {
+        let bounds = self.bounds(&|_, switch| Bounds::known(switch.is_on(faults)));
+        bounds.into_iter().map(|bounds| bounds.certain).collect()
+    }
+
+    /// Returns the bounds of each gate, given bounds of the switches.
+    pub fn bounds(&self, switches: &dyn Fn(GateId, Switch) -> Bounds) -> Vec<Bounds> {
+        let mut known = vec![Bounds::known(false); self.gates.len()];
+        for (part, cyclic) in self.parts() {
+            loop {
+                let mut changed = false;
+                for gate in part.clone() {
+                    let bounds = match &self.gates[gate as usize] {
+                        Gate::Switch(switch) => switches(gate, *switch),
+                        Gate::Rules(rules) => disjunction(rules, &known),
+                        Gate::Row(row) => conjunction(row, &known),
+                    };
+                    changed |= known[gate as usize] != bounds;
+                    known[gate as usize] = bounds;
+                }
+                if !cyclic || !changed {
+                    break;
+                }
+            }
+        }
+        known
+    }
+}
+
+/// Returns the bounds of a literal.
+pub fn of_literal(literal: Literal, known: &[Bounds]) -> Bounds {
+    let bounds = known[literal.gate() as usize];
+    if literal.is_negative() { bounds.negated() } else { bounds }
+}
+
+/// Returns the bounds of a disjunction of rules. On a cycle, both bounds grow from false to the least fixpoint, because
+/// negated gates come before the cycle.
+pub fn disjunction(rules: &[Vec<Literal>], known: &[Bounds]) -> Bounds {
+    let mut any = Bounds::known(false);
+    for rule in rules {
+        let mut all = Bounds::known(true);
+        for &literal in rule {
+            let bounds = of_literal(literal, known);
+            all.certain &= bounds.certain;
+            all.possible &= bounds.possible;
+            if !all.possible {
+                break;
+            }
+        }
+        any.certain |= all.certain;
+        any.possible |= all.possible;
+        if any.certain {
+            break;
+        }
+    }
+    any
+}
+
+/// Returns the bounds of a row of aggregates.
+pub fn conjunction(row: &[Aggregated], known: &[Bounds]) -> Bounds {
+    let mut all = Bounds::known(true);
+    for aggregated in row {
+        let bounds = aggregated.bounds(known);
+        all.certain &= bounds.certain;
+        all.possible &= bounds.possible;
+    }
+    all
+}
+
+impl Aggregated {
+    fn bounds(&self, known: &[Bounds]) -> Bounds {
+        let of = |&(value, gate): &(Value, GateId)| (value, known[gate as usize]);
+        let certain = || self.members.iter().map(of).filter(|(_, bounds)| bounds.certain).map(|(value, _)| value);
+        let possible = || self.members.iter().map(of).filter(|(_, bounds)| bounds.possible).map(|(value, _)| value);
+        if possible().next().is_none() {
+            return Bounds::known(false);
+        }
+        let all_known = self.members.iter().map(of).all(|(_, bounds)| bounds.certain == bounds.possible);
+        if all_known {
+            let result = scalar::aggregate(self.function, certain().collect::<Vec<_>>().into_iter());
+            return Bounds::known(result.map_or(self.value.is_none(), |value| value.is_some() && value == self.value));
+        }
+        let Some(value) = self.value else { return Bounds::OPEN };
+        match self.function.behavior() {
+            Behavior::Count => {
+                let (least, most) = (certain().count() as i64, possible().count() as i64);
+                let Some(wanted) = value.integer() else { return Bounds::known(false) };
+                Bounds {
+                    certain: least == wanted && most == wanted,
+                    possible: (least..=most).contains(&wanted) && wanted > 0,
+                }
+            }
+            Behavior::Best(better) => {
+                // The result lies between the best possible member and the best certain member.
+                let best = |a: Value, b: Value| if b.cmp(&a) == better { b } else { a };
+                let (limit, reached) = (possible().reduce(best), certain().reduce(best));
+                let outside = limit.is_some_and(|limit| value.cmp(&limit) == better)
+                    || reached.is_some_and(|reached| reached.cmp(&value) == better)
+                    || possible().all(|member| member != value);
+                let exact = limit == Some(value) && reached == Some(value);
+                Bounds { certain: exact, possible: !outside }
+            }
+            Behavior::Arithmetic => Bounds::OPEN,
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! Decides whether a run is good or bad (semantics §5). In a good run, each tuple of `pre` is also in `post` after the
+//! last round.
+
+use dedalus::program::{Program, RelationId, Value};
+use semantics::rounds::Run;
+use std::collections::BTreeSet;
+
+/// A tuple of `pre` or `post`, including its location.
+pub type Tuple = Box<[Value]>;
+
+/// The rule that defines bad runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum VerdictRule {
+    /// A run is bad if a tuple of `pre` is not in `post`. This is the rule of the paper.
+    #[default]
+    Invariant,
+    /// A run is bad if a tuple of `pre` is not in `post` although the failure-free run has it in `post`. This is the
+    /// rule of the authors' tool.
+    Baseline,
+}
+
+impl VerdictRule {
+    /// Returns the name that the command line uses.
+    pub fn name(self) -> &'static str {
+        match self {
+            VerdictRule::Invariant => "invariant",
+            VerdictRule::Baseline => "baseline",
+        }
+    }
+}
+
+/// The criteria by which the runs of a program are judged.
+#[derive(Debug, Clone)]
+pub struct Judgement {
+    /// The relation `pre`, if there is one.
+    pub pre: Option<RelationId>,
+    /// The relation `post`, if there is one.
+    pub post: Option<RelationId>,
+    rule: VerdictRule,
+    /// The tuples of `pre` and `post` in the failure-free run.
+    failure_free: (BTreeSet<Tuple>, BTreeSet<Tuple>),
+}
+
+impl Judgement {
+    /// Creates the criteria from a rule and the failure-free run.
+    pub fn new(program: &Program, rule: VerdictRule, failure_free: &Run) -> Self {
+        let [pre, post] = ["pre", "post"].map(|name| program.relation_named(name));
+        Judgement { pre, post, rule, failure_free: (failure_free.tuples(pre), failure_free.tuples(post)) }
+    }
+
+    /// Returns the tuples of `pre` that are missing in `post`. The run is bad if there are any.
+    pub fn lost(&self, run: &Run) -> BTreeSet<Tuple> {
+        let post = run.tuples(self.post);
+        run.tuples(self.pre).into_iter().filter(|tuple| self.concerns(tuple) && !post.contains(tuple)).collect()
+    }
+
+    /// Returns whether a run can be bad because this tuple is missing in `post`.
+    pub fn concerns(&self, tuple: &Tuple) -> bool {
+        self.rule == VerdictRule::Invariant || self.failure_free.1.contains(tuple)
+    }
+
+    /// Returns whether `pre` or `post` is empty in the failure-free run. Then the verdict would be meaningless.
+    pub fn is_vacuous(&self) -> bool {
+        self.failure_free.0.is_empty() || self.failure_free.1.is_empty()
+    }
+
+    /// Returns the tuples of `pre` in the failure-free run.
+    pub fn promised(&self) -> &BTreeSet<Tuple> {
+        &self.failure_free.0
+    }
+
+    /// Returns the tuples of `post` in the failure-free run.
+    pub fn fulfilled(&self) -> &BTreeSet<Tuple> {
+        &self.failure_free.1
+    }
+}

@@ -1,0 +1,94 @@
+//! Checks specifications with increasing numbers of rounds and faults, until one has a counterexample.
+//!
+//! ```text
+//! for EOT = 1, 2, … up to the limit
+//!     until one EOT is ready: if the failure-free run is bad or vacuous, continue with the next EOT
+//!     for EFF = 0, 2, 3, … up to the limit and to EOT − 1
+//!         for crashes = 0, 1, … up to the limit
+//!             investigate ⟨EOT, EFF, crashes⟩; stop at a counterexample
+//! ```
+//!
+//! As in the paper, EFF stays below EOT. So messages of round EOT − 1 always arrive, and a protocol that retries has
+//! one more chance. EFF 1 is skipped, because it allows the same faults as EFF 0: no message is sent before round 1.
+//!
+//! A protocol needs some rounds before its outcome means anything. So a failure-free run that is bad or vacuous is
+//! ignored as long as EOT can still grow. After the first EOT that is ready, and at the last EOT, such a run is
+//! reported.
+
+use crate::search::{Answer, Failure, Question, Verdict, investigate};
+use dedalus::program::Program;
+use semantics::budget::Budget;
+use semantics::rounds::specification::Specification;
+
+/// The result for one specification.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Stage {
+    /// The fault specification that was checked.
+    pub specification: Specification,
+    /// The verdict. If [`Stage::early`] is set, a counterexample without faults means that there were too few rounds.
+    pub verdict: Verdict,
+    /// The number of simulated runs, including the failure-free run.
+    pub runs: u64,
+    /// Whether the failure-free run was bad or vacuous while EOT could still grow.
+    pub early: bool,
+}
+
+/// The result of a complete sweep.
+#[derive(Debug, Clone)]
+pub struct Sweep {
+    /// The results for all specifications, in the order in which they were checked.
+    pub stages: Vec<Stage>,
+    /// The last question.
+    pub question: Question,
+    /// The answer to the last question, which is also the answer of the sweep. If it is `Certified`, then so is every
+    /// stage that is not early.
+    pub answer: Answer,
+}
+
+impl Sweep {
+    /// Returns the number of simulated runs of all stages.
+    pub fn runs(&self) -> u64 {
+        self.stages.iter().map(|stage| stage.runs).sum()
+    }
+}
+
+impl Stage {
+    /// Returns the name that reports use: the name of the verdict, or `early`.
+    pub fn name(&self) -> &'static str {
+        if self.early { "early" } else { self.verdict.name() }
+    }
+}
+
+/// Checks all specifications up to the limits of `most`, until one has a counterexample.
+///
+/// # Errors
+/// Fails if a rule fails with a runtime error in some run.
+pub fn sweep(program: &Program, most: &Question, budget: &Budget) -> Result<Sweep, Failure> {
+    let bound = most.specification;
+    let mut stages = Vec::new();
+    let mut ready = false;
+    let mut last: Option<(Question, Answer)> = None;
+    'widening: for eot in 1..=bound.eot {
+        let effs = std::iter::once(0).chain(2..=bound.eff.min(eot - 1));
+        for eff in effs {
+            for crashes in 0..=bound.crashes.min(program.nodes.len()) {
+                let question = Question { specification: Specification { eot, eff, crashes, ..bound }, ..*most };
+                let answer = investigate(program, &question, budget)?;
+                let verdict = answer.verdict;
+                let unready = answer.is_bad_without_faults() || verdict == Verdict::Vacuous;
+                let early = unready && !ready && eot < bound.eot;
+                stages.push(Stage { specification: question.specification, verdict, runs: answer.effort.runs, early });
+                last = Some((question, answer));
+                if early {
+                    continue 'widening;
+                }
+                ready = true;
+                if verdict != Verdict::Certified {
+                    break 'widening;
+                }
+            }
+        }
+    }
+    let (question, answer) = last.expect("internal error: a sweep without rounds");
+    Ok(Sweep { stages, question, answer })
+}

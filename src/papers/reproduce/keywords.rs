@@ -1,0 +1,15 @@
+//! The closed sets of words in the answers of this crate (see [`watershed::keywords`](mod@watershed::keywords)).
+
+watershed::keywords! {
+    /// The verdict of `reproduce`.
+    ReproduceVerdict { Agree = "agree", Disagree = "disagree", NotYet = "not-yet", Inconclusive = "inconclusive" }
+    /// Where published results were read.
+    PaperSource { Paper = "paper", Programs = "programs", Abstract = "abstract", Digest = "digest" }
+    /// How a result compares with the published one.
+    RowStatus from crate::Status {
+        Agree = "agree", Erratum = "erratum", Beside = "beside", Own = "own", NotYet = "not yet",
+        Differs = "differs", Disagree = "disagree",
+    }
+}
+
+watershed::convert!(crate::Verdict => ReproduceVerdict { Agree, Disagree, NotYet });

@@ -1,0 +1,75 @@
+//! Diagnostics with their places in the source.
+
+use crate::keywords::Level;
+use dedalus::diagnostic::Diagnostic;
+use dedalus::escape;
+use dedalus::source::{SourceMap, Span};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+/// A place in a source file. Lines and columns start at 1, and columns count characters. All fields are `null` if there
+/// is no place.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct SpanObject {
+    /// The source file, as the user wrote it.
+    pub file: Option<String>,
+    /// The first line.
+    pub line: Option<usize>,
+    /// The column of the first character.
+    pub column: Option<usize>,
+    /// The last line.
+    pub end_line: Option<usize>,
+    /// The column after the last character.
+    pub end_column: Option<usize>,
+}
+
+impl SpanObject {
+    /// Returns the place of a span.
+    pub fn new(sources: &SourceMap, span: Span) -> Self {
+        let (line, column) = sources.line_column(span);
+        let (end_line, end_column) = sources.line_column(Span { start: span.end.max(span.start), ..span });
+        SpanObject {
+            file: Some(sources.file(span.file).name.clone()),
+            line: Some(line),
+            column: Some(column),
+            end_line: Some(end_line),
+            end_column: Some(end_column),
+        }
+    }
+
+    /// Returns the place as `file:line:column`, if there is one.
+    pub fn short(&self) -> Option<String> {
+        Some(format!("{}:{}:{}", escape::line(self.file.as_ref()?), self.line?, self.column?))
+    }
+}
+
+/// An error or a warning.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(transform = super::require_what_the_interface_fixes)]
+pub struct DiagnosticObject {
+    /// The code, such as `W0301`.
+    #[schemars(regex(pattern = "^[EW][0-9]{4}$"))]
+    pub code: &'static str,
+    /// `error` or `warning`.
+    pub severity: Level,
+    /// The message, which is one sentence.
+    pub message: String,
+    /// The place in the source.
+    #[serde(flatten)]
+    pub place: SpanObject,
+    /// Ways to solve the problem.
+    pub help: Vec<String>,
+}
+
+impl DiagnosticObject {
+    /// Converts a diagnostic whose spans refer to `sources`.
+    pub fn new(sources: &SourceMap, diagnostic: &Diagnostic) -> Self {
+        DiagnosticObject {
+            code: diagnostic.code.0,
+            severity: diagnostic.severity().into(),
+            message: diagnostic.message.clone(),
+            place: diagnostic.primary.as_ref().map(|l| SpanObject::new(sources, l.span)).unwrap_or_default(),
+            help: diagnostic.help.clone(),
+        }
+    }
+}

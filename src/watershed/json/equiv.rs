@@ -1,0 +1,100 @@
+//! The JSON object of `equiv`.
+
+use crate::equiv::EquivCase;
+use crate::equiv::question::Comparison;
+use crate::json::{DiagnosticObject, Statistics, nodes, outputs};
+use crate::keywords::{EquivSide, EquivVerdict};
+use report::words::shown;
+use schemars::JsonSchema;
+use serde::Serialize;
+use verify::Scope;
+use witness::file::StepObject;
+
+/// The answer of `equiv`.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct EquivObject {
+    /// The source files of the first program, as the user wrote them.
+    pub program: Vec<String>,
+    /// The source files of the second program.
+    pub other: Vec<String>,
+    /// `same`, `different` or `inconclusive`.
+    pub verdict: EquivVerdict,
+    /// `this-instance`, or `bounded` if a limit was reached.
+    pub scope: Scope,
+    /// `explored`, or the limit that left the question open.
+    #[schemars(regex(pattern = "^(explored|bound:.+)$"))]
+    pub basis: String,
+    /// The nodes of the first program's network.
+    pub nodes: Vec<String>,
+    /// The relations whose permanently true facts are compared.
+    pub outputs: Vec<String>,
+    /// Warnings.
+    pub diagnostics: Vec<DiagnosticObject>,
+    /// The costs for both programs together.
+    pub statistics: Statistics,
+    /// The number of distinct ultimate models of each program.
+    pub models: [usize; 2],
+    /// A run of one program with an outcome that the other program does not have. `null` if the answer is not
+    /// `different`.
+    pub difference: Option<DifferenceObject>,
+}
+
+/// A run of one program with an outcome that the other program does not have.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct DifferenceObject {
+    /// The program of this run: `first` or `second`.
+    pub of: EquivSide,
+    /// The ultimate model of the run, sorted.
+    pub model: Vec<String>,
+    /// The schedule of the run in the syntax of `replay`.
+    pub schedule: String,
+    /// The steps before the loop.
+    pub stem: Vec<StepObject>,
+    /// The steps that repeat forever.
+    #[serde(rename = "loop")]
+    pub cycle: Vec<StepObject>,
+}
+
+impl EquivObject {
+    /// Creates the object for the answer of `equiv`.
+    pub fn new(case: &EquivCase, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
+        let [program, other] = case.files.clone();
+        let comparison = &case.compared.comparison;
+        let basis = match comparison {
+            Comparison::Same | Comparison::Different(_) => "explored".to_string(),
+            Comparison::Open(bound) => format!("bound:{bound}"),
+        };
+        let scope = match comparison {
+            Comparison::Same | Comparison::Different(_) => Scope::ThisInstance,
+            Comparison::Open(_) => Scope::Bounded,
+        };
+        let difference = match comparison {
+            Comparison::Different(difference) => {
+                let of = &case.sides[difference.side].program;
+                let (stem, cycle) = difference.run.records.split_at(difference.run.stem);
+                let steps = |records: &[_]| records.iter().map(|record| StepObject::new(of, record)).collect();
+                Some(DifferenceObject {
+                    of: [EquivSide::First, EquivSide::Second][difference.side],
+                    model: shown(of, &difference.model),
+                    schedule: difference.schedule.show(of),
+                    stem: steps(stem),
+                    cycle: steps(cycle),
+                })
+            }
+            _ => None,
+        };
+        EquivObject {
+            program,
+            other,
+            verdict: comparison.into(),
+            scope,
+            basis,
+            nodes: nodes(&case.sides[0].program),
+            outputs: outputs(&case.sides[0].program),
+            diagnostics,
+            statistics,
+            models: case.compared.models,
+            difference,
+        }
+    }
+}

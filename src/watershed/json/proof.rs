@@ -1,0 +1,169 @@
+//! The JSON object of `prove`.
+
+use crate::json::{
+    DiagnosticObject, EdbObject, InstancesObject, PolarityObject, Statistics, TheoremObject, classification,
+    invariants, nodes, outputs, polarity, witness,
+};
+use crate::keywords::ClassName;
+use crate::prove::grounds;
+use crate::prove::proof::Proof;
+use crate::view::scope;
+use analysis::Theorem;
+use prover::Finding;
+use report::words::shown;
+use schemars::JsonSchema;
+use serde::Serialize;
+use verify::{Goal, Scope, Verdict};
+use witness::file::{InvariantObject, WitnessObject};
+
+/// The answer of `prove`.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct ProofObject {
+    /// The source files of the program, as the user wrote them.
+    pub program: Vec<String>,
+    /// `dedalus+`, `dedalus-s` or `dedalus`.
+    pub class: ClassName,
+    /// `confluent` or `holds` if all goals were proved for all instances. `diffluent` or `violated` if the program's own instance or
+    /// a small one is a counterexample. Otherwise `inconclusive`.
+    pub verdict: Verdict,
+    /// `all-instances` with a proof, `this-instance` with a counterexample, and otherwise `bounded`.
+    pub scope: Scope,
+    /// `theorem:<name>`, `proof:<name>`, `explored`, `bound:proof` if no theorem or proof was found, or the limit that ended the work.
+    #[schemars(regex(pattern = "^(theorem:.+|proof:.+|explored|bound:.+)$"))]
+    pub basis: String,
+    /// The nodes of the network. If a small instance is the counterexample, these are its nodes.
+    pub nodes: Vec<String>,
+    /// The values of the unknown inputs in the program's own instance, as a text for `--valuation`. `null` if it has none.
+    pub valuation: Option<String>,
+    /// The output relations.
+    pub outputs: Vec<String>,
+    /// The facts that are permanently true in some fair runs of the instance, but not in others. `null` if they were
+    /// not computed.
+    pub contested: Option<Vec<String>>,
+    /// Two runs of the instance with different outcomes.
+    pub witness: Option<WitnessObject>,
+    /// The answer for each property and all instances, in the order of the declarations.
+    pub invariants: Vec<InvariantObject>,
+    /// Whether all instances are confluent. `null` if this is open, or if the program does not ask.
+    pub confluent: Option<bool>,
+    /// Warnings.
+    pub diagnostics: Vec<DiagnosticObject>,
+    /// The costs of the answer.
+    pub statistics: Statistics,
+    /// The theorem that proves the program, if there is one.
+    pub theorem: Option<TheoremObject>,
+    /// What the axioms about runs have shown, for each goal for which they were tried.
+    pub goals: Vec<GoalObject>,
+    /// Whether the program's own instance is confluent. `null` if it was not explored completely.
+    pub instance_confluent: Option<bool>,
+    /// The small instances that were searched for a counterexample. `null` if none were searched.
+    pub instances: Option<InstancesObject>,
+    /// The limit that ended this search, or the search of one of these instances. `null` if no limit was reached.
+    pub instances_bound: Option<String>,
+    /// The small instance that is the counterexample, as a text for `--instance`. `contested` and `witness` refer to
+    /// it.
+    pub instance: Option<String>,
+    /// A declaration that excludes this instance, and that the program's own instance satisfies.
+    pub exclusion: Option<String>,
+    /// The number of random instances that were searched.
+    pub random_instances: usize,
+    /// The kinds of the EDB relations. A proof for all instances assumes them.
+    pub edb: Vec<EdbObject>,
+    /// Additional assumptions about instances. Each one is a sentence.
+    pub assumptions: Vec<String>,
+    /// The places of the rules whose translation the audit of the proof could not test.
+    pub unexamined: Vec<String>,
+    /// How the facts of each relation change over time.
+    pub polarity: Vec<PolarityObject>,
+}
+
+/// What the axioms about runs have shown for one goal.
+#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
+pub struct GoalObject {
+    /// The declaration of a property, or `confluence`.
+    pub goal: String,
+    /// Whether it is proved.
+    pub proved: bool,
+    /// The other properties and the lemmas of the program that its proof uses.
+    pub uses: Vec<String>,
+    /// The lemmas that were guessed and proved for it.
+    pub lemmas: Vec<String>,
+    /// The parts of its invariant over states.
+    pub invariant: Vec<String>,
+    /// The kinds of faults under which it also holds, in any number: `omissions`, `crashes`, `duplications`, `restarts`.
+    pub covers: Vec<&'static str>,
+    /// Why it follows from commuting updates, in words.
+    pub reasons: Vec<String>,
+    /// Without a proof: the obligation that failed, if `story` is a counterexample to one.
+    pub obligation: Option<String>,
+    /// The body of a lemma that would exclude this counterexample, and that no simulated state matches.
+    pub candidate: Option<String>,
+    /// Without a proof: the lines of that counterexample, or of a tree of causes. No run need be like this.
+    pub story: Vec<String>,
+}
+
+impl GoalObject {
+    fn new(proof: &Proof<'_>, goal: Goal) -> Option<Self> {
+        let named = GoalObject { goal: proof.name(goal), ..GoalObject::default() };
+        Some(match proof.finding(goal)? {
+            Finding::Proved(one) => GoalObject {
+                proved: true,
+                uses: one.properties.iter().map(|&index| proof.name(Goal::Property(index))).collect(),
+                lemmas: one.lemmas.clone(),
+                invariant: one.invariants.clone(),
+                reasons: one.reasons.clone(),
+                covers: grounds::faults(one.coverage),
+                ..named
+            },
+            Finding::Open(None) => named,
+            Finding::Open(Some(story)) => GoalObject {
+                obligation: story.obligation.clone(),
+                candidate: story.candidate.clone(),
+                story: story.texts().collect(),
+                ..named
+            },
+        })
+    }
+}
+
+impl ProofObject {
+    /// Creates the object for the answer of `prove`.
+    pub fn new(proof: &Proof<'_>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
+        let Proof { program, analysis, sources, found, .. } = *proof;
+        let case = proof.case();
+        let for_all =
+            |(index, object)| InvariantObject { holds: proof.goal_status(Goal::Property(index)).holds(), ..object };
+        ProofObject {
+            program: proof.files.to_vec(),
+            class: analysis.classification.class.into(),
+            verdict: proof.verdict(),
+            scope: case.answer.scope,
+            basis: proof.basis().to_string(),
+            nodes: nodes(case.program),
+            valuation: proof.valuation.map(str::to_string),
+            outputs: outputs(program),
+            contested: case.answer.witness.as_ref().map(|_| shown(case.program, &case.answer.known.contested)),
+            witness: witness(&case),
+            invariants: invariants(&case).into_iter().enumerate().map(for_all).collect(),
+            confluent: proof.goal_status(Goal::Outcome).holds(),
+            diagnostics,
+            statistics,
+            theorem: found.theorem().map(|Theorem { name, source, argument, .. }| TheoremObject {
+                name,
+                source,
+                argument,
+            }),
+            goals: found.own.goals.iter().filter_map(|goal| GoalObject::new(proof, goal)).collect(),
+            instance_confluent: proof.confluence(),
+            instances: case.instances.map(InstancesObject::new),
+            instances_bound: found.others.small.as_ref().and_then(|small| small.bound).map(|bound| bound.to_string()),
+            instance: case.instance.map(str::to_string),
+            exclusion: found.others.counterexample.as_ref().and_then(|random| random.assumption.clone()),
+            random_instances: found.others.random,
+            edb: classification::edb(program),
+            assumptions: proof.assumptions(),
+            unexamined: scope::unexamined(sources, &found.own.known.unexamined),
+            polarity: polarity::polarity(program, sources, analysis),
+        }
+    }
+}

@@ -1,0 +1,141 @@
+//! The JSON object of `prove --recheck`, and its document.
+
+use crate::json::{DiagnosticObject, Statistics};
+use crate::keywords::RecheckVerdict;
+use crate::prove::recheck::{Accepted, Objection};
+use crate::view::{self, scope};
+use dedalus::program::Program;
+use dedalus::source::SourceMap;
+use report::document::{Document, Headline, Row};
+use report::style::Tone;
+use report::words::conjoined;
+use schemars::JsonSchema;
+use serde::Serialize;
+use verify::restriction;
+
+/// The answer of `prove --recheck`.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct RecheckObject {
+    /// The source files of the program, as the user wrote them.
+    pub program: Vec<String>,
+    /// `accepted` if the certificate proves all goals of the program, `refused` if it does not, or `inconclusive`.
+    pub verdict: RecheckVerdict,
+    /// What is wrong with the certificate, or the limit that was reached, such as `bound:solver`.
+    pub reason: Option<String>,
+    /// The line of the certificate that is wrong, counted from 1.
+    pub line: Option<usize>,
+    /// The number of queries of an accepted certificate.
+    pub queries: usize,
+    /// The solvers that have refuted all of them.
+    pub solvers: Vec<&'static str>,
+    /// The steps that have no query. Watershed computed them again, but no solver has checked them.
+    pub unchecked: Vec<String>,
+    /// The assumptions about instances that the queries may use.
+    pub assumptions: Vec<String>,
+    /// The places of the rules whose translation the audit could not test.
+    pub unexamined: Vec<String>,
+    /// The goals that an accepted certificate was not asked to prove, because `--property` does not select them.
+    pub skipped: Vec<String>,
+    /// Warnings.
+    pub diagnostics: Vec<DiagnosticObject>,
+    /// The costs of the answer.
+    pub statistics: Statistics,
+}
+
+impl RecheckObject {
+    /// Creates the object, without diagnostics and statistics. `files` are the names of the program's files.
+    pub fn new(
+        files: Vec<String>,
+        program: &Program,
+        sources: &SourceMap,
+        result: Result<Accepted, Objection>,
+    ) -> Self {
+        let object = RecheckObject {
+            program: files,
+            verdict: RecheckVerdict::Inconclusive,
+            reason: None,
+            line: None,
+            queries: 0,
+            solvers: Vec::new(),
+            unchecked: Vec::new(),
+            assumptions: Vec::new(),
+            unexamined: Vec::new(),
+            skipped: Vec::new(),
+            diagnostics: Vec::new(),
+            statistics: Statistics::default(),
+        };
+        match result {
+            Ok(Accepted { contents, solvers, audit, skipped }) => {
+                let assumptions =
+                    scope::sentences(program, sources, &restriction::of_proof(program, contents.assumptions));
+                let queries = contents.queries.len();
+                RecheckObject {
+                    verdict: RecheckVerdict::Accepted,
+                    queries,
+                    solvers,
+                    unchecked: contents.unchecked,
+                    assumptions,
+                    unexamined: scope::unexamined(sources, &audit.unexamined),
+                    skipped,
+                    ..object
+                }
+            }
+            Err(Objection::Refused(flaw)) => RecheckObject {
+                verdict: RecheckVerdict::Refused,
+                reason: Some(flaw.message),
+                line: flaw.line,
+                ..object
+            },
+            Err(Objection::Inconclusive(bound)) => RecheckObject { reason: Some(format!("bound:{bound}")), ..object },
+        }
+    }
+
+    /// Returns the answer for people.
+    pub fn document(&self, statistics: &Statistics) -> Document<'static> {
+        let reason = self.reason.clone().unwrap_or_default();
+        let (tone, meaning) = match (self.verdict, self.line) {
+            (RecheckVerdict::Accepted, _) if !self.skipped.is_empty() => {
+                let skipped: Vec<String> = self.skipped.iter().map(|goal| format!("`{goal}`")).collect();
+                (
+                    Tone::Good,
+                    format!(
+                        "the certificate proves the selected goals, which do not include {}",
+                        conjoined(&skipped, 4)
+                    ),
+                )
+            }
+            (RecheckVerdict::Accepted, _) => {
+                (Tone::Good, "the certificate proves every goal of this program".to_string())
+            }
+            (RecheckVerdict::Refused, Some(line)) => {
+                (Tone::Bad, format!("in line {line} of the certificate, {reason}"))
+            }
+            (RecheckVerdict::Refused, None) => {
+                (Tone::Bad, format!("the certificate does not prove this program: {reason}"))
+            }
+            _ => (Tone::Open, format!("the certificate was not checked completely ({reason})")),
+        };
+        let mut rows = Vec::new();
+        if self.queries > 0 {
+            let solvers = self.solvers.join(" and ");
+            rows.push(Row::new("queries", format!("{}, all unsatisfiable according to {solvers}", self.queries)));
+        }
+        rows.extend(view::labeled("unchecked", self.unchecked.iter().map(|step| step.as_str().into())));
+        rows.extend(view::labeled("assumes", self.assumptions.iter().map(|text| text.as_str().into())));
+        rows.extend(scope::audit_row(&self.unexamined));
+        let steps = [
+            (self.solvers.len() == 1, "install cvc5 (`pip install cvc5`), so that a second solver checks the queries"),
+            (
+                self.verdict == RecheckVerdict::Refused,
+                "use the options of the proof, or write a new certificate with `--certificate`",
+            ),
+        ];
+        let steps: Vec<String> = steps.iter().filter(|step| step.0).map(|step| step.1.to_string()).collect();
+        Document {
+            headline: Headline::new(self.verdict, tone, meaning),
+            summary: Vec::new(),
+            parts: vec![view::rows("answer", rows), view::next(Vec::new(), &steps)],
+            statistics: view::statistics(statistics, None),
+        }
+    }
+}

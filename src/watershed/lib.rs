@@ -1,0 +1,68 @@
+//! Watershed checks whether a distributed program reaches the same outcome no matter when its messages arrive.
+//!
+//! Programs are written in Dedalus: Datalog rules, with `@async` to send a fact to a node and `@next` to keep a fact
+//! for the next step. Here, two clients write to a register, and the last write wins:
+//!
+//! ```
+//! use watershed::{Checker, Verdict};
+//!
+//! let checker = Checker::from_text(
+//!     "nodes c1, c2, reg;
+//!      output value;
+//!      client(#c1, red)@1;
+//!      client(#c2, blue)@1;
+//!      write(#reg, V)@async :- client(#C, V);
+//!      overwritten() :- write(_);
+//!      value(V)@next :- write(V);
+//!      value(V)@next :- value(V), notin overwritten();",
+//! );
+//! let answer = checker.check()?;
+//! assert_eq!(answer.verdict, Verdict::Diffluent);
+//! assert_eq!(answer.contested, ["value(#reg, blue)", "value(#reg, red)"]);
+//! assert!(answer.warnings.is_empty());
+//! println!("{answer}"); // two runs with different outcomes
+//! # Ok::<(), watershed::Error>(())
+//! ```
+//!
+//! Start with [`Checker`], which also sets constants, faults and limits. The book has a longer example, under *In your Rust tests*.
+
+#[doc(hidden)]
+pub mod answer;
+#[doc(hidden)]
+pub mod check;
+mod checker;
+#[doc(hidden)]
+pub mod decide;
+#[doc(hidden)]
+pub mod equiv;
+#[doc(hidden)]
+pub mod error;
+#[doc(hidden)]
+pub mod json;
+#[doc(hidden)]
+pub mod keywords;
+#[doc(hidden)]
+pub mod limits;
+#[doc(hidden)]
+pub mod load;
+#[doc(hidden)]
+pub mod machine;
+#[doc(hidden)]
+pub mod prove;
+#[doc(hidden)]
+pub mod replay;
+#[doc(hidden)]
+pub mod rewrite;
+#[doc(hidden)]
+pub mod sarif;
+#[doc(hidden)]
+pub mod view;
+
+pub use crate::json::Statistics;
+pub use answer::{Answer, Divergence, Property, Replay, Run, Warning};
+pub use checker::Checker;
+pub use dedalus::program::Order;
+pub use error::Error;
+pub use semantics::budget::Bound;
+pub use verify::{Basis, Scope, Verdict};
+pub use witness::file::StepObject as Step;

@@ -1,0 +1,64 @@
+//! The limits of a question, which a [`Checker`](crate::Checker) or the options of a command set.
+
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::resolve::Faults;
+use explorer::reduction::Reductions;
+use semantics::budget::Budget;
+use semantics::threads::Threads;
+use std::num::NonZeroUsize;
+use std::time::{Duration, Instant};
+use verify::instance;
+
+/// The maximum number of faults of one kind. No search gets that far.
+pub const MAX_FAULTS: u32 = 1 << 16;
+
+/// The maximum number of threads. More threads would only wait for each other.
+const MAX_THREADS: NonZeroUsize = NonZeroUsize::new(1 << 10).expect("not zero");
+
+/// Limits on a search. `None` stands for the default.
+#[derive(Debug, Clone, Default)]
+pub struct Limits {
+    pub max_states: Option<usize>,
+    pub max_transitions: Option<usize>,
+    pub max_facts: Option<usize>,
+    pub max_memory: Option<usize>,
+    /// Counts the bytes that `max_memory` limits.
+    pub allocated: Option<fn() -> usize>,
+    pub timeout: Option<Duration>,
+    pub max_models: Option<usize>,
+    pub reductions: Reductions,
+    pub threads: Option<NonZeroUsize>,
+}
+
+impl Limits {
+    /// Returns a budget whose time starts at `start`.
+    pub fn starting_at(&self, start: Instant) -> Budget {
+        let default = Budget::default();
+        Budget {
+            max_states: self.max_states.unwrap_or(default.max_states),
+            max_transitions: self.max_transitions.unwrap_or(default.max_transitions),
+            max_facts: self.max_facts.unwrap_or(default.max_facts),
+            max_memory: self.max_memory.unwrap_or(default.max_memory),
+            memory: self.allocated.unwrap_or(default.memory),
+            // A time that the clock cannot represent is no limit.
+            deadline: self.timeout.and_then(|timeout| start.checked_add(timeout)),
+            threads: Threads::new(self.threads.unwrap_or_else(Threads::available).min(MAX_THREADS)),
+            ..default
+        }
+    }
+
+    /// Returns the options for the search of an instance.
+    pub fn instance(&self) -> instance::Options {
+        let default = instance::Options::default();
+        let max_models = self.max_models.unwrap_or(default.max_models);
+        instance::Options { max_models, reductions: self.reductions, ..default }
+    }
+}
+
+/// Returns an error if nodes are named as faulty although no faults are allowed.
+pub fn faulty_without_faults(faults: &Faults) -> Option<Diagnostic> {
+    let total = faults.omissions + faults.crashes + faults.restarts + faults.duplications;
+    let message = "`--faulty` says which nodes can fail, but no option allows faults";
+    (faults.nodes.is_some() && total == 0)
+        .then(|| Diagnostic::new(codes::FAULT_PARAMETERS, message).help("add for example `--crashes 1`"))
+}

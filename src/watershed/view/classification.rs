@@ -1,0 +1,162 @@
+//! The class of a program as text: the reasons, the points of order, and the temporal polarity of its relations.
+
+use crate::json::polarity;
+use crate::keywords::OutputStanding;
+use analysis::{Analysis, Class, strata};
+use dedalus::program::{Kind, Program};
+use dedalus::source::SourceMap;
+use report::document::{Block, Document, Headline, Part, Row, Shown, Text};
+use report::style::Tone;
+use report::words::{counted, listed};
+use std::collections::BTreeSet;
+use verify::read::LOCATION_MARKER;
+
+/// Returns the answer of `classify`.
+pub fn document<'a>(program: &'a Program, sources: &'a SourceMap, analysis: &'a Analysis) -> Document<'a> {
+    let mut rows = Vec::new();
+    if let Some(theorem) = analysis.theorem {
+        rows.push(Row::new(
+            "confluent",
+            format!("for any number of nodes and any input ({}): {}", theorem.source, theorem.argument),
+        ));
+    }
+    rows.push(Row::new("inputs", inputs(program)));
+    for (stratum, relations) in strata::by_stratum(program).iter().enumerate() {
+        let names: Vec<String> = relations.iter().map(|&id| program.relation(id).name.clone()).collect();
+        rows.push(Row::new(format!("stratum {stratum}"), listed(&names, usize::MAX)));
+    }
+    let mut parts = vec![Part::new("relations", vec![Block::Rows(rows)])];
+    parts.extend(details(program, sources, analysis, Shown::Always));
+    parts.push(polarities(program, sources, analysis));
+    if analysis.falls_quiet() {
+        let sentence = "Every node stabilizes in every fair run: its facts stop changing.";
+        parts.push(Part::new("stability", vec![Block::Text(sentence.into())]));
+    }
+    Document { headline: headline(analysis.classification.class), parts, ..Document::default() }
+}
+
+/// Returns the first line of the answer of `classify`.
+pub fn headline(class: Class) -> Headline {
+    let meaning = match class {
+        Class::DedalusPlus => {
+            "there are no input events, every message is persisted, and only inputs are negated or aggregated"
+        }
+        Class::DedalusS => {
+            "there are no input events, every message is persisted, and negation and aggregation are stratified"
+        }
+        Class::Dedalus => "the program needs the full language, so its class does not guarantee confluence",
+    };
+    Headline::new(class.name(), Tone::Strong, meaning)
+}
+
+/// Returns the row with the class, and the first reason why the program is not in a smaller class.
+pub fn row(sources: &SourceMap, analysis: &Analysis) -> Row {
+    let classification = &analysis.classification;
+    let name = classification.class.name();
+    let smaller = match classification.class {
+        Class::DedalusPlus => return Row::new("class", name),
+        Class::DedalusS => Class::DedalusPlus,
+        Class::Dedalus => Class::DedalusS,
+    };
+    let against: Vec<_> = classification.against(smaller).collect();
+    let Some(first) = against.first() else { return Row::new("class", name) };
+    let more = match against.len() - 1 {
+        0 => String::new(),
+        more => format!("; {}: `watershed classify`", counted(more as u64, "more reason")),
+    };
+    let reason = Text::from(format!("{name}, not {}: {} (", smaller.name(), first.message));
+    Row::new("class", reason.and(Text::place(sources, first.span)).and(format!("{more})")))
+}
+
+/// Returns the input relations, each with the kind of its facts.
+pub fn inputs(program: &Program) -> String {
+    let relations = program
+        .relations
+        .iter()
+        .filter(|relation| relation.is_edb() && !relation.builtin && relation.name != LOCATION_MARKER);
+    let named = relations.map(|relation| match relation.kind {
+        Kind::Event => format!("{} (event)", relation.name),
+        _ => format!("{} (constant)", relation.name),
+    });
+    listed(&named.collect::<Vec<_>>(), usize::MAX)
+}
+
+/// Returns all reasons with their remedies, the points of order, and the unguarded joins.
+pub fn details<'a>(program: &Program, sources: &SourceMap, analysis: &Analysis, shown: Shown) -> Vec<Part<'a>> {
+    let at = |span| Text::place(sources, span).and(": ");
+    let mut parts = Vec::new();
+    for (class, heading) in [
+        (Class::DedalusPlus, "Why the program is not in dedalus+"),
+        (Class::DedalusS, "Why the program is in neither dedalus-s nor dedalus+"),
+    ] {
+        let reasons = analysis.classification.reasons.iter().filter(|reason| reason.keeps_out_of == class);
+        let items: Vec<Text> = reasons
+            .map(|reason| at(reason.span).and(format!("{}. To avoid this, {}.", reason.message, reason.remedy)))
+            .collect();
+        parts.extend(list("class", heading, items));
+    }
+    let points = analysis.points_of_order.iter().map(|point| at(point.span).and(point.message.clone()));
+    parts.extend(list("points of order", "Points of order", points.collect()));
+    // The rules that apply writes to a table are generated, and already listed as points of order.
+    let written = analysis.meetings.iter().filter(|join| !program.maintains_table(join.rule));
+    let joins = written.map(|join| {
+        let place = join.literals.first().map_or_else(Text::default, |&span| at(span));
+        place.and(format!("{}. To avoid this, {}.", join.message, join.guard))
+    });
+    parts.extend(list("points of order", "Joins that depend on message timing", joins.collect()));
+    parts.into_iter().map(|part| part.shown(shown)).collect()
+}
+
+fn list<'a>(name: &'static str, heading: &str, items: Vec<Text>) -> Option<Part<'a>> {
+    (!items.is_empty()).then(|| Part::new(name, vec![Block::List(items)]).heading(heading))
+}
+
+/// Returns how the facts of each relation change over time, and what prevents a guarantee.
+pub fn polarities<'a>(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Part<'a> {
+    let mut rows = Vec::new();
+    let generated: BTreeSet<&String> = program.helpers.iter().map(|&id| &program.relation(id).name).collect();
+    let is_written = |name: &String| !generated.contains(name) && name != LOCATION_MARKER;
+    for relation in polarity(program, sources, analysis).into_iter().filter(|one| is_written(&one.relation)) {
+        let changes = changes(&relation.flags, relation.standing);
+        rows.push((Tone::Strong, vec![relation.relation, changes]));
+        if let Some(spoiler) = relation.spoiler {
+            let place = spoiler.place.short().unwrap_or_default();
+            rows.push((Tone::Faint, vec![String::new(), format!("  {place}: {}", spoiler.message)]));
+        }
+    }
+    let header = vec![String::new(), String::new()];
+    Part::new("polarity", vec![Block::Table(header, rows)]).heading("How each relation changes over time")
+}
+
+/// Returns in words how the facts of a relation change over time. `flags` and `standing` are those of its JSON object.
+pub fn changes(flags: &[&str], standing: OutputStanding) -> String {
+    let standing = match standing {
+        OutputStanding::Flagged => None,
+        OutputStanding::Ends => Some("ends"),
+        OutputStanding::Settles => Some("stabilizes"),
+        _ => Some("unknown"),
+    };
+    // A relation that neither loses nor gains facts is constant, which implies the other flags.
+    if flags.contains(&"up") && flags.contains(&"down") {
+        return "constant".to_string();
+    }
+    // Both `up` and `timed` imply `occurs`.
+    let is_implied = flags.contains(&"up") || flags.contains(&"timed");
+    flags
+        .iter()
+        .filter(|&&flag| flag != "occurs" || !is_implied)
+        .map(|flag| words(flag))
+        .chain(standing)
+        .collect::<Vec<_>>()
+        .join("; ")
+}
+
+fn words(flag: &str) -> &str {
+    match flag {
+        "up" => "grow-only",
+        "down" => "shrink-only",
+        "timed" => "depends only on the local clock",
+        "occurs" => "each fact appears in all fair runs or in none",
+        other => other,
+    }
+}

@@ -1,0 +1,186 @@
+//! Puts the [restrictions](Restriction) of a positive answer into words, for its headline, its rows and its JSON object.
+
+use crate::view::labeled;
+use dedalus::program::{Premise, Program, RelationId};
+use dedalus::source::{SourceMap, Span};
+use prover::Assumption;
+use report::document::{Row, Text};
+use report::words::{conjoined, counted};
+use std::collections::BTreeSet;
+use verify::restriction::Restriction;
+
+/// Returns the beginning of a headline about all instances.
+pub fn all_instances(program: &Program, restrictions: &BTreeSet<Restriction>) -> String {
+    let mut text = "for any number of nodes and any input".to_string();
+    if restrictions.iter().any(Restriction::excludes_runs) {
+        text.push_str(" that the assumptions allow");
+    }
+    let highlights = highlights(program, restrictions);
+    if !highlights.is_empty() {
+        text.push_str(&format!(" ({})", highlights.join(", ")));
+    }
+    text
+}
+
+/// Returns short phrases for the restrictions that a headline names, because a reader would not expect them.
+pub fn highlights(program: &Program, restrictions: &BTreeSet<Restriction>) -> Vec<String> {
+    // Several rules can offer the same input, and one of them may have no limit.
+    let inputs = &program.environment.inputs;
+    let describe_limit = |index: usize| {
+        let relation = inputs[index].relation;
+        let has_several_rules = inputs.iter().filter(|rule| rule.relation == relation).count() > 1;
+        let source = if has_several_rules { " from one rule" } else { "" };
+        Some(format!("{} `{}`{source}", inputs[index].limit?, program.relation(relation).name))
+    };
+    let limits: Vec<String> = limited_inputs(restrictions).filter_map(describe_limit).collect();
+
+    let mut phrases = about_unknowns(restrictions);
+    if !limits.is_empty() {
+        phrases.insert(0, format!("at most {}", conjoined(&limits, usize::MAX)));
+    }
+    phrases
+}
+
+/// Returns the [`highlights`] for a range of sizes. They leave out the numbers of `may` rules, which can vary with the size.
+pub fn highlights_of_range(program: &Program, restrictions: &BTreeSet<Restriction>) -> Vec<String> {
+    let name = |index: usize| format!("`{}`", program.relation(program.environment.inputs[index].relation).name);
+    let names: BTreeSet<String> = limited_inputs(restrictions).map(name).collect();
+
+    let mut phrases = about_unknowns(restrictions);
+    if !names.is_empty() {
+        phrases.insert(0, format!("a limited number of {}", conjoined(&Vec::from_iter(names), usize::MAX)));
+    }
+    phrases
+}
+
+/// Iterates over the indices of the `may` rules whose limits were relied on.
+fn limited_inputs(restrictions: &BTreeSet<Restriction>) -> impl Iterator<Item = usize> {
+    restrictions.iter().filter_map(|restriction| match restriction {
+        Restriction::Assumed(Assumption::InputLimit(index)) => Some(*index),
+        _ => None,
+    })
+}
+
+fn about_unknowns(restrictions: &BTreeSet<Restriction>) -> Vec<String> {
+    let phrase = |restriction: &Restriction| match restriction {
+        Restriction::Valuation(text) => Some(format!("given exactly `{text}`")),
+        Restriction::IntegerUnknown(name) => Some(format!("`?{name}` is an integer")),
+        _ => None,
+    };
+    restrictions.iter().filter_map(phrase).collect()
+}
+
+/// Returns the rows `assumes`.
+pub fn rows<'r>(
+    program: &Program,
+    sources: &SourceMap,
+    restrictions: impl IntoIterator<Item = &'r Restriction>,
+) -> Vec<Row> {
+    labeled("assumes", restrictions.into_iter().map(|restriction| with_place(program, sources, restriction))).collect()
+}
+
+/// Describes a restriction, and links to its declaration if it has one.
+pub fn with_place(program: &Program, sources: &SourceMap, restriction: &Restriction) -> Text {
+    let text = describe(program, sources, restriction);
+    let span = match *restriction {
+        Restriction::Assumed(Assumption::Declared(index)) => program.premises.assumptions[index].1,
+        Restriction::Assumed(Assumption::InputLimit(index) | Assumption::FiniteInputs(index)) => {
+            program.environment.inputs[index].span
+        }
+        _ => return text.into(),
+    };
+    Text::from(format!("{text} (")).and(Text::place(sources, span)).and(")")
+}
+
+/// Describes each restriction in plain text.
+pub fn sentences(program: &Program, sources: &SourceMap, restrictions: &BTreeSet<Restriction>) -> Vec<String> {
+    restrictions.iter().map(|restriction| describe(program, sources, restriction)).collect()
+}
+
+fn describe(program: &Program, sources: &SourceMap, restriction: &Restriction) -> String {
+    match restriction {
+        Restriction::Assumed(assumption) => describe_assumption(program, sources, assumption),
+        Restriction::Drift(steps) => format!("drift {steps}"),
+        Restriction::Timely => "timely".to_string(),
+        Restriction::Valuation(text) => format!("the unknown inputs are exactly {text}"),
+        Restriction::Comparison(text) => text.clone(),
+        Restriction::IntegerUnknown(name) => format!("?{name} is an integer, because rules compute with it"),
+        Restriction::IntegerInputs(relations) => {
+            let names: Vec<&str> = relations.iter().map(|&id| program.relation(id).name.as_str()).collect();
+            format!("the values of {} are integers wherever rules compute with them", conjoined(&names, usize::MAX))
+        }
+        Restriction::Constants => {
+            format!(
+                "in the rules, {}, whatever the size of the network",
+                conjoined(&program.premises.constants, usize::MAX)
+            )
+        }
+        Restriction::GivenFacts => {
+            "only the inputs vary: other facts, such as the initial state, are as the program gives them".to_string()
+        }
+        Restriction::NoRuntimeError => "no rule fails with a runtime error, and no integer exceeds 64 bits".to_string(),
+        Restriction::TestedLaws => {
+            "declared joins and functions obey their laws, which were only tested (W1703)".to_string()
+        }
+    }
+}
+
+fn describe_assumption(program: &Program, sources: &SourceMap, assumption: &Assumption) -> String {
+    let name = |id: RelationId| program.relation(id).name.clone();
+    match assumption {
+        Assumption::Declared(index) => match program.premises.assumptions[*index] {
+            (Premise::Never(_), span) => {
+                on_one_line(sources, span).trim_start_matches("assume ").trim_end_matches(';').to_string()
+            }
+            (Premise::Shared(relation), _) => format!("shared {}", name(relation)),
+            (Premise::Once(relation), _) => format!("once {}", name(relation)),
+            (Premise::Ring(relation), _) => format!("ring {}", name(relation)),
+            (Premise::Node(node), _) => format!("nodes {}", program.show_value(node)),
+        },
+        Assumption::Key(index) => format!("the key of {}", name(program.keys[*index].relation)),
+        Assumption::Roles => {
+            let roles: Vec<String> = program.premises.roles.iter().copied().map(name).collect();
+            let text = "nonempty, disjoint and of any size; other nodes named in rules exist and have no role";
+            format!("roles ({}) are {text}", roles.join(", "))
+        }
+        Assumption::NoNode(value) => format!("no node is named {}", program.show_value(*value)),
+        Assumption::Serial(roles, nodes) => {
+            let names = roles.iter().copied().map(name).chain(nodes.iter().map(|&node| program.show_value(node)));
+            format!("serial {}", names.collect::<Vec<_>>().join(", ")).trim_end().to_string()
+        }
+        Assumption::Fifo => "fifo, as in the program".to_string(),
+        Assumption::InputLimit(index) => {
+            let rule = &program.environment.inputs[*index];
+            let limit = rule.limit.expect("internal error: the limit of a rule that has none");
+            format!(
+                "may {} applies at most {} in the whole network",
+                name(rule.relation),
+                counted(limit.into(), "time")
+            )
+        }
+        Assumption::FiniteInputs(index) => {
+            format!("may {} applies finitely often", name(program.environment.inputs[*index].relation))
+        }
+    }
+}
+
+/// Returns a part of the program without its line breaks.
+pub fn on_one_line(sources: &SourceMap, span: Span) -> String {
+    sources.text(span).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Returns the places of the rules that the audit of a proof did not reach, such as `lock.ded:7`.
+pub fn unexamined(sources: &SourceMap, rules: &BTreeSet<Span>) -> Vec<String> {
+    let mut places: Vec<String> = rules.iter().map(|&span| sources.place(span)).collect();
+    places.dedup();
+    places
+}
+
+/// Returns the row that names these places, if there are any.
+pub fn audit_row(unexamined: &[String]) -> Option<Row> {
+    if unexamined.is_empty() {
+        return None;
+    }
+    let places = conjoined(unexamined, usize::MAX);
+    Some(Row::new("audit", format!("found no state in which to test the prover's translation of {places}")))
+}
